@@ -3,8 +3,7 @@
  *
  * @module
  */
-import "./panel.ts";
-
 export { registerCard, type Card, type CardRenderer } from "./cards.ts";
+export { ChatRoom } from "./chatroom.ts";
 export { addStrings, type Strings } from "./locale.ts";
 export { configure, session, type Configuration } from "./session.ts";

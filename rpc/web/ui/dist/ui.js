@@ -1,5 +1,6 @@
 /*! chat: Apache-2.0. ui/licenses.txt has the notices of these parts:
   @lit/reactive-element: BSD-3-Clause
+  emoji-picker-element-data: Apache-2.0
   highlight.js: BSD-3-Clause
   lit: BSD-3-Clause
   lit-element: BSD-3-Clause
@@ -7,5 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-GIL7B4W6.js";
-import "./ui/chunk-L47QPH5X.js";
+export * from "./ui/index-DDVQY2FG.js";
+import "./ui/chunk-3FHTFQMF.js";
+import "./ui/chunk-FUYZJELF.js";

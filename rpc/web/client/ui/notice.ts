@@ -1,0 +1,58 @@
+import { MemberRole, reason, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { showError } from "./dialog.ts";
+import { explain } from "./errors.ts";
+import { icon, type Icon } from "./icons.ts";
+import { t } from "./locale.ts";
+import { nameText } from "./person.ts";
+import { title } from "./room.ts";
+import { session } from "./session.ts";
+
+export const noticeStyles = css`
+  .vacant {
+    display: flex; flex-direction: column; align-items: center; justify-content: center; gap: 12px; flex: 1;
+    min-height: 0; padding: 24px; overflow: clip; color: var(--soft); text-align: center; overflow-wrap: anywhere;
+  }
+  .vacant > svg { width: 56px; height: 56px; padding: 14px; border-radius: 50%; background: var(--hover); }
+  .vacant > p { max-width: 26em; }
+  .vacant > b { color: var(--ink); font-size: 1.13em; }
+  .vacant > div { display: flex; gap: 8px; color: var(--ink); }
+  /* Most waits are too short to be worth a word. */
+  .vacant.waiting { animation: appear 0.3s 0.4s backwards; }
+  @keyframes appear { from { opacity: 0; } }
+`;
+
+/** renderNotice fills the place of a conversation that cannot be shown. */
+export const renderNotice = (sign: Icon, text: string, retry?: () => void) =>
+  html`<div class="vacant" part="notice" role="status">${icon(sign)}<p>${text}</p>${
+    retry ? html`<div><button type="button" class="button" @click=${retry}>${t("retry")}</button></div>` : nothing
+  }</div>`;
+
+/** renderWaiting says why the wait goes on, if that is known. */
+export const renderWaiting = (error?: unknown) =>
+  html`<div class="vacant waiting" part="notice" role="status"><p>${error ? explain(error) : t("loading")}</p></div>`;
+
+/**
+ * renderRefusal says why a room cannot be opened. The cluster does not tell a
+ * stranger whether a private room exists.
+ */
+export function renderRefusal(error: unknown, retry: () => void) {
+  const isClosed = ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(reason(error));
+  return isClosed ? renderNotice("lock", t("noAccess")) : renderNotice("thread", explain(error), retry);
+}
+
+/** renderInvitation offers a room of which the user is not a member yet. */
+export function renderInvitation(room: Room) {
+  const { rooms } = session.client;
+  const isInvited = room.role === MemberRole.INVITED;
+  const answer = (call: "joinRoom" | "leaveRoom") => (e: Event) => {
+    const root = (e.target as Element).getRootNode();
+    rooms[call]({ roomId: room.id }).catch((err) => showError(root, err));
+  };
+  const text = !isInvited ? t("joinToRead") : room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
+  return html`<div class="vacant" part="notice">${icon("thread")}<b dir="auto">${title(room)}</b><p>${text}</p>
+    <div>
+      <button type="button" class="button" ?hidden=${!isInvited} @click=${answer("leaveRoom")}>${t("decline")}</button>
+      <button type="button" class="button primary" @click=${answer("joinRoom")}>${t("join")}</button>
+    </div></div>`;
+}

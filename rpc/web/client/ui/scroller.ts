@@ -1,0 +1,122 @@
+/** The pixels above the end of a list at which the reader is still at its end. */
+const endDistance = 8;
+
+/**
+ * Scroller keeps the rows that a reader sees in their place while the list or
+ * the space for it changes. A reader who is at the end stays at the end.
+ *
+ * Safari lacks the scroll anchoring of other browsers, so this class replaces
+ * it everywhere. It corrects the position in a ResizeObserver, which runs after
+ * the layout and before the paint, whatever has caused the change.
+ */
+export class Scroller {
+  /** Whether the list has the newest rows, so that its end is the real end. */
+  hasEnd = true;
+  isAtEnd = true;
+
+  /** The rows that are in view, at least in part. */
+  visible: HTMLElement[] = [];
+
+  #view: HTMLElement;
+  #list: HTMLElement;
+  #onChange: () => void;
+  #observer = new ResizeObserver(() => this.#correct());
+
+  // The state after the last correction. An anchor is the text of a visible row
+  // with its distance from the top of the content. There are several anchors,
+  // because a change can remove rows.
+  #top = 0;
+  #max = 0;
+  #anchors: [Element, number][] = [];
+
+  /** The position that {@link moveTo} has asked for. */
+  #goal?: () => number;
+
+  /**
+   * view is the element that scrolls. It has one child, which contains list.
+   * onChange is called after each movement and each change of the layout.
+   */
+  constructor(view: HTMLElement, list: HTMLElement, onChange: () => void) {
+    this.#view = view;
+    this.#list = list;
+    this.#onChange = onChange;
+    view.addEventListener("scroll", () => this.#goal || this.#correct(), { passive: true });
+  }
+
+  /**
+   * check corrects the position before the next paint. Rows can change without
+   * a change of the total height, so call check after each change of the rows.
+   */
+  check() {
+    this.stop();
+    for (const e of [this.#view, this.#view.firstElementChild!]) this.#observer.observe(e);
+  }
+
+  stop() {
+    this.#observer.disconnect();
+  }
+
+  /**
+   * moveTo puts a row at the top or in the middle of the view, as soon as the
+   * row has its size. Without a row, it goes to the end.
+   */
+  moveTo(row?: HTMLElement, isCentered = false) {
+    this.#goal = () => {
+      if (!row?.isConnected) return Infinity;
+      return this.#offset(row) - Math.max(24, isCentered ? (this.#view.clientHeight - row.offsetHeight) / 2 : 0);
+    };
+    this.check();
+  }
+
+  #correct() {
+    const view = this.#view;
+    if (!view.clientHeight) {
+      // A browser forgets the position of an element that it does not show.
+      const top = this.isAtEnd ? Infinity : this.#top;
+      this.#goal ??= () => top;
+      return;
+    }
+    const max = view.scrollHeight - view.clientHeight;
+    const top = Math.min(max, this.#goal?.() ?? this.#findTop(max));
+    if (Math.abs(top - view.scrollTop) >= 0.5) view.scrollTop = top;
+    this.#goal = undefined;
+    this.#top = view.scrollTop;
+    this.#max = max;
+    this.isAtEnd = this.hasEnd && this.#top >= max - endDistance;
+    this.#findAnchors();
+    this.#onChange();
+  }
+
+  /** #findTop adds the changes of the layout to the movement of the reader. */
+  #findTop(max: number): number {
+    const { scrollTop } = this.#view;
+    // If the list has become shorter, the browser has moved, not the reader.
+    const top = this.#top > max && scrollTop >= max - 1 ? this.#top : scrollTop;
+    if (this.isAtEnd && this.hasEnd && top >= this.#max - endDistance) return max === this.#max ? top : max;
+    const anchor = this.#anchors.find(([e]) => e.isConnected);
+    return anchor ? top + this.#offset(anchor[0]) - anchor[1] : top;
+  }
+
+  #findAnchors() {
+    const { top, bottom } = this.#view.getBoundingClientRect();
+    const rows = this.#list.children as HTMLCollectionOf<HTMLElement>;
+    let first = 0;
+    for (let end = rows.length; first < end; ) {
+      const middle = (first + end) >> 1;
+      if (rows[middle].getBoundingClientRect().bottom > top) end = middle;
+      else first = middle + 1;
+    }
+    this.visible = [];
+    for (let i = first; rows[i]?.getBoundingClientRect().top < bottom; i++) this.visible.push(rows[i]);
+    // A row can lose its date and its sender when earlier rows arrive, so the
+    // anchor is its text. A row that begins above the view is the last choice,
+    // because it would push the others away if it grew.
+    const texts = this.visible.map((row) => row.querySelector(".body") ?? row);
+    if (texts[0]?.getBoundingClientRect().top < top) texts.push(texts.shift()!);
+    this.#anchors = texts.map((e) => [e, this.#offset(e)]);
+  }
+
+  #offset(e: Element): number {
+    return e.getBoundingClientRect().top - this.#view.firstElementChild!.getBoundingClientRect().top;
+  }
+}

@@ -1,0 +1,329 @@
+import type { MirroredRoom } from "chat-client";
+import { css, html, nothing } from "lit";
+import { repeat } from "lit/directives/repeat.js";
+import { actionStyles, composerOf } from "./actions.ts";
+import { announce } from "./announcer.ts";
+import { ChatElement, define, isComposing } from "./element.ts";
+import { explain } from "./errors.ts";
+import { icon } from "./icons.ts";
+import { formatUnread, t } from "./locale.ts";
+import { messageStyles, renderRow } from "./message.ts";
+import { listNames } from "./person.ts";
+import { isDirect, maySend, renderSign, title } from "./room.ts";
+import { lateTime, listRows } from "./rows.ts";
+import { Scroller } from "./scroller.ts";
+import { session } from "./session.ts";
+import { Sight } from "./sight.ts";
+
+/** The pixels before an end of the list at which further messages are loaded. */
+const loadDistance = 800;
+
+/**
+ * No event reports that the page has uncovered the list. While messages are
+ * unread, the timeline looks again after these milliseconds.
+ */
+const lookInterval = 500;
+
+const styles = css`
+  chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
+  chat-timeline > .scroll {
+    position: absolute; inset: 0; overflow: hidden auto; overflow-anchor: none; overscroll-behavior-y: contain;
+    outline-offset: -2px;
+  }
+  chat-timeline > .scroll > div { display: flex; flex-direction: column; justify-content: flex-end; min-height: 100%; }
+  .thread > chat-timeline > .scroll > div { justify-content: flex-start; }
+  chat-timeline > .scroll.opening .rows { visibility: hidden; }
+  chat-timeline .edge {
+    display: flex; align-items: center; justify-content: center; gap: 12px; height: 64px; padding: 0 var(--gutter);
+    color: var(--soft); font-size: 0.9em;
+  }
+  chat-timeline .edge .button { flex: none; color: var(--ink); }
+  chat-timeline .beginning { padding: 32px var(--gutter) 8px; overflow: clip; overflow-wrap: anywhere; }
+  chat-timeline .beginning .avatar { --size: 52px; margin-bottom: 10px; }
+  chat-timeline .beginning .sign { background: var(--tint); color: var(--accent); }
+  chat-timeline .beginning .avatar svg { width: 26px; height: 26px; }
+  chat-timeline .beginning b { font-size: 1.3em; }
+  chat-timeline .beginning p { color: var(--soft); }
+  chat-timeline .receipt { height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.77em; text-align: end; }
+  chat-timeline > .newest {
+    position: absolute; inset: auto 0 10px; z-index: 2; display: flex; align-items: center; gap: 4px;
+    width: fit-content; margin: auto; padding: 5px 14px; padding-inline-start: 9px; border-radius: 20px;
+    box-shadow: var(--shadow); font-size: 0.87em;
+  }
+  chat-timeline > .newest:not(.primary, :hover) { background: var(--raised); }
+`;
+
+/**
+ * Timeline shows the messages of a room or a thread, loads further ones while
+ * the reader scrolls, and moves the read marker. Its key never changes, and the
+ * mirror has that key when the element is created.
+ */
+export class Timeline extends ChatElement {
+  static properties = { key: {} };
+  declare key: string;
+
+  static styles = [styles, messageStyles, actionStyles];
+
+  #scroller!: Scroller;
+  #sight = new Sight(this);
+
+  /** The sequence number at which the line for new messages is, or 0. */
+  #firstUnread = 0n;
+
+  /** The room as it was at the previous update. */
+  #before?: MirroredRoom;
+
+  /** Later messages are news for a screen reader. It is unset until loaded. */
+  #announced?: bigint;
+
+  /** The move to another place that waits for its messages. */
+  #move?: object;
+
+  /** Whether a jump has left out unread messages. */
+  #hasSkipped = false;
+  #isOpening = true;
+  #isFar = false; // from the end
+  #isLoading = false;
+  #failure?: { error: unknown; retry: () => void };
+  #hovered?: string; // Row.id
+  #focused?: string;
+  #lateTimer = 0;
+  #lookTimer = 0;
+
+  get #room() {
+    return session.mirror.get(this.key);
+  }
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.#sight.start();
+    this.requestUpdate();
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#sight.stop();
+    this.#scroller?.stop();
+  }
+
+  /** jump shows a message, and gives it the focus. */
+  async jump(seq: bigint) {
+    await this.updateComplete;
+    this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
+    const row = await this.#moveTo(seq, true);
+    if (row?.dataset.id !== `${seq}`) return;
+    row.focus({ preventScroll: true });
+    await this.updateComplete;
+    row.classList.add("found");
+    row.onanimationend = () => row.classList.remove("found");
+  }
+
+  /** showNewest goes to the end. After a message of the user, nothing is new. */
+  showNewest(hasSent = false) {
+    if (hasSent) this.#firstUnread = 0n;
+    void this.#moveTo();
+  }
+
+  /**
+   * #moveTo goes to the first message from a sequence number on, or to the end
+   * without one. It returns the row of the message.
+   */
+  async #moveTo(seq?: bigint, isCentered = false): Promise<HTMLElement | undefined> {
+    const move = (this.#move = {});
+    const { mirror } = session;
+    const { messages = [], complete, current } = this.#room ?? {};
+    const hasLater = current || (!!seq && messages.some((m) => m.seq >= seq));
+    const isLoaded = hasLater && (!seq || complete || messages[0]?.seq <= seq);
+    this.#failure = undefined;
+    try {
+      // A call would wait for other calls, also if it has nothing to load.
+      await (isLoaded || (seq ? mirror.loadAround(this.key, seq) : mirror.loadNewest(this.key)));
+    } catch (error) {
+      if (move === this.#move) this.#failure = { error, retry: () => this.#moveTo(seq, isCentered) };
+      return void this.requestUpdate();
+    }
+    if (move !== this.#move) return;
+    this.#isOpening = false;
+    this.requestUpdate();
+    await this.updateComplete;
+    if (move !== this.#move) return;
+    this.#move = undefined;
+    const found = seq && this.#room?.messages.find((m) => m.seq >= seq);
+    const row = found ? (this.querySelector<HTMLElement>(`.row[data-id="${found.seq}"]`) ?? undefined) : undefined;
+    this.#scroller.moveTo(row, isCentered);
+    return row;
+  }
+
+  protected willUpdate() {
+    const r = this.#room;
+    const before = this.#before?.room;
+    if (!r || r === this.#before) return;
+    this.#before = r;
+    this.#announceNews(r);
+    const { unread, readSeq, lastSeq } = r.room;
+    if (before && (lastSeq === before.lastSeq || !unread)) return;
+    // This call reads nothing, but the mirror then keeps the reader's messages.
+    if (!before && r.current) session.mirror.loadNewest(this.key).catch(() => {});
+    // A reader who is at the end and watches it needs no line.
+    const isAtEnd = !before || this.#scroller?.isAtEnd;
+    if (before && isAtEnd && this.#sight.sees()) return void (r.current || this.#moveTo());
+    if (!before?.unread) this.#firstUnread = unread && readSeq < lastSeq ? readSeq + 1n : 0n;
+    // The list follows messages that nobody watches only until the first of
+    // them reaches the top. The reader continues there.
+    if (!before || (isAtEnd && !this.#move)) void this.#moveTo(unread ? readSeq + 1n : undefined);
+  }
+
+  /** #announceNews tells a screen reader of messages that have just arrived. */
+  #announceNews({ room, messages, last, complete }: MirroredRoom) {
+    const known = this.#announced;
+    if (known === undefined && !complete && !last) return;
+    this.#announced = room.lastSeq;
+    if (known === undefined || room.lastSeq <= known) return;
+    for (const m of new Set([...messages, last])) if (m && m.seq > known) void announce(this, m);
+  }
+
+  protected render() {
+    const r = this.#room;
+    if (!r) return nothing;
+    const { threadRoot, unread } = r.room;
+    const isActive = (id: string) => id === this.#hovered || id === this.#focused;
+    const hasNews = unread > 0n && !this.#isOpening && !this.#scroller.isAtEnd;
+    return html`<div class="scroll ${this.#isOpening ? "opening" : ""}" part="messages"
+        tabindex="0" role="group" aria-label=${t(threadRoot ? "replies" : "messages")} @keydown=${this.#handleKey}>
+        <div>
+          ${r.complete ? renderBeginning(r) : this.#renderEdge()}
+          <ol class="rows" @pointerover=${this.#activate} @pointerleave=${this.#activate} @focusin=${this.#activate}
+            >${repeat(
+              listRows(r, this.#firstUnread),
+              (row) => row.id,
+              (row) => renderRow(row, this.key, isActive(`${row.id}`)),
+            )}</ol>
+          ${r.current && !this.#isOpening ? renderReceipt(r) : this.#renderEdge()}
+        </div>
+      </div>
+      <button type="button" class="newest button ${hasNews ? "primary" : ""}" part="newest"
+        ?hidden=${!hasNews && !this.#isFar} @click=${this.#clickNewest}>${icon("down")}${
+          hasNews ? t("unreadCount", { count: unread, number: formatUnread(unread) }) : t("newestMessages")
+        }</button>`;
+  }
+
+  /** #renderEdge stands for the messages that are not loaded. */
+  #renderEdge() {
+    const failure = this.#failure;
+    if (!failure) return html`<p class="edge">${t("loading")}</p>`;
+    return html`<p class="edge">${explain(failure.error)}
+      <button type="button" class="button" @click=${failure.retry}>${t("retry")}</button></p>`;
+  }
+
+  protected updated() {
+    const r = this.#room;
+    const view = this.querySelector<HTMLElement>(".scroll");
+    if (!r || !view || !this.isConnected) return;
+    this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, () => this.#look());
+    this.#scroller.hasEnd = r.current;
+    this.#scroller.check();
+    clearTimeout(this.#lateTimer);
+    if (r.outgoing.some((o) => !o.error)) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
+  }
+
+  /** #look acts on what is in view. */
+  #look() {
+    const r = this.#room;
+    const view = this.querySelector(".scroll");
+    if (!r || !view || this.#move || !this.isConnected) return;
+    const below = view.scrollHeight - view.clientHeight - view.scrollTop;
+    const isFar = !r.current || below > view.clientHeight;
+    if (isFar !== this.#isFar) session.notify();
+    this.#isFar = isFar;
+    this.#markRead(r);
+    if (this.#failure) return;
+    if (!r.complete && view.scrollTop < loadDistance) void this.#load("loadEarlier");
+    else if (!r.current && below < loadDistance) void this.#load("loadLater");
+  }
+
+  /** #markRead moves the marker to the last message whose end the user sees. */
+  #markRead({ room }: MirroredRoom) {
+    clearTimeout(this.#lookTimer);
+    if (!room.unread && room.readSeq >= room.lastSeq) return;
+    this.#lookTimer = setTimeout(() => this.#scroller.check(), lookInterval);
+    const { visible, isAtEnd } = this.#scroller;
+    const rows = visible.filter((row) => !row.matches(".root, .pending"));
+    const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
+    const last = rows.findLast((row) => this.#sight.sees(row));
+    if (!last) return;
+    if (seqOf(rows[0]) <= room.readSeq + 1n) this.#hasSkipped = false;
+    // Hidden messages and those of blocked users can follow the last row. The
+    // mirror can also be ahead of the rows, so the marker is that of #before.
+    if (isAtEnd && last === rows.at(-1)) session.mirror.markRead(this.key, this.#before!.room.lastSeq);
+    else if (!this.#hasSkipped && seqOf(last) > room.readSeq) session.mirror.markRead(this.key, seqOf(last));
+  }
+
+  async #load(method: "loadEarlier" | "loadLater") {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    this.#failure = undefined;
+    try {
+      await session.mirror[method](this.key);
+    } catch (error) {
+      this.#failure = { error, retry: () => (this.#load(method), this.requestUpdate()) };
+    }
+    this.#isLoading = false;
+    session.notify();
+  }
+
+  /** #activate gives the buttons to the row with the pointer or the focus. */
+  #activate(e: PointerEvent) {
+    // A card is not a descendant of its row.
+    const path = e.composedPath() as HTMLElement[];
+    const id = path[path.indexOf(e.currentTarget as HTMLElement) - 1]?.dataset.id;
+    const old = [this.#hovered, this.#focused].join();
+    if (e.type === "focusin") this.#focused = id;
+    else if (e.pointerType === "mouse") this.#hovered = id;
+    if (old !== [this.#hovered, this.#focused].join()) this.requestUpdate();
+  }
+
+  /** #handleKey moves the focus between the messages. */
+  #handleKey(e: KeyboardEvent) {
+    if (isComposing(e) || e.defaultPrevented) return;
+    const target = e.target as HTMLElement;
+    // Players and cards have their own use for keys.
+    if (!target.matches(".scroll, .row, a, button")) return;
+    const row = target.closest(".rows > .row");
+    const { visible } = this.#scroller;
+    const next = {
+      ArrowUp: row ? row.previousElementSibling : visible.at(-1),
+      ArrowDown: row ? row.nextElementSibling : visible[0],
+      Escape: maySend(this.key) && composerOf(this),
+    }[e.key];
+    if (next) (next as HTMLElement).focus();
+    else if (e.key === "Enter" && target === row) row.querySelector<HTMLElement>(".actions > :last-child")?.click();
+    else return;
+    e.preventDefault();
+  }
+
+  #clickNewest() {
+    // The button disappears, and must not take the focus with it.
+    this.querySelector<HTMLElement>(".scroll")!.focus({ preventScroll: true });
+    this.showNewest();
+  }
+}
+define("chat-timeline", Timeline);
+
+/** renderBeginning describes a room above its first message. */
+function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) {
+  if (room.threadRoot) return root ? nothing : html`<p class="edge">${t("noThreadRoot")}</p>`;
+  const isEmpty = !messages.length && !outgoing.length;
+  return html`<div class="beginning" part="beginning">${renderSign(room)}<b><bdi>${title(room)}</bdi></b>
+    <p>${t(!isEmpty ? "beginning" : maySend(key) ? "sendFirst" : "noMessages")}</p></div>`;
+}
+
+/**
+ * renderReceipt says who has read the last message, if the user has sent it.
+ * The line always has the same height, so that the list does not move.
+ */
+function renderReceipt({ room, last, outgoing, readMarkers }: MirroredRoom) {
+  const isOwn = last?.sender === session.user && !last.deleteTime && !outgoing.length;
+  const readers = isOwn ? [...readMarkers].filter(([, seq]) => seq >= last.seq).map(([user]) => user) : [];
+  const text = !readers.length ? "" : isDirect(room) ? t("read") : t("readBy", { names: listNames(readers) });
+  return html`<p class="receipt ellipsis" part="read-marker">${text}</p>`;
+}
