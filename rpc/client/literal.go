@@ -25,37 +25,63 @@ var literalOrSign = regexp.MustCompile("`+|[@＠]|" + `~{3,}\w*\r?\n|` + linkPat
 
 // codeEnd returns the end of the code that a run of backticks or tildes opens
 // at text[start], or the end of the run if it opens none. As in CommonMark, an
-// equally long run of backticks closes code. A run of three or more at the
-// start of a line is a fence: a longer run closes it too, and it needs no end.
-// A shorter run may be a stray one, so its code cannot reach past an empty line
-// or a fence.
+// equally long run of backticks closes code. A run of one or two may be a stray
+// one, so its code cannot reach past an empty line or a fence.
 func codeEnd(text string, start int) int {
-	sign := text[start : start+1]
-	runAt := func(at int) int { return len(text[at:]) - len(strings.TrimLeft(text[at:], sign)) }
-	opening, before := runAt(start), strings.TrimRight(text[:start], " ")
-	isFence := opening >= 3 && (before == "" || strings.HasSuffix(before, "\n"))
-	for at := start + opening; at < len(text) && (isFence || sign == "`"); at++ {
-		run := runAt(at)
-		if at += run; run == opening || isFence && run > opening {
+	opening := runLength(text[start:], text[start])
+	if opening >= 3 && beginsLine(text, start) {
+		return fenceEnd(text, start, opening)
+	}
+	for at := start + opening; at < len(text) && text[start] == '`'; at++ {
+		run := runLength(text[at:], '`')
+		if at += run; run == opening {
 			return at
 		}
 		if opening < 3 && endsParagraph(text[at:]) {
 			break
 		}
 	}
-	if isFence {
-		return len(text)
-	}
 	return start + opening
+}
+
+// fenceEnd returns the end of the code after a fence, which is a run of three
+// or more at the start of a line. A longer run closes it too, and it needs no
+// end. A run in the middle of a later line may be part of the code, so it
+// counts only if there is no other.
+func fenceEnd(text string, start, opening int) int {
+	line, _, _ := strings.Cut(text[start:], "\n")
+	first := len(text)
+	for at := start + opening; at < len(text); at++ {
+		run := runLength(text[at:], text[start])
+		if at += run; run < opening {
+			continue
+		}
+		if at <= start+len(line) || endsLine(text[at:]) || beginsLine(text, at-run) {
+			return at
+		}
+		first = min(first, at)
+	}
+	return first
+}
+
+func runLength(text string, sign byte) int {
+	return len(text) - len(strings.TrimLeft(text, string(sign)))
+}
+
+func beginsLine(text string, at int) bool {
+	before := strings.TrimRight(text[:at], " ")
+	return before == "" || strings.HasSuffix(before, "\n")
+}
+
+// endsLine reports whether text has only spaces before its first line break.
+func endsLine(text string) bool {
+	text = strings.TrimLeft(text, " ")
+	return text == "" || strings.HasPrefix(text, "\n") || strings.HasPrefix(text, "\r\n")
 }
 
 // endsParagraph reports whether text begins with a line break before an empty
 // line or a fence.
 func endsParagraph(text string) bool {
 	line, ok := strings.CutPrefix(text, "\n")
-	if !ok {
-		return false
-	}
-	line = strings.TrimLeft(line, " ")
-	return strings.HasPrefix(line, "\n") || strings.HasPrefix(line, "\r\n") || strings.HasPrefix(line, "```")
+	return ok && (endsLine(line) || strings.HasPrefix(strings.TrimLeft(line, " "), "```"))
 }

@@ -64,18 +64,41 @@ export function nextLiteralOrSign(
 /**
  * codeEnd returns the end of the code that a run of backticks or tildes opens
  * at text[start], or 0 if it opens none. As in CommonMark, an equally long run
- * of backticks closes code. A run of three or more at the start of a line is a
- * fence: a longer run closes it too, and it needs no end. A shorter run may be
- * a stray one, so its code cannot reach past an empty line or a fence.
+ * of backticks closes code. A run of one or two may be a stray one, so its code
+ * cannot reach past an empty line or a fence.
  */
 function codeEnd(text: string, start: number): number {
   const runs = text[start] === "`" ? /`+|\n(?= *(?:\r?\n|```))/g : /~+/g;
   runs.lastIndex = start;
-  const opening = runs.exec(text)![0].length;
-  const isFence = opening >= 3 && /^ *$/.test(text.slice(text.lastIndexOf("\n", start) + 1, start));
-  for (let run; (isFence || text[start] === "`") && (run = runs.exec(text)); ) {
-    if (run[0] === "\n" && opening < 3) break;
-    if (isFence ? run[0].length >= opening : run[0].length === opening) return runs.lastIndex;
+  const opening = runs.exec(text)![0];
+  if (opening.length >= 3 && beginsLine(text, start)) return fenceEnd(text, runs.lastIndex, opening);
+  for (let run; opening[0] === "`" && (run = runs.exec(text)); ) {
+    if (run[0] === opening) return runs.lastIndex;
+    if (run[0] === "\n" && opening.length < 3) break;
   }
-  return isFence ? text.length : 0;
+  return 0;
+}
+
+/**
+ * fenceEnd returns the end of the code after a fence, which is a run of three
+ * or more at the start of a line. A longer run closes it too, and it needs no
+ * end. A run in the middle of a later line may be part of the code, so it
+ * counts only if there is no other.
+ */
+function fenceEnd(text: string, at: number, fence: string): number {
+  const runs = new RegExp(`${fence}+( *(?:\\r?\\n|$))?`, "g");
+  runs.lastIndex = at;
+  const lineEnd = text.indexOf("\n", at);
+  let first = 0;
+  for (let run; (run = runs.exec(text)); ) {
+    const end = runs.lastIndex - (run[1]?.length ?? 0);
+    if (lineEnd < 0 || end <= lineEnd || run[1] !== undefined || beginsLine(text, run.index)) return end;
+    first ||= end;
+  }
+  return first || text.length;
+}
+
+function beginsLine(text: string, at: number): boolean {
+  while (text[at - 1] === " ") at--;
+  return at === 0 || text[at - 1] === "\n";
 }

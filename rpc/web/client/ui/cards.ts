@@ -66,7 +66,7 @@ class SlottedCard implements Card {
 
   update(m: Message) {
     const old = this.#message;
-    if (old?.roomId === m.roomId && old.seq === m.seq && old.data === m.data && old.text === m.text) return;
+    if (old && old.roomId === m.roomId && old.seq === m.seq && old.data === m.data && old.text === m.text) return;
     this.#message = m;
     const show = (result: unknown) => this.#message === m && this.#show(result);
     const fail = (err: unknown) => this.#message === m && this.fail(err);

@@ -31,10 +31,10 @@ export interface Run {
   text: string;
 }
 
-// Some patterns of highlight.js take quadratic time or more, so long code and
-// long lines get no colors.
+// Some patterns of highlight.js take quadratic time or more, so code gets no
+// colors if it is long, or has a long line, a long word or a long gap.
 const maxLength = 8000;
-const maxLineLength = 300;
+const tooLong = /^.{400}|\b\w{100}|\s{200}/m;
 const maxRuns = 2000;
 
 const colors: [string, RegExp][] = [
@@ -98,8 +98,7 @@ let queue: Promise<unknown> = Promise.resolve();
  * unknown or the code is too long. The page can react to input between blocks.
  */
 export async function highlight(code: string, language: string): Promise<Run[] | undefined> {
-  if (!highlighter.getLanguage(language) || code.length > maxLength) return;
-  if (code.split("\n").some((line) => line.length > maxLineLength)) return;
+  if (!highlighter.getLanguage(language) || code.length > maxLength || tooLong.test(code)) return;
   await (queue = queue.then(() => new Promise((resolve) => setTimeout(resolve))));
   const { runs } = highlighter.highlight(code, { language, ignoreIllegals: true })._emitter as RunEmitter;
   return runs.length <= maxRuns && runs.map((r) => r.text).join("") === code ? runs : undefined;

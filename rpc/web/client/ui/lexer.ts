@@ -5,9 +5,10 @@ const maxCells = 1000;
 
 // For each sign of emphasis, marked may search the rest of the paragraph. This
 // many characters take some milliseconds.
-const maxSearched = 500_000;
+const maxSearched = 200_000;
 
 const skip = () => undefined;
+const never = /(?!)/g;
 
 /**
  * ChatLexer is the lexer of marked without the rules that surprise people in a
@@ -15,7 +16,16 @@ const skip = () => undefined;
  * input, and HTML is text. It throws a RangeError if a text needs too much work.
  */
 export class ChatLexer {
-  readonly #lexer = new Lexer({ gfm: true, tokenizer: new ChatTokenizer() });
+  readonly #lexer: Lexer;
+
+  constructor() {
+    const tokenizer = new ChatTokenizer();
+    this.#lexer = new Lexer({ gfm: true, tokenizer });
+    // These patterns look ahead for links, HTML and e-mail addresses, which
+    // takes quadratic time.
+    const unused = { reflinkSearch: never, blockSkip: never, text: /^[^][^*_~\\]*/ };
+    tokenizer.rules = { ...tokenizer.rules, inline: { ...tokenizer.rules.inline, ...unused } };
+  }
 
   /** blocks returns the blocks of a text, without their inline tokens. */
   blocks(text: string): Token[] {
@@ -61,6 +71,15 @@ class ChatTokenizer extends Tokenizer {
     return lines ? this.#nest(lines.length, () => super.list(lines)) : undefined;
   }
 
+  // A numbered list continues after a line of text.
+  paragraph(src: string) {
+    const token = super.paragraph(src);
+    const end = token?.raw.search(/\n\d{1,3}[.)] +\S/) ?? -1;
+    if (end < 0) return token;
+    this.#search(token!.raw.length);
+    return super.paragraph(src.slice(0, end));
+  }
+
   table(src: string) {
     const lines = /^[^\n|]*\|.*\n[ \t|:-]+(?=\n|$)(?:\n[^\n|]*\|.*)*/.exec(src)?.[0];
     if (!lines) return;
@@ -73,7 +92,7 @@ class ChatTokenizer extends Tokenizer {
   }
 
   emStrong(src: string, masked: string, before?: string) {
-    return /^[*_]+[^\s*_]/.test(src) ? this.#nest(src.length, () => super.emStrong(src, masked, before)) : undefined;
+    return /^[*_]{1,6}[^\s*_]/.test(src) ? this.#nest(src.length, () => super.emStrong(src, masked, before)) : undefined;
   }
 
   // A single tilde means "about" or a home directory.
@@ -81,12 +100,12 @@ class ChatTokenizer extends Tokenizer {
     return src.startsWith("~~") ? this.#nest(src.length, () => super.del(src, masked, before)) : undefined;
   }
 
-  #nest<T>(length: number, lex: () => T): T | undefined {
-    this.#search(length);
+  #nest<T extends { raw: string }>(length: number, lex: () => T | undefined): T | undefined {
     if (this.#depth === maxDepth) return;
     this.#depth++;
     const token = lex();
     this.#depth--;
+    this.#search(token?.raw.length ?? length);
     return token;
   }
 

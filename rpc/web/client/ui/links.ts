@@ -27,7 +27,7 @@ export function trimAddress(address: string, before: string): string {
   address = beforeWords.exec(address)?.[0] ?? address;
   if (before === "'") address = address.split("'")[0];
   // An ID can end with an underscore, so that is only taken for emphasis.
-  const signs = `.,;:!?'~–·・\\${before === "_" ? "_" : ""}`;
+  const signs = `.,;:!?'*~–·・\\${before === "_" ? "_" : ""}`;
   let end = address.length;
   // A regular expression would take quadratic time here.
   while (end > 0 && signs.includes(address[end - 1])) end--;

@@ -23,6 +23,9 @@ export type Part =
 
 const maxParts = 1500;
 
+// A longer label could push the real target of its link out of view.
+const maxSuspectLabel = 300;
+
 /**
  * parse returns the tree of a text. A text that needs too much work or too many
  * elements is one paragraph without formatting.
@@ -48,6 +51,7 @@ const placeholder = /\ufdd0(\d*)\ufdd1/;
 const emptyPlaceholder = "\ufdd0\ufdd1";
 
 const wide = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\uff01-\uff60]`;
+const isWide = new RegExp(wide, "u");
 const sign = String.raw`(?![*_~])[\p{P}\p{S}]`;
 
 // CommonMark expects a space beside emphasis that begins or ends with
@@ -77,6 +81,7 @@ class Parser {
   }
 
   #hide(part: Part): string {
+    if (this.#hidden.length > maxParts) throw new RangeError("too many parts");
     return `\ufdd0${this.#hidden.push(part) - 1}\ufdd1`;
   }
 
@@ -92,7 +97,7 @@ class Parser {
       let part: Part;
       if ("name" in range) part = { kind: "mention", name: range.name, parts: [typed] };
       else if (range.kind === "code") part = toCode(typed, text, range.start);
-      else if (range.link) part = this.#link(range.link, inLink) ?? typed;
+      else if (range.link) part = inLink ? range.link.label : (this.#link(range.link, text.slice(range.end)) ?? typed);
       else {
         typed = trimAddress(typed, text[range.start - 1]);
         const link = inLink ? undefined : toLink(typed);
@@ -105,16 +110,18 @@ class Parser {
   }
 
   // An image is a link too, because its server would learn who reads the text.
-  #link({ label, href, title }: NonNullable<Literal["link"]>, inLink: boolean): Part | undefined {
-    if (inLink) return label;
+  #link({ label, href, title }: NonNullable<Literal["link"]>, after: string): Part | undefined {
     const parts = this.#inlines(this.#hideLiterals(label, [], true), true);
     const isAddress = !/[^\s\p{DI}\u2800]/u.test(textOf(parts));
-    const link = toLink(href, isAddress ? href : textOf(parts));
+    // What follows can complete an address: [bank](…).com
+    const ending = /^[\w.:/-]*/.exec(after.slice(0, 1000).replace(/\]\([^()]*\)|[[*_]/g, ""))![0];
+    const link = toLink(href, isAddress ? href : textOf(parts) + ending);
+    if (link?.target && label.length > maxSuspectLabel) return;
     return link && { kind: "link", ...link, title, isAddress, parts: isAddress ? [href] : parts };
   }
 
   #blocks(tokens: Token[]): Part[] {
-    return (tokens as (Tokens.Generic & { text: string })[]).flatMap((token): Part[] => {
+    return joinParagraphs(tokens).flatMap((token): Part[] => {
       switch (token.type) {
         case "space":
         case "checkbox":
@@ -126,9 +133,9 @@ class Parser {
         case "blockquote":
           return [{ kind: "quote", parts: this.#blocks(token.tokens!) }];
         case "list":
-          return [this.#list(token as unknown as Tokens.List)];
+          return [this.#list(token as Tokens.List)];
         case "table":
-          return [this.#table(token as unknown as Tokens.Table)];
+          return [this.#table(token as Tokens.Table)];
         default: {
           // Unlike text, raw has the indentation of the lines.
           const hasCheckbox = token.tokens?.[0]?.type === "checkbox";
@@ -157,7 +164,8 @@ class Parser {
   }
 
   #inlines(source: string, inLink = false): Part[] {
-    return this.#emphasis(this.#lexer.inlines(source.replace(besideWide, `$&${emptyPlaceholder}`)), inLink);
+    if (isWide.test(source)) source = source.replace(besideWide, `$&${emptyPlaceholder}`);
+    return this.#emphasis(this.#lexer.inlines(source), inLink);
   }
 
   #emphasis(tokens: Token[], inLink: boolean): Part[] {
@@ -188,6 +196,17 @@ class Parser {
   }
 }
 
+/** marked ends a paragraph before a line that only looks like a block. */
+function joinParagraphs(tokens: Tokens.Generic[]): Tokens.Generic[] {
+  const joined: Tokens.Generic[] = [];
+  for (const token of tokens) {
+    const last = joined.at(-1);
+    if (token.type === "paragraph" && last?.type === "paragraph") last.raw = `${last.raw.trimEnd()}\n${token.raw}`;
+    else joined.push(token);
+  }
+  return joined;
+}
+
 const paragraph = (parts: Part[]): Part[] => (textOf(parts).trim() ? [{ kind: "paragraph", parts }] : []);
 
 /** splitAtCode returns the paragraphs around the blocks of code in parts. */
@@ -209,7 +228,6 @@ const linkEmails = (text: string) =>
     return link ? { kind: "link", ...link, isAddress: true, parts: [s] } : s;
   });
 
-const isWide = new RegExp(wide, "u");
 const isWord = (c = "") => /[\p{sc=Latn}\p{sc=Grek}\p{sc=Cyrl}\d]/u.test(c);
 
 /**
@@ -219,7 +237,7 @@ const isWord = (c = "") => /[\p{sc=Latn}\p{sc=Grek}\p{sc=Cyrl}\d]/u.test(c);
 function isMeant(before: string, signs: string, text: string, after: string): boolean {
   const [left, first, last, right] = [before.at(-1) ?? "", text[0] ?? "", text.at(-1) ?? "", after[0]];
   const isInWord = (isWord(left) && !isWide.test(first)) || (isWord(right) && !isWide.test(last)); // 2*3*4
-  const isOperator = signs.length === 1 && /[)\]/^<>=.;-]/.test(left) && /[!-/:-@[-`{-~]/.test(first); // (a)*(b)*(c)
+  const isOperator = signs.length === 1 && /[)\]/^<>=.:;-]/.test(left) && /[!-/:-@[-`{-~]/.test(first); // (a)*(b)*(c)
   const isPattern = (signs === "*" && /^\.\w/.test(text)) || (first === "/" && last === "/"); // *.js,*.ts
   const isName = signs === "__" && /^\w+$/.test(text); // __init__
   return !isInWord && !isOperator && !isPattern && !isName && /[^ -/:-@[-`{-~]/.test(text); // *_*

@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-DDVQY2FG.js";
-import "./ui/chunk-3FHTFQMF.js";
-import "./ui/chunk-FUYZJELF.js";
+export * from "./ui/index-O5DK6FEW.js";
+import "./ui/chunk-6OC5FHZJ.js";
+import "./ui/chunk-3LRCZPQL.js";

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-NA44SUX5.js";import"./chunk-3FHTFQMF.js";import"./chunk-FUYZJELF.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

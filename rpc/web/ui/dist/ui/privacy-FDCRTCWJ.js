@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-2YPUF4ER.js";import"./chunk-MANKFGNC.js";import"./chunk-3FHTFQMF.js";import"./chunk-FUYZJELF.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
