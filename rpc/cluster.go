@@ -34,6 +34,7 @@ func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest)
 		MaxTextBytes:            state.MaxText,
 		MaxAttachments:          state.MaxAttachments,
 		StoresFiles:             s.options.Bucket.Exists() == nil,
+		HostAccounts:            s.options.Authenticator != nil,
 	}
 	return resp, s.withView(func(v *state.View) (err error) {
 		resp.Settings, err = s.readSettings(v)

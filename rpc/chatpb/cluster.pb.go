@@ -286,7 +286,10 @@ type GetSettingsResponse struct {
 	MaxAttachments int32 `protobuf:"varint,4,opt,name=max_attachments,json=maxAttachments,proto3" json:"max_attachments,omitempty"`
 	// Whether the answering node has a bucket. Without one, uploads fail with
 	// NO_BUCKET.
-	StoresFiles   bool `protobuf:"varint,5,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
+	StoresFiles bool `protobuf:"varint,5,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
+	// Whether the host program authenticates the users. Register, Login and
+	// CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
+	HostAccounts  bool `protobuf:"varint,6,opt,name=host_accounts,json=hostAccounts,proto3" json:"host_accounts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -352,6 +355,13 @@ func (x *GetSettingsResponse) GetMaxAttachments() int32 {
 func (x *GetSettingsResponse) GetStoresFiles() bool {
 	if x != nil {
 		return x.StoresFiles
+	}
+	return false
+}
+
+func (x *GetSettingsResponse) GetHostAccounts() bool {
+	if x != nil {
+		return x.HostAccounts
 	}
 	return false
 }
@@ -603,13 +613,14 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\aservers\x18\b \x03(\v2\x0f.chat.v1.ServerR\aservers\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
-	"\x12GetSettingsRequest\"\xf2\x01\n" +
+	"\x12GetSettingsRequest\"\x97\x02\n" +
 	"\x13GetSettingsResponse\x12-\n" +
 	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\x12:\n" +
 	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\x12$\n" +
 	"\x0emax_text_bytes\x18\x03 \x01(\x05R\fmaxTextBytes\x12'\n" +
 	"\x0fmax_attachments\x18\x04 \x01(\x05R\x0emaxAttachments\x12!\n" +
-	"\fstores_files\x18\x05 \x01(\bR\vstoresFiles\"\xf7\x03\n" +
+	"\fstores_files\x18\x05 \x01(\bR\vstoresFiles\x12#\n" +
+	"\rhost_accounts\x18\x06 \x01(\bR\fhostAccounts\"\xf7\x03\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +

@@ -2425,6 +2425,11 @@ definitions:
         description: |-
           Whether the answering node has a bucket. Without one, uploads fail with
           NO_BUCKET.
+      hostAccounts:
+        type: boolean
+        description: |-
+          Whether the host program authenticates the users. Register, Login and
+          CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
   GetStatusRequest:
     type: object
   GetStatusResponse:

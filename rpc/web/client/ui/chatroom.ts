@@ -1,11 +1,9 @@
-import { reason, type Mirror } from "chat-client";
+import type { Mirror } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
-import { keyed } from "lit/directives/keyed.js";
 import { roomOf } from "./conversation.ts";
 import { define, PublicElement, type Place } from "./element.ts";
-import { explain } from "./errors.ts";
 import { t } from "./locale.ts";
-import { noticeStyles, renderNotice, renderRefusal, renderWaiting } from "./notice.ts";
+import { noticeStyles, renderClosed, renderNotice, renderRefusal, renderWaiting } from "./notice.ts";
 import { session } from "./session.ts";
 import { theme } from "./theme.ts";
 
@@ -44,6 +42,14 @@ export class ChatRoom extends PublicElement {
   #place?: Place;
   #mirror?: Mirror;
 
+  /** open sets room, and jumps to the message seq if that is set. */
+  async open(room: string, seq?: bigint) {
+    this.room = room;
+    await this.updateComplete;
+    this.#place = { key: room, seq };
+    this.requestUpdate();
+  }
+
   protected willUpdate(changed: PropertyValues) {
     const mirror = session.state === "open" ? session.mirror : undefined;
     if (changed.has("key") || changed.has("room") || mirror !== this.#mirror) this.#lookup = this.#place = undefined;
@@ -62,7 +68,7 @@ export class ChatRoom extends PublicElement {
 
   protected content() {
     const mirror = this.#mirror;
-    if (!mirror || mirror.state === "ended") return renderClosed(mirror);
+    if (!mirror) return renderClosed();
     const home = this.room || this.#lookup?.id;
     if (!this.key && !home) return renderNotice("thread", t("chooseConversation"));
     if (this.#lookup?.error) return renderRefusal(this.#lookup.error, () => ((this.#lookup = undefined), this.requestUpdate()));
@@ -70,22 +76,11 @@ export class ChatRoom extends PublicElement {
     // A search result or a member can lead to another room, with a way back.
     const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };
     const go = (e: CustomEvent<Place>) => ((this.#place = e.detail), this.requestUpdate());
-    return keyed(
-      mirror,
-      html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)} @navigate=${go}
-        ></chat-conversation>`,
-    );
+    return html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)} @navigate=${go}
+      ></chat-conversation>`;
   }
 }
 define("chat-room", ChatRoom);
-
-/** renderClosed says why there is no session. */
-function renderClosed(mirror?: Mirror) {
-  if (mirror) return renderNotice("lock", explain(mirror.error));
-  if (session.state === "starting") return renderWaiting(session.error);
-  const isPlain = !session.error || reason(session.error) === "UNAUTHENTICATED";
-  return renderNotice("lock", isPlain ? t("logInToChat") : explain(session.error));
-}
 
 declare global {
   interface HTMLElementTagNameMap {

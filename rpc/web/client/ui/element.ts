@@ -1,4 +1,5 @@
 import { html, LitElement, nothing, type CSSResult, type CSSResultGroup, type CSSResultOrNative } from "lit";
+import { keyed } from "lit/directives/keyed.js";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
 import { theme } from "./theme.ts";
@@ -87,7 +88,11 @@ export abstract class PublicElement extends ChatElement {
   protected render() {
     // The language decides the direction only if the page does not.
     const direction = this.closest("[dir]") ? nothing : locale.direction;
-    return html`<div class="frame" part="frame" lang=${locale.language} dir=${direction}>${this.content()}</div>`;
+    // Nothing of one session, not even an open dialog, may stay for the next.
+    return keyed(
+      session.state === "open" && session.mirror,
+      html`<div class="frame" part="frame" lang=${locale.language} dir=${direction}>${this.content()}</div>`,
+    );
   }
 
   /** content returns everything that the element shows. */

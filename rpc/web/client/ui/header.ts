@@ -1,4 +1,4 @@
-import { isFollowed, NotificationLevel, RoomKind, type MirroredRoom, type Room } from "chat-client";
+import { isFollowed, NotificationLevel, type MirroredRoom, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { onDemand, showError } from "./dialog.ts";
 import { navigate } from "./element.ts";
@@ -7,7 +7,7 @@ import { t } from "./locale.ts";
 import { openMenu } from "./menu.ts";
 import { isMuted, notificationItems } from "./notifications.ts";
 import { isolate, presenceText, renderName } from "./person.ts";
-import { isDirect, renderSign, title } from "./room.ts";
+import { isDirect, renderSign, title, uniqueName } from "./room.ts";
 import { session } from "./session.ts";
 
 export const headerStyles = css`
@@ -51,10 +51,6 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
     ${iconButton(isMuted(room) ? "muted" : "bell", t("notifications"), (b) => openMenu(b, notificationItems(b, room)))}
   </header>`;
 }
-
-/** Anybody can give any title to a public room, but its name is unique. */
-const uniqueName = ({ kind, name, displayName }: Room) =>
-  kind === RoomKind.PUBLIC && displayName && displayName.toLowerCase() !== name ? `#${name}` : "";
 
 /** renderThreadHeader shows the buttons above a thread of a room. */
 export function renderThreadHeader({ key, room: thread }: MirroredRoom, room: Room) {

@@ -29,8 +29,18 @@ export const renderNotice = (sign: Icon, text: string, retry?: () => void) =>
   }</div>`;
 
 /** renderWaiting says why the wait goes on, if that is known. */
-export const renderWaiting = (error?: unknown) =>
-  html`<div class="vacant waiting" part="notice" role="status"><p>${error ? explain(error) : t("loading")}</p></div>`;
+export function renderWaiting(error?: unknown) {
+  const text = error ? explain(error) : t(session.isUnreachable ? "keepsTrying" : "loading");
+  return html`<div class="vacant waiting" part="notice" role="status"><p>${text}</p></div>`;
+}
+
+/** renderClosed says why the session is not open. */
+export function renderClosed() {
+  const { state, error, needsLogin, reconnect } = session;
+  if (state === "starting") return renderWaiting();
+  const text = !error || reason(error) === "UNAUTHENTICATED" ? t("logInToChat") : explain(error);
+  return renderNotice("lock", text, error && !needsLogin ? reconnect : undefined);
+}
 
 /**
  * renderRefusal says why a room cannot be opened. The cluster does not tell a

@@ -1,7 +1,7 @@
-import { MemberRole, RoomKind, type Room } from "chat-client";
-import { html } from "lit";
+import { MemberRole, reason, RoomKind, type Room } from "chat-client";
+import { html, nothing } from "lit";
 import { icon } from "./icons.ts";
-import { nameText, renderAvatar, shortName } from "./person.ts";
+import { nameText, renderAvatar, renderName, shortName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
@@ -11,6 +11,20 @@ export const title = (room: Room) => (isDirect(room) ? nameText(room.peer) : roo
 
 /** shortTitle is like title, but has only one name for a direct room. */
 export const shortTitle = (room: Room) => (isDirect(room) ? shortName(room.peer) : title(room));
+
+/**
+ * uniqueName returns a text such as "#lobby" for a public room, because anybody
+ * can give any title to one. It returns "" if the title reads like the name.
+ */
+export const uniqueName = (room: Room) =>
+  room.kind === RoomKind.PUBLIC && title(room).toLowerCase().replaceAll(" ", "-") !== room.name ? `#${room.name}` : "";
+
+/** renderTitle shows the title of a room, and its unique name. */
+export function renderTitle(room: Room) {
+  if (isDirect(room)) return renderName(room.peer);
+  const unique = uniqueName(room) ? html` <bdi class="unique">${uniqueName(room)}</bdi>` : nothing;
+  return html`<span class="person" part="name"><bdi>${title(room)}</bdi>${unique}</span>`;
+}
 
 /** renderSign shows the avatar of a direct room, or the kind of another. */
 export function renderSign(room: Room) {
@@ -59,4 +73,38 @@ export function may(room: Room, action: keyof typeof defaultRoles | "threadReply
 export function maySend(key: string): boolean {
   const room = parentRoom(key);
   return !!room && may(room, room.id === key ? "send" : "threadReply") && !session.mirror.blocked.includes(room.peer);
+}
+
+/**
+ * withRoomName gives a room any title. It passes the title as the display name
+ * to a call that creates or renames the room, together with a name that it
+ * derives from the title. Only the nodes know which names are valid and free,
+ * so it repeats the call with other names while they refuse the name.
+ */
+export async function withRoomName<T>(
+  title: string,
+  call: (names: { name: string; displayName: string }) => Promise<T>,
+): Promise<T> {
+  const plain = title.normalize("NFKC").toLowerCase().replace(/['’\p{Default_Ignorable_Code_Point}]/gu, "");
+  const words = plain.match(/[\p{L}\p{Nd}][\p{L}\p{Nd}\p{Mn}\p{Mc}]*/gu) ?? [];
+  // A name cannot mix directions, but a single word rarely does.
+  const stems = [...new Set([words.join("-"), words.find((word) => /^\p{L}/u.test(word)), "room"])].filter(Boolean);
+  for (let i = 0, taken = words.length ? 0 : 1; ; ) {
+    // Random digits find a free name however many rooms have this title.
+    const suffix = taken ? `-${Math.floor(10 ** (taken + 1) * (1 + 9 * Math.random()))}` : "";
+    const name = shorten(stems[i]!) + suffix;
+    try {
+      return await call({ name, displayName: name === title ? "" : title });
+    } catch (err) {
+      if (reason(err) === "NAME_TAKEN" && taken < 5) taken++;
+      else if (reason(err) !== "INVALID" || ++i === stems.length) throw err;
+      else taken = 1; // one word of a title must not take a good name
+    }
+  }
+}
+
+/** shorten leaves room for a suffix in the 64 bytes of a name. */
+function shorten(name: string): string {
+  const { read } = new TextEncoder().encodeInto(name, new Uint8Array(56));
+  return name.slice(0, read).replace(/-$/, "");
 }

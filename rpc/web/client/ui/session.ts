@@ -1,8 +1,21 @@
-import { Client, Mirror, reason, type Options, type Settings } from "chat-client";
-import { localStore, type Store } from "./storage.ts";
+import { Client, Mirror, reason, retryable, type Account, type Options, type Settings } from "chat-client";
+import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin, type Store } from "./storage.ts";
 
-/** Configuration says how the elements of a page reach the chat. */
+/**
+ * Configuration says how the elements of a page reach the chat. With user or
+ * token, the host program is in charge of the login. Without them, the elements
+ * use the last login of <chat-app> in this browser, or else the cookies.
+ */
 export interface Configuration extends Options {}
+
+/** The milliseconds after which the elements report a slow start. */
+const patience = 4000;
+
+/** The milliseconds after which a call of the client has ended in any case. */
+const maxCallTime = 35_000;
+
+/** The channel on which the tabs tell each other who has logged out. */
+const logoutChannel = "chat logout";
 
 /**
  * Session is the connection that all elements of a page share. It starts when
@@ -12,6 +25,7 @@ class Session {
   /**
    * The state is "starting" until the user is known. {@link mirror} exists only
    * while the state is "open", and Mirror.state then describes the connection.
+   * The state is "loggedOut" without a user, and after a lasting refusal.
    */
   state: "starting" | "open" | "loggedOut" = "starting";
 
@@ -43,6 +57,33 @@ class Session {
   #listeners = new Set<() => void>();
   #isStarted = false;
   #isPlanned = false;
+  #isLate = false;
+  #hasHostAccounts = false;
+  #closed = new AbortController(); // ends the work of the last #connect
+  #token = ""; // of the stored login that this tab uses
+  #logouts?: BroadcastChannel;
+
+  /** The texts of a session that has ended without a logout; see #end. */
+  #rescued?: { user: string; texts: [string, string][] };
+
+  /** Whether the user has logged in with <chat-app>, and not with the host. */
+  get hasOwnLogin(): boolean {
+    return this.#token !== "";
+  }
+
+  /** Whether a form to log in is the way to an open session. */
+  get needsLogin(): boolean {
+    return this.state === "loggedOut" && this.#usesLogins && !this.#token && !!this.settings && !this.#hasHostAccounts;
+  }
+
+  /** Whether the start takes unusually long. The session keeps trying. */
+  get isUnreachable(): boolean {
+    return this.#isLate && (this.state === "starting" || (this.state === "open" && this.mirror.state === "loading"));
+  }
+
+  get #usesLogins() {
+    return !this.#configuration.user && !this.#configuration.token;
+  }
 
   /**
    * subscribe calls the listener after changes of the session or its mirror, at
@@ -71,48 +112,186 @@ class Session {
 
   configure(configuration: Configuration) {
     this.#configuration = configuration;
-    if (this.#isStarted) void this.#connect();
+    if (this.#isStarted) this.reconnect();
+  }
+
+  /** reconnect starts the session again, for example after a refusal. */
+  readonly reconnect = () => void this.#connect();
+
+  /**
+   * logIn opens the session in all tabs. start receives a new client, and calls
+   * its method login or loginAsGuest.
+   */
+  async logIn(start: (client: Client) => Promise<Account>) {
+    const client = new Client(this.#configuration);
+    const { name: user } = await start(client);
+    const previous = readLogin();
+    if (previous && previous.user !== user) takeTexts(previous.user);
+    writeLogin({ user, token: client.token });
+    await this.#connect();
+  }
+
+  /**
+   * replaceToken runs a call that replaces the token of the client. The nodes
+   * may refuse the old token in other tabs before this tab has the new one. So
+   * the stored login first tells those tabs to wait.
+   */
+  async replaceToken(call: () => Promise<unknown>) {
+    const { client, user } = this;
+    writeLogin({ user, token: this.#token, replacedUntil: Date.now() + maxCallTime });
+    try {
+      await call();
+    } finally {
+      if (client === this.client && readLogin()?.token === this.#token) {
+        writeLogin({ user, token: (this.#token = client.token) });
+        if (this.state !== "open") this.reconnect();
+        this.notify();
+      }
+    }
+  }
+
+  /** logOut is described at the function {@link logout}. */
+  async logOut() {
+    const login = this.#usesLogins ? readLogin() : undefined;
+    const user = login?.user || this.user || this.#configuration.user || "";
+    if (login) writeLogin();
+    this.#forget(user);
+    const channel = this.#logouts ?? new BroadcastChannel(logoutChannel);
+    channel.postMessage(user);
+    if (!this.#logouts) channel.close();
+    // If the call fails, the session expires by itself.
+    if (login) await new Client({ ...this.#configuration, token: login.token }).logout().catch(() => {});
   }
 
   #start() {
     this.#isStarted = true;
     // The script that has imported the elements may be about to call configure.
-    setTimeout(() => this.client || this.#connect());
+    setTimeout(() => this.#closed.signal.aborted || this.client || this.#connect());
     document.addEventListener("visibilitychange", () => {
       this.#flush(); // a hidden page gets no frames
+      if (document.hidden || !this.client) return;
+      this.#followLogin(); // a frozen page gets no events
+      // The user may have logged in to the host program in another tab.
+      if (this.state === "loggedOut" && this.error && !this.needsLogin) this.reconnect();
       // No event reports a change of the settings.
-      if (!document.hidden && this.client) void this.#loadSettings();
+      else void this.#loadSettings();
     });
+    addEventListener("storage", ({ key }) => (key === loginKey || key === null) && this.#followLogin());
+    this.#logouts = new BroadcastChannel(logoutChannel);
+    this.#logouts.onmessage = ({ data: user }) => {
+      if (this.#token && readLogin()) this.#followLogin(); // which may be a newer login
+      else if (!user || user === this.user) this.#forget(user);
+    };
   }
 
   async #connect() {
-    this.mirror?.close();
-    this.state = "starting";
-    this.notify();
-    const client = (this.client = new Client(this.#configuration));
-    void this.#loadSettings();
+    this.#close("starting");
+    const { signal } = (this.#closed = new AbortController());
+    const login = this.#usesLogins ? readLogin() : undefined;
+    this.#token = login?.token ?? "";
+    this.#isLate = false;
+    setTimeout(() => signal.aborted || ((this.#isLate = true), this.notify()), patience);
     try {
-      const user = this.#configuration.user ?? (await client.accounts.getOwnAccount({})).account!.name;
-      if (client !== this.client) return;
-      this.user = user;
-      this.storage = localStore(user);
-      this.mirror = new Mirror(client, { user, storage: this.storage });
-      this.mirror.subscribe(this.notify);
-      this.state = "open";
+      this.client = new Client(login ? { ...this.#configuration, token: login.token } : this.#configuration);
+      void this.#loadSettings();
+      const user = login?.user || this.#configuration.user || (await this.#identify(signal));
+      if (signal.aborted) return;
+      if (user) this.#open(user, signal);
+      else this.#close("loggedOut");
     } catch (err) {
-      if (client !== this.client) return;
-      this.error = err;
-      if (reason(err) === "UNAUTHENTICATED") this.state = "loggedOut";
+      if (!signal.aborted) this.#close("loggedOut", err);
     }
+  }
+
+  /** #identify asks whom the cookies or the token authenticate, if anybody. */
+  async #identify(signal: AbortSignal): Promise<string> {
+    for (;;) {
+      try {
+        return (await this.client.accounts.getOwnAccount({}, { signal })).account!.name;
+      } catch (err) {
+        if (reason(err) === "UNAUTHENTICATED") {
+          if (!this.settings) await this.#loadSettings();
+          if (this.#usesLogins && this.settings && !this.#hasHostAccounts) return "";
+        }
+        if (!retryable(err)) throw err;
+        await new Promise((resolve) => setTimeout(resolve, 1000));
+      }
+    }
+  }
+
+  #open(user: string, signal: AbortSignal) {
+    this.user = user;
+    this.storage = localStore(user, signal);
+    if (this.#rescued?.user === user) for (const [key, text] of this.#rescued.texts) this.storage.setItem(key, text);
+    this.#rescued = undefined;
+    const mirror = (this.mirror = new Mirror(this.client, { user, storage: this.storage }));
+    mirror.subscribe(() => (mirror.state === "ended" && !signal.aborted ? this.#end(mirror.error) : this.notify()));
+    this.state = "open";
+    this.notify();
+  }
+
+  /**
+   * #end handles the end of the mirror.
+   *
+   * The nodes do not say whether a session has expired, or whether its user has
+   * ended it because the device is lost. So the drafts leave the storage in
+   * both cases, but this tab keeps them in memory for the next login of the
+   * same user. The drafts of a user of the host program stay, because its login
+   * usually loads another page.
+   */
+  #end(err: unknown) {
+    this.#close("loggedOut", err);
+    if (!this.#token || !["UNAUTHENTICATED", "ACCOUNT_DISABLED"].includes(reason(err))) return;
+    const login = readLogin();
+    if (login?.token !== this.#token) return this.#followLogin();
+    const wait = Math.min((login.replacedUntil ?? 0) - Date.now(), maxCallTime);
+    if (wait > 0) {
+      this.#close("starting");
+      const closed = this.#closed;
+      return void setTimeout(() => closed === this.#closed && this.reconnect(), wait);
+    }
+    this.#rescued = { user: this.user, texts: takeTexts(this.user) };
+    this.#token = "";
+    writeLogin();
+  }
+
+  /** #followLogin adopts what another tab has done to the stored login. */
+  #followLogin() {
+    if (!this.#usesLogins || !this.client) return;
+    const login = readLogin();
+    if ((login?.token ?? "") === this.#token) return;
+    // This tab may have written a draft since the other tab removed them.
+    if (this.#token && login?.user !== this.user) this.#forget(this.user);
+    if (login) this.reconnect();
+  }
+
+  /** #forget ends the session, and removes the texts of a user, or of all. */
+  #forget(user: string) {
+    this.#close("loggedOut");
+    if (user) takeTexts(user);
+    else removeAllTexts();
+    this.#token = "";
+    this.#rescued = undefined;
+  }
+
+  #close(state: "starting" | "loggedOut", error?: unknown) {
+    this.#closed.abort();
+    this.mirror?.close();
+    this.state = state;
+    this.error = error;
     this.notify();
   }
 
   async #loadSettings() {
-    const response = await this.client.cluster.getSettings({}).catch(() => undefined);
-    if (!response) return;
+    const { client } = this;
+    const response = await client.cluster.getSettings({}).catch((err) => {
+      if (retryable(err) && !this.settings) setTimeout(() => client === this.client && this.#loadSettings(), 1000);
+    });
+    if (!response || client !== this.client) return;
     this.settings = response.settings;
     this.limits = response;
     this.hostStartsConversations = response.hostStartsConversations;
+    this.#hasHostAccounts = response.hostAccounts;
     this.notify();
   }
 }
@@ -125,3 +304,14 @@ export const session = new Session();
  * call /chat with the cookies of the page. A later call replaces the session.
  */
 export const configure = (configuration: Configuration) => session.configure(configuration);
+
+/**
+ * logout closes the chat in all tabs of the user, and removes the drafts and
+ * the unsent messages from this browser. It has done that when it returns its
+ * promise. Call it when a user logs out of the host program. On a page that
+ * does not know the user, it applies to all users of the browser.
+ *
+ * After a login with <chat-app>, it also removes the token and ends the session
+ * in the cluster. The promise waits up to 30 seconds for that, and never fails.
+ */
+export const logout = (): Promise<void> => session.logOut();

@@ -2,30 +2,75 @@
 export interface Store extends Pick<Storage, "getItem" | "setItem" | "removeItem"> {
   /** keys returns the keys of all texts. */
   keys(): string[];
-
-  /** clear removes all texts. */
-  clear(): void;
 }
 
 /**
  * localStore returns the part of localStorage that belongs to a user. If the
  * browser forbids the storage or if it is full, the store loses the texts, and
  * throws no error.
+ *
+ * A timer may write a draft after the logout has removed it. So the store
+ * changes nothing after the signal has aborted.
  */
-export function localStore(user: string): Store {
+export function localStore(user: string, signal?: AbortSignal): Store {
   const prefix = `chat ${encodeURIComponent(user)} `;
-  const store: Store = {
+  const change = (access: () => void) => void (signal?.aborted || attempt(access));
+  return {
     getItem: (key) => attempt(() => localStorage.getItem(prefix + key)) ?? null,
-    setItem: (key, text) => attempt(() => localStorage.setItem(prefix + key, text)),
-    removeItem: (key) => attempt(() => localStorage.removeItem(prefix + key)),
-    keys: () =>
-      (attempt(() => Object.keys(localStorage)) ?? [])
-        .filter((key) => key.startsWith(prefix))
-        .map((key) => key.slice(prefix.length)),
-    clear: () => store.keys().forEach(store.removeItem),
+    setItem: (key, text) => change(() => localStorage.setItem(prefix + key, text)),
+    removeItem: (key) => change(() => localStorage.removeItem(prefix + key)),
+    keys: () => allKeys().flatMap((key) => (key.startsWith(prefix) ? key.slice(prefix.length) : [])),
   };
-  return store;
 }
+
+/** takeTexts removes the texts of a user, and returns them with their keys. */
+export function takeTexts(user: string): [string, string][] {
+  const store = localStore(user);
+  return store.keys().map((key) => {
+    const text = store.getItem(key) ?? "";
+    store.removeItem(key);
+    return [key, text];
+  });
+}
+
+/** removeAllTexts removes the texts of all users. */
+export function removeAllTexts() {
+  for (const key of allKeys()) if (/^chat \S+ /.test(key)) localStorage.removeItem(key);
+}
+
+/** Login is the session of a user who has logged in with <chat-app>. */
+export interface Login {
+  user: string;
+  token: string;
+
+  /** The time, as in Date.now, until which a tab may replace the token. */
+  replacedUntil?: number;
+}
+
+export const loginKey = "chat session";
+
+/** If localStorage refuses the login, it lasts as long as the page. */
+let unstoredLogin: Login | undefined;
+
+export function readLogin(): Login | undefined {
+  const login = unstoredLogin ?? attempt(() => JSON.parse(localStorage.getItem(loginKey)!));
+  return typeof login?.user === "string" && typeof login.token === "string" ? login : undefined;
+}
+
+/** writeLogin replaces the login, or removes it. */
+export function writeLogin(login?: Login) {
+  unstoredLogin = login;
+  attempt(() => {
+    try {
+      if (login) localStorage.setItem(loginKey, JSON.stringify(login));
+      unstoredLogin = undefined;
+    } finally {
+      if (!login || unstoredLogin) localStorage.removeItem(loginKey);
+    }
+  });
+}
+
+const allKeys = () => attempt(() => Object.keys(localStorage)) ?? [];
 
 function attempt<T>(access: () => T): T | undefined {
   try {

@@ -8,6 +8,8 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-O5DK6FEW.js";
-import "./ui/chunk-6OC5FHZJ.js";
-import "./ui/chunk-3LRCZPQL.js";
+export * from "./ui/index-T5UIEHW7.js";
+import "./ui/chunk-MLT4PXWF.js";
+import "./ui/chunk-4KXCN77X.js";
+import "./ui/chunk-FVMQYXHO.js";
+import "./ui/chunk-MBLODMKK.js";

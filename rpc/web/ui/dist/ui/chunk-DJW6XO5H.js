@@ -1,4 +1,4 @@
-import{a as q,e as E}from"./chunk-3D3LHQRS.js";import{F as M,a as v,f as k,h as R,i as $,k as w,o as j,s as T}from"./chunk-6OC5FHZJ.js";import{c as x,d as r,f as c,i as m,m as d,r as b,v as y}from"./chunk-3LRCZPQL.js";import{timestampDate as D}from"../client.js";var[C,O]=[240,40],[u,S,I]=["\uFDD0","\uFDD1",/[\ufdd0\ufdd1]/g],B=class extends y{static styles=[E,x`
+import{a as q,e as E}from"./chunk-HLHHTFID.js";import{D as M,a as v,f as k,h as R,i as $,k as w,o as j,s as T}from"./chunk-MLT4PXWF.js";import{a as x,b as r,d as c,q as y}from"./chunk-FVMQYXHO.js";import{c as m,i as d,n as b}from"./chunk-MBLODMKK.js";import{timestampDate as D}from"../client.js";var[C,O]=[240,40],[u,S,I]=["\uFDD0","\uFDD1",/[\ufdd0\ufdd1]/g],B=class extends y{static styles=[E,x`
       chat-panel .results { padding: 4px 8px 0; }
       chat-panel .results > li {
         position: relative; display: grid; grid-template-columns: auto minmax(0, 1fr) auto; align-items: start;

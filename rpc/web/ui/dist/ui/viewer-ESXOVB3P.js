@@ -1,4 +1,4 @@
-import{B as c,C as x,D as $,a as w,b as r,c as b,d as h}from"./chunk-6OC5FHZJ.js";import{A as f,B as v,c as u,d as s,f as a,m as o,t as m,v as p,y as g}from"./chunk-3LRCZPQL.js";import{isStoredFile as Z}from"../client.js";var z=50;function q(d,t,e){let i=g(d);i.querySelector("chat-viewer")||i.append(Object.assign(document.createElement("chat-viewer"),{photos:t,index:e}))}var l=class extends p{static properties={index:{state:!0},status:{state:!0},isZoomed:{state:!0}};static styles=u`
+import{K as c,L as x,M as $,a as b,b as r,c as h}from"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import{a as u,b as s,d as a,o as m,q as g,t as f,v,w}from"./chunk-FVMQYXHO.js";import{i as o,p}from"./chunk-MBLODMKK.js";import{isStoredFile as Z}from"../client.js";var z=50;function q(d,t,e){let i=f(d);i.querySelector("chat-viewer")||i.append(Object.assign(document.createElement("chat-viewer"),{photos:t,index:e}))}var l=class extends g{static properties={index:{state:!0},status:{state:!0},isZoomed:{state:!0}};static styles=u`
     chat-viewer dialog[open] {
       display: flex; flex-direction: column; width: 100%; max-width: none; height: 100%; max-height: none;
       margin: 0; padding: 0; border: 0; color-scheme: dark; background: var(--paper); color: var(--ink);
@@ -33,17 +33,17 @@ import{B as c,C as x,D as $,a as w,b as r,c as b,d as h}from"./chunk-6OC5FHZJ.js
           ${x(t)}
           <small>
             ${i>1?s`<bdi>${o("photoNumber",{number:this.index+1,count:i})}</bdi>`:a}
-            <bdi>${m(t.sizeBytes)}</bdi>
+            <bdi>${p(t.sizeBytes)}</bdi>
           </small>
         </div>
         <button type="button" class="icon" title=${o("zoomPhoto")} aria-label=${o("zoomPhoto")}
-          aria-pressed=${!!this.isZoomed} @click=${()=>this.#a()}>${w("search")}</button>
+          aria-pressed=${!!this.isZoomed} @click=${()=>this.#a()}>${b("search")}</button>
         ${r("download",o("saveFile",{name:e}),()=>$(this,t))}
         ${r("close",o("close"),()=>this.#i.close())}
       </div>
       <div class="stage ${this.isZoomed?"zoomed":""}" tabindex=${this.isZoomed?0:-1} autofocus
         @click=${this.#h} @touchstart=${this.#l} @touchend=${this.#d}>
-        ${b(this.index,this.#r(t))}
+        ${m(this.index,this.#r(t))}
       </div>
       <div class="turn" ?hidden=${i<2}>
         ${r("back",o("previousPhoto"),()=>this.#o(-1))}
@@ -51,4 +51,4 @@ import{B as c,C as x,D as $,a as w,b as r,c as b,d as h}from"./chunk-6OC5FHZJ.js
       </div>
       <div class="notice" role="status">${this.#n()}</div>
     </dialog>`}#r(t){let{index:e}=this,i=T=>()=>e===this.index&&(this.status=T),n=s`<img class="preview" alt="" ${h(t.thumbnailUri)} />`,y=s`<img class="original" alt=${c(t)} ?hidden=${this.status!=="shown"}
-      @load=${i("shown")} ${h(t.uri,i("failed"))} />`,k=this.status!=="shown"&&Z(t.thumbnailUri);return s`${k?n:a}${this.status==="failed"?a:y}`}#n(){if(this.status!=="failed")return this.status==="loading"?o("loading"):a;let t=()=>{this.status="loading",this.#e.focus()};return s`${o("viewerFailed")}<button type="button" class="button" @click=${t}>${o("retry")}</button>`}get#e(){return this.querySelector(".stage")}#o(t){this.photos.length<2||(this.status==="failed"&&this.#e.focus(),this.index=(this.index+t+this.photos.length)%this.photos.length,this.status="loading",this.isZoomed=!1)}#s(t){this.#o(this.matches(":dir(rtl)")?-t:t)}async#a(t=.5,e=.5){this.isZoomed=!this.isZoomed&&this.status==="shown",await this.updateComplete;let i=this.#e,n=(this.matches(":dir(rtl)")?t-1:t)*(i.scrollWidth-i.clientWidth);i.scrollTo(n,e*(i.scrollHeight-i.clientHeight)),this.isZoomed&&i.focus()}#h(t){let e=t.target;e===this.#e?this.#i.close():this.#a(t.offsetX/e.offsetWidth,t.offsetY/e.offsetHeight)}#c(t){if(v(t))return;t.stopPropagation();let e={ArrowLeft:-1,ArrowRight:1}[t.key];e&&!this.isZoomed&&!t.altKey&&!t.metaKey&&this.#s(e)}#l({touches:t}){let e=t.length===1&&!this.isZoomed&&(visualViewport?.scale??1)<1.05;this.#t=e?t[0]:void 0}#d({changedTouches:[t]}){if(!this.#t)return;let[e,i]=[this.#t.clientX-t.clientX,this.#t.clientY-t.clientY];Math.abs(e)>Math.max(z,Math.abs(i))&&this.#s(Math.sign(e))}};f("chat-viewer",l);export{q as showViewer};
+      @load=${i("shown")} ${h(t.uri,i("failed"))} />`,k=this.status!=="shown"&&Z(t.thumbnailUri);return s`${k?n:a}${this.status==="failed"?a:y}`}#n(){if(this.status!=="failed")return this.status==="loading"?o("loading"):a;let t=()=>{this.status="loading",this.#e.focus()};return s`${o("viewerFailed")}<button type="button" class="button" @click=${t}>${o("retry")}</button>`}get#e(){return this.querySelector(".stage")}#o(t){this.photos.length<2||(this.status==="failed"&&this.#e.focus(),this.index=(this.index+t+this.photos.length)%this.photos.length,this.status="loading",this.isZoomed=!1)}#s(t){this.#o(this.matches(":dir(rtl)")?-t:t)}async#a(t=.5,e=.5){this.isZoomed=!this.isZoomed&&this.status==="shown",await this.updateComplete;let i=this.#e,n=(this.matches(":dir(rtl)")?t-1:t)*(i.scrollWidth-i.clientWidth);i.scrollTo(n,e*(i.scrollHeight-i.clientHeight)),this.isZoomed&&i.focus()}#h(t){let e=t.target;e===this.#e?this.#i.close():this.#a(t.offsetX/e.offsetWidth,t.offsetY/e.offsetHeight)}#c(t){if(w(t))return;t.stopPropagation();let e={ArrowLeft:-1,ArrowRight:1}[t.key];e&&!this.isZoomed&&!t.altKey&&!t.metaKey&&this.#s(e)}#l({touches:t}){let e=t.length===1&&!this.isZoomed&&(visualViewport?.scale??1)<1.05;this.#t=e?t[0]:void 0}#d({changedTouches:[t]}){if(!this.#t)return;let[e,i]=[this.#t.clientX-t.clientX,this.#t.clientY-t.clientY];Math.abs(e)>Math.max(z,Math.abs(i))&&this.#s(Math.sign(e))}};v("chat-viewer",l);export{q as showViewer};

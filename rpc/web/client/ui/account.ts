@@ -1,0 +1,109 @@
+import { AccountKind } from "chat-client";
+import type { ChatApp } from "./chatapp.ts";
+import { ask, onDemand, showError, type Field } from "./dialog.ts";
+import { t } from "./locale.ts";
+import { openMenu, separator } from "./menu.ts";
+import { session } from "./session.ts";
+import { showSessions } from "./sessions.ts";
+
+/** The milliseconds for which a logout waits for ChatApp.beforeLogout. */
+const hookTimeout = 3000;
+
+/**
+ * openAccountMenu shows the menu of the user. The host program manages the
+ * login and the account of its own users, so their menu has fewer items.
+ */
+export function openAccountMenu(from: HTMLElement, app: ChatApp) {
+  const { mirror, user, hasOwnLogin } = session;
+  const account = mirror.profile(user);
+  const hasPassword = hasOwnLogin && !!account && account.kind !== AccountKind.GUEST;
+  const mayChangePicture = account && !account.avatarFromHost;
+  const privacy = (name: "editProfile" | "showBlocked" | "downloadData") => () =>
+    onDemand(from, import("./privacy.ts"), (m) => m[name](from));
+  const removePicture = () =>
+    session.client.accounts.updateAccount({ avatarUri: "" }).catch((err) => showError(from, err));
+  openMenu(from, [
+    { label: t("menuSaved"), run: () => onDemand(from, import("./collection.ts"), (m) => m.showSaved(from)) },
+    account && { label: t("menuProfile"), run: privacy("editProfile") },
+    mayChangePicture && session.limits?.storesFiles && { label: t("changePicture"), run: () => choosePicture(from) },
+    mayChangePicture && account.avatarUri && { label: t("removePicture"), run: removePicture },
+    { label: t("menuBlocked"), run: privacy("showBlocked") },
+    { label: t("menuDownload"), run: privacy("downloadData") },
+    ...(app.menuItems?.() ?? []),
+    hasOwnLogin && separator,
+    hasPassword && { label: t("sessions"), run: () => showSessions(from) },
+    hasPassword && { label: t("changePasswordItem"), run: () => changePassword(from) },
+    hasOwnLogin &&
+      account && { label: t("deleteAccountItem"), run: () => deleteAccount(from, app, hasPassword), danger: true },
+    hasOwnLogin && { label: t(needsWarning() ? "logOutItem" : "logOut"), run: () => confirmLogout(from, app) },
+  ]);
+}
+
+function choosePicture(from: Element) {
+  const input = Object.assign(document.createElement("input"), { type: "file", accept: "image/*", hidden: true });
+  input.oncancel = () => input.remove();
+  input.onchange = () => {
+    const { client } = session;
+    const [file] = input.files!;
+    input.remove();
+    void onDemand(from, import("./photo.ts"), async (m) =>
+      client.accounts.updateAccount({ avatarUri: (await m.uploadAvatar(file)).uri }),
+    );
+  };
+  from.after(input); // Safari forgets an input that is not in the page
+  input.click();
+}
+
+const passwordField = (name: string, label: string, autocomplete = "current-password"): Field => ({
+  name,
+  label,
+  autocomplete,
+  type: "password",
+  required: true,
+});
+
+function changePassword(from: Element) {
+  const fields = [
+    passwordField("oldPassword", t("currentPassword")),
+    { ...passwordField("newPassword", t("newPassword"), "new-password"), hint: t("passwordHint") },
+  ];
+  const question = { title: t("changePassword"), text: t("changePasswordAbout"), fields, action: t("changePassword") };
+  ask(from, question, (values) => session.replaceToken(() => session.client.accounts.changePassword(values)));
+}
+
+function deleteAccount(from: Element, app: ChatApp, hasPassword: boolean) {
+  const fields = [
+    ...(hasPassword ? [passwordField("password", t("password"))] : []),
+    { name: "erase", type: "checkbox", label: t("eraseMessages") },
+  ];
+  const title = t("deleteAccount");
+  ask(from, { title, text: t("deleteAccountAbout"), fields, action: title, danger: true }, async (values) => {
+    await session.client.accounts.deleteAccount(values);
+    void session.logOut();
+    app.requestUpdate();
+    await app.updateComplete; // which removes all dialogs
+    ask(app.renderRoot, { title: t("accountDeleted") });
+  });
+}
+
+/** The kind of the account is unknown while the cluster cannot be reached. */
+const mayBeGuest = () => {
+  const account = session.mirror.profile(session.user);
+  return account ? account.kind === AccountKind.GUEST : session.user.startsWith("guest-");
+};
+
+const hasUnsent = () => [...session.mirror.rooms, ...session.mirror.threads].some((r) => r.outgoing.length);
+
+const needsWarning = () => mayBeGuest() || hasUnsent();
+
+function confirmLogout(from: Element, app: ChatApp) {
+  if (!needsWarning()) return logOut(app);
+  const text = t(mayBeGuest() ? "guestLogoutAbout" : "unsentLogoutAbout");
+  ask(from, { title: t("logOutQuestion"), text, action: t("logOut"), danger: true }, () => logOut(app));
+}
+
+async function logOut(app: ChatApp) {
+  const hook = (async () => app.beforeLogout?.())().catch(console.error);
+  await Promise.race([hook, new Promise((resolve) => setTimeout(resolve, hookTimeout))]);
+  await session.logOut();
+}

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-Z7IQECZH.js";import"./chunk-6OC5FHZJ.js";import"./chunk-3LRCZPQL.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-DFIE3KST.js";import"./chunk-3D3LHQRS.js";import"./chunk-6OC5FHZJ.js";import"./chunk-3LRCZPQL.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
