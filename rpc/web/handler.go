@@ -273,13 +273,14 @@ func NewHandler(n Registrar, o Options) http.Handler {
 	if o.RegisterAdmin != nil {
 		o.RegisterAdmin(s)
 	}
-	s.mux.Handle("GET /client.js", scripts)
-	s.mux.Handle("GET /admin.js", scripts)
-	if o.UI == nil {
-		o.UI = http.HandlerFunc(refuseUI)
+	clientJS, components := scripts, http.Handler(http.HandlerFunc(refuseUI))
+	if o.UI != nil {
+		clientJS, components = o.UI, o.UI // its copy of the client is compressed better
 	}
-	s.mux.Handle("GET /ui.js", o.UI)
-	s.mux.Handle("GET /ui/{name}", o.UI)
+	s.mux.Handle("GET /client.js", clientJS)
+	s.mux.Handle("GET /admin.js", scripts)
+	s.mux.Handle("GET /ui.js", components)
+	s.mux.Handle("GET /ui/{name}", components)
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
 	s.mux.HandleFunc(socketPath, refuseSocket)
 	s.mux.HandleFunc("/", refuseUnknownPath)

@@ -19,6 +19,8 @@ import (
 // such as those of an [embed.FS]. Unlike [http.FileServerFS], it compresses
 // them with gzip, and gives them an ETag. It does both at the first request for
 // a file, and keeps the results in memory. So create the handler only once.
+// If there is a file NAME.br, it must have the content of NAME in the format
+// Brotli, and browsers that accept this format receive it in place of NAME.
 //
 // Browsers check their copy before each use, unless the header Cache-Control of
 // the response is already set. A path that ends with a slash stands for its
@@ -72,10 +74,11 @@ func refuseStatic(w http.ResponseWriter, status int) {
 
 // staticFile is a file that is ready to be sent.
 type staticFile struct {
-	mediaType  string
-	etag       string // with quotation marks
-	content    []byte
-	compressed []byte // nil if gzip saves too little
+	mediaType string
+	etag      string // with quotation marks
+	content   []byte
+	gzip      []byte // nil if it saves too little
+	brotli    []byte // nil without a file NAME.br
 }
 
 // mediaTypes has the types on which browsers insist. Package mime reads its
@@ -103,7 +106,10 @@ func loadStaticFile(fsys fs.FS, name string) (*staticFile, error) {
 	_, _ = z.Write(content)
 	_ = z.Close()
 	if b.Len() < len(content)*9/10 {
-		f.compressed = bytes.Clone(b.Bytes())
+		f.gzip = bytes.Clone(b.Bytes())
+	}
+	if compressed, err := fs.ReadFile(fsys, name+".br"); err == nil {
+		f.brotli = compressed
 	}
 	return f, nil
 }
@@ -113,15 +119,18 @@ func (f *staticFile) serve(w http.ResponseWriter, r *http.Request) {
 	if h.Get("Cache-Control") == "" {
 		h.Set("Cache-Control", "no-cache") // use the copy only if it has the same ETag
 	}
-	h.Set("ETag", "W/"+f.etag) // weak, because both encodings have it
+	h.Set("ETag", "W/"+f.etag) // weak, because all encodings have it
 	h.Add("Vary", "Accept-Encoding")
 	if strings.Contains(r.Header.Get("If-None-Match"), f.etag) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
 	body := f.content
-	if f.compressed != nil && acceptsGzip(r) {
-		body = f.compressed
+	if f.brotli != nil && acceptsEncoding(r, "br") {
+		body = f.brotli
+		h.Set("Content-Encoding", "br")
+	} else if f.gzip != nil && acceptsEncoding(r, "gzip") {
+		body = f.gzip
 		h.Set("Content-Encoding", "gzip")
 	}
 	h.Set("Content-Type", f.mediaType)
@@ -132,12 +141,12 @@ func (f *staticFile) serve(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-// acceptsGzip reports whether Accept-Encoding names gzip with a weight above
-// zero (RFC 9110, section 12.5.3).
-func acceptsGzip(r *http.Request) bool {
+// acceptsEncoding reports whether Accept-Encoding names an encoding with a
+// weight above zero (RFC 9110, section 12.5.3).
+func acceptsEncoding(r *http.Request, encoding string) bool {
 	for coding := range strings.SplitSeq(r.Header.Get("Accept-Encoding"), ",") {
 		name, weight, hasWeight := strings.Cut(coding, ";")
-		if strings.EqualFold(strings.TrimSpace(name), "gzip") {
+		if strings.EqualFold(strings.TrimSpace(name), encoding) {
 			return !hasWeight || strings.ContainsAny(weight, "123456789")
 		}
 	}

@@ -18,6 +18,8 @@ var staticScript = strings.Repeat("console.log(1);\n", 100)
 var staticSite = fstest.MapFS{
 	"app.js":           {Data: []byte(staticScript)},
 	"app.webmanifest":  {Data: []byte("{}")},
+	"app.css":          {Data: []byte("plain")},
+	"app.css.br":       {Data: []byte("brotli")},
 	"index.html":       {Data: []byte("home")},
 	"admin/index.html": {Data: []byte("admin")},
 	"images/a.svg":     {Data: []byte("<svg/>")},
@@ -96,5 +98,14 @@ func TestStatic_Compression(t *testing.T) {
 	}
 	if n := site.opened["app.js"]; n != 1 {
 		t.Errorf("app.js was read %d times, want once", n)
+	}
+}
+
+func TestStatic_Brotli(t *testing.T) {
+	for accepted, want := range map[string]string{"gzip, br": "br brotli", "gzip, br;q=0": " plain"} {
+		w := requestStatic(web.Static(staticSite), "GET", "/app.css", "Accept-Encoding", accepted)
+		if got := w.Header().Get("Content-Encoding") + " " + w.Body.String(); got != want {
+			t.Errorf("%q: got %q, want %q", accepted, got, want)
+		}
 	}
 }

@@ -1,15 +1,16 @@
 // This script builds the modules that nodes serve. Run it with make client.
 //
-//   ../client.js       the client
-//   ../admin.js        its module for operators
-//   ../ui/dist/ui.js   the components, which import the chunks in dist/ui
+//   ../client.js   the client
+//   ../admin.js    its module for operators
+//   ../ui/dist     the components with their chunks, and both modules again
 //
 // The results are committed, so that a host program needs only Go. They must
 // therefore be the same on each machine.
-import { build } from "esbuild";
+import { build, transformSync } from "esbuild";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 process.chdir(dirname(fileURLToPath(import.meta.url)));
 
@@ -29,15 +30,31 @@ const common = {
   preserveSymlinks: true, // the hash of a chunk includes the paths of its sources
 };
 
-const client = await build({ ...common, entryPoints: { client: "script.ts", admin: "admin.ts" }, outdir: ".." });
+const client = await build({
+  ...common,
+  entryPoints: { client: "script.ts", admin: "admin.ts" },
+  outdir: "..",
+  plugins: [rewrite(/_pb\.ts$/, decodeDescriptor)],
+});
 const ui = await buildComponents();
+
+const files = new Map(ui.outputFiles.map((file) => [`ui/${basename(file.path)}`, file.text]));
+for (const file of client.outputFiles) {
+  files.set(basename(file.path), summarizeLicenses(client) + file.text);
+  writeFileSync(file.path, files.get(basename(file.path)));
+}
+
+// ui.js is the only module of the components whose name has no hash. It names
+// all files of the first load, so that a browser requests them at the same time.
+const [index, ...chunks] = listFirstLoad(ui);
+const imports = ["client.js", ...chunks].map((name) => `import "./${name}";\n`).join("");
+files.set("ui.js", `${summarizeLicenses(ui)}${imports}export * from "./${index}";\n`);
+files.set("ui/licenses.txt", listPackages(client, ui).map(licenseNotice).join("\n\n"));
+for (const name of ["client.js", ...chunks]) files.set(`${name}.br`, compress(files.get(name), `${dist}/${name}.br`));
 
 rmSync(dist, { recursive: true, force: true });
 mkdirSync(`${dist}/ui`, { recursive: true });
-for (const file of client.outputFiles) writeFileSync(file.path, summarizeLicenses(client) + file.text);
-for (const file of ui.outputFiles) writeFileSync(file.path, file.contents);
-writeFileSync(`${dist}/ui.js`, summarizeLicenses(ui) + entryModule(ui));
-writeFileSync(`${dist}/ui/licenses.txt`, listPackages(client, ui).map(licenseNotice).join("\n\n"));
+for (const [name, content] of files) writeFileSync(`${dist}/${name}`, content);
 
 /**
  * buildComponents splits the components into chunks. esbuild makes a chunk for
@@ -58,13 +75,34 @@ async function buildComponents() {
       plugins: [{ name: "client", setup: useServedClient }, ...plugins],
     });
   const eager = staticImports((await run()).metafile.inputs, main);
+  const importMain = `\nimport ${JSON.stringify(join(process.cwd(), main))};`;
+  return run(rewrite(/\.ts$/, (source, name) => shrinkTemplates(source) + (eager.has(name) ? "" : importMain)));
+}
+
+/** rewrite returns a plugin that changes TypeScript before esbuild reads it. */
+function rewrite(filter, change) {
   const load = ({ path }) => {
     const name = relative(".", path).replaceAll(sep, "/");
-    if (!name.startsWith("ui/")) return;
-    const source = readFileSync(path, "utf8");
-    return { loader: "ts", contents: eager.has(name) ? source : `${source}\nimport ${JSON.stringify(join(process.cwd(), main))};` };
+    return { loader: "ts", contents: change(readFileSync(path, "utf8"), name) };
   };
-  return run({ name: "eager", setup: (b) => b.onLoad({ filter: /\.ts$/ }, load) });
+  return { name: "rewrite", setup: (b) => b.onLoad({ filter }, load) };
+}
+
+/**
+ * decodeDescriptor helps gzip, which finds few repetitions in Base64. It writes
+ * the descriptor of a schema as plain bytes, which the browser encodes again.
+ */
+function decodeDescriptor(source) {
+  return source.replace(/fileDesc\("([^"]+)"/, (_, base64) => `fileDesc(btoa(${JSON.stringify(atob(base64))})`);
+}
+
+/**
+ * shrinkTemplates minifies the styles, and removes the indentation of the HTML.
+ * To esbuild, both are strings that it must not change.
+ */
+function shrinkTemplates(source) {
+  const minify = (_, text) => `css\`${transformSync(text, { loader: "css", minifyWhitespace: true }).code.trim()}\``;
+  return source.replace(/\bcss`([^`$\\]*)`/g, minify).replace(/^ +/gm, "");
 }
 
 /** useServedClient lets the components share client.js with the host's page. */
@@ -81,15 +119,25 @@ function staticImports(graph, root) {
   return found;
 }
 
-/**
- * entryModule returns ui.js, the only module of the components whose name has
- * no hash. It names all files of the first load, so that a browser requests
- * them at the same time.
- */
-function entryModule({ metafile: { outputs } }) {
+/** listFirstLoad returns the main module and the chunks that it needs. */
+function listFirstLoad({ metafile: { outputs } }) {
   const entry = Object.keys(outputs).find((name) => outputs[name].entryPoint === main);
-  const [first, ...others] = [...staticImports(outputs, entry)].map((name) => `"./ui/${basename(name)}";\n`);
-  return `import "./client.js";\nexport * from ${first}${others.map((name) => `import ${name}`).join("")}`;
+  return [...staticImports(outputs, entry)].map((name) => `ui/${basename(name)}`);
+}
+
+/**
+ * compress returns a text in the format Brotli, which is smaller than gzip, but
+ * too slow for a node. Versions of Node.js can differ in their result, so the
+ * committed file stays if it has the same text.
+ */
+function compress(text, committed) {
+  try {
+    const old = readFileSync(committed);
+    if (brotliDecompressSync(old).toString() === text) return old;
+  } catch {
+    // The file is new or damaged.
+  }
+  return brotliCompressSync(text);
 }
 
 /** listPackages returns the packages that builds contain, sorted by name. */

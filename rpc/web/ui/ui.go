@@ -27,8 +27,8 @@ import (
 // maxRedirects limits the search for a chunk. Browsers follow 20 redirects.
 const maxRedirects = 8
 
-// dist has the built components. make client builds them from the directory
-// ../client/ui.
+// dist has the built components and the client. make client builds them from
+// the directory ../client.
 //
 //go:embed dist
 var dist embed.FS
@@ -54,12 +54,9 @@ var files = func() http.Handler {
 func Handler() http.Handler { return http.HandlerFunc(serve) }
 
 func serve(w http.ResponseWriter, r *http.Request) {
-	switch name := strings.TrimPrefix(r.URL.Path, "/"); {
-	case name == "client.js" || name == "admin.js":
-		web.Script().ServeHTTP(w, r)
-	case path.Dir(name) == "ui" && path.Ext(name) == ".js":
+	if name := strings.TrimPrefix(r.URL.Path, "/"); path.Dir(name) == "ui" && path.Ext(name) == ".js" {
 		serveChunk(w, r, name)
-	default:
+	} else {
 		files.ServeHTTP(w, r)
 	}
 }

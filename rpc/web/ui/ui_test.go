@@ -78,11 +78,13 @@ func firstLoad(t *testing.T) []string {
 }
 
 func TestHandler_FirstLoad(t *testing.T) {
-	const maxBytes, maxFiles = 130_000, 4
-	node, names, size := newNode(ui.Handler()), firstLoad(t), 0
+	// Browsers accept Brotli only with HTTPS and on localhost.
+	const maxBytes, maxGzipBytes, maxFiles = 130_000, 155_000, 4
+	node, names, size, gzipSize := newNode(ui.Handler()), firstLoad(t), 0, 0
 	for _, name := range names {
-		res := get(t, node, name, "Accept-Encoding", "gzip")
+		res := get(t, node, name, "Accept-Encoding", "gzip, deflate, br, zstd")
 		size += len(res.body)
+		gzipSize += len(get(t, node, name, "Accept-Encoding", "gzip").body)
 		if res.status != http.StatusOK || res.header.Get("Access-Control-Allow-Origin") != allowedOrigin {
 			t.Errorf("%s: got %d with %v", name, res.status, res.header)
 		}
@@ -96,9 +98,12 @@ func TestHandler_FirstLoad(t *testing.T) {
 			t.Errorf("%s without a node: got %d, want 200", name, got)
 		}
 	}
-	t.Logf("%d bytes in %q", size, names)
-	if size > maxBytes || len(names) < 3 || len(names) > maxFiles {
-		t.Errorf("got %d bytes in %q, want at most %d bytes in %d files", size, names, maxBytes, maxFiles)
+	t.Logf("%d bytes in %q; %d bytes with gzip", size, names, gzipSize)
+	if size > maxBytes || gzipSize > maxGzipBytes {
+		t.Errorf("want at most %d bytes, and %d with gzip; load more code with import()", maxBytes, maxGzipBytes)
+	}
+	if len(names) < 3 || len(names) > maxFiles {
+		t.Errorf("want at most %d files; an import() of a module of the first load divides its chunk", maxFiles)
 	}
 }
 

@@ -3,6 +3,7 @@ import { css, html, nothing } from "lit";
 import { change, composerOf, loadReactors, toggleReaction } from "./actions.ts";
 import { ask, onDemand, showError } from "./dialog.ts";
 import { adopt, navigate } from "./element.ts";
+import { pickEmoji } from "./emoji.ts";
 import { icon } from "./icons.ts";
 import { formatList, t } from "./locale.ts";
 import { openMenu, separator } from "./menu.ts";
@@ -78,11 +79,10 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
 function renderEmoji(anchor: HTMLElement, m: Message) {
   const root = anchor.getRootNode();
   adopt(root, styles);
-  const pick = () =>
-    onDemand(root, import("./emoji.ts"), async ({ pickEmoji }) => {
-      const key = await pickEmoji(anchor);
-      if (key) await toggleReaction(root, m, key);
-    });
+  const pick = async () => {
+    const key = await pickEmoji(anchor);
+    if (key) await toggleReaction(root, m, key);
+  };
   return html`<div class="quick">
     ${commonEmoji.map(
       (key) => html`<button type="button" role="menuitem" @click=${() => toggleReaction(root, m, key)}>${key}</button>`,

@@ -8,8 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-export * from "./ui/index-T5UIEHW7.js";
-import "./ui/chunk-MLT4PXWF.js";
-import "./ui/chunk-4KXCN77X.js";
-import "./ui/chunk-FVMQYXHO.js";
-import "./ui/chunk-MBLODMKK.js";
+import "./ui/chunk-E6YZSM32.js";
+import "./ui/chunk-KHGPSLSV.js";
+export * from "./ui/index-FJUOYH3S.js";

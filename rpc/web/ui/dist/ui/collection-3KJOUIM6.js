@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-2RHBVU5T.js";import"./chunk-DJW6XO5H.js";import"./chunk-HLHHTFID.js";import"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import"./chunk-FVMQYXHO.js";import"./chunk-MBLODMKK.js";export{a as collections,b as showCollection,c as showSaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-IMHAYHA7.js";import"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import"./chunk-FVMQYXHO.js";import"./chunk-MBLODMKK.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{P as f,Q as g,R as h,S as i,p as e}from"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import"./chunk-FVMQYXHO.js";import{c as a,d as b,e as c,h as d}from"./chunk-MBLODMKK.js";export{f as ChatApp,g as ChatRoom,h as ChatRoomList,i as ChatUnread,d as addStrings,b as configure,c as logout,e as registerCard,a as session};

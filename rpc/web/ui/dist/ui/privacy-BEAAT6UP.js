@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-ML5TUCCC.js";import"./chunk-HLHHTFID.js";import"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import"./chunk-FVMQYXHO.js";import"./chunk-MBLODMKK.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};

@@ -1,9 +1,0 @@
-import{a as p}from"./chunk-DJW6XO5H.js";import{d as x}from"./chunk-HLHHTFID.js";import{F as I,f,s as y,w as h}from"./chunk-MLT4PXWF.js";import"./chunk-4KXCN77X.js";import{a as d,b as i,d as g,v as u}from"./chunk-FVMQYXHO.js";import{c as r,i as t}from"./chunk-MBLODMKK.js";import{toRoom as S}from"../client.js";var k=30,R=new WeakMap;function C(m,e,s=R.get(r.mirror)??""){I(m,{title:t("searchTitle"),body:i`<chat-search .roomId=${e} .words=${s}></chat-search>`})}var l=class extends p{static properties={roomId:{},words:{}};static styles=[...p.styles,d`
-      chat-search { display: block; }
-      chat-search .scope { display: flex; align-items: center; gap: 8px; padding: 2px 18px; font-size: 0.9em; }
-      chat-search .scope input { flex: none; width: 16px; height: 16px; margin: 4px 0; accent-color: var(--accent); }
-    `];#e=!1;firstUpdated(){this.#t(this.words,!0),this.querySelector("input").focus({preventScroll:!0}),this.querySelector("input").select()}#t(e,s){R.set(r.mirror,e);let a=this.roomId&&(this.#e||!h(this))?S(this.roomId):void 0,o=async(n,$)=>{let c=await r.client.messages.searchMessages({words:e,target:a,pageSize:k,pageToken:n},$);return[c.messages.map((b,w)=>({message:b,ranges:c.highlights[w]?.ranges})),c.nextPageToken]};s?this.pages.start(e?o:void 0):this.pages.startAfterPause(e?o:void 0)}#s(e){this.#e=e.target.checked,this.#t(this.querySelector("input").value.trim(),!0)}render(){let e=h(this)?r.mirror.get(this.roomId)?.room:void 0,{isComplete:s,items:a}=this.pages;return i`${x(t("searchWords"),this.words,(o,n)=>this.#t(o,n))}
-      ${e?i`<label class="scope"><input type="checkbox" @change=${this.#s} />
-            <span class="ellipsis">${t("searchOnlyIn",{name:f(y(e))})}</span></label>`:g}
-      ${this.renderResults(e&&!this.#e?"":this.roomId)}
-      ${this.pages.renderEnd("search",t(s?"searchEmpty":"searchHint"),t("searchCount",{count:a.length}))}`}};u("chat-search",l);export{C as showSearch};
