@@ -1,8 +1,8 @@
 import { AccountKind } from "/chat/client.js";
-import { ask } from "../dialog.js";
-import { separator } from "../menu.js";
-import { kindLabels } from "../person.js";
+import { ask } from "./dialog.js";
 import { button, createPagedList, formatTime, heading, menuButton, row, searchField, tag } from "./elements.js";
+import { separator } from "./menu.js";
+import { kindLabels } from "./names.js";
 
 const { PERSON, GUEST, BOT } = AccountKind;
 const nameField = { name: "name", label: "Name", required: true, maxLength: 64, autocapitalize: "none" };

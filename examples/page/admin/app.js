@@ -1,26 +1,12 @@
 import { createAdminClient } from "/chat/admin.js";
 import { Client } from "/chat/client.js";
-import { $ } from "../dom.js";
-import { texts } from "../errors.js";
 import { accountsSection } from "./accounts.js";
 import { clusterSection } from "./cluster.js";
+import { $ } from "./dom.js";
 import { membersSection } from "./members.js";
 import { reportsSection } from "./reports.js";
 import { roomsSection } from "./rooms.js";
 import { settingsSection } from "./settings.js";
-
-Object.assign(texts, {
-  HOST_ACCOUNTS: "The host program authenticates its users itself, so accounts have neither passwords nor tokens.",
-  LOGIN_TOO_OLD:
-    "Changes need a login within the last hour. Go back to the chat, log out, log in again, and repeat the change.",
-  NO_SUCH_MESSAGE: "There is no message with this ID.",
-  NO_SUCH_REPORT: "This report has expired.",
-  NO_SUCH_USER: "There is no account with this name.",
-  UNAUTHENTICATED:
-    "You are not logged in. Log in to the chat as an operator, and choose Administration in the menu of your name.",
-  UNIMPLEMENTED: "This server does not offer the administration. Its program has to set web.Options.RegisterAdmin.",
-  UNKNOWN_OUTCOME: "The cluster has not answered, and may have made the change. Load the page again to check it.",
-});
 
 // This page uses the session that the chat has in the same tab. See ../app.js
 // and ../account.js.

@@ -1,6 +1,6 @@
-import { h } from "../dom.js";
-import { formatCount, formatLimit, toSeconds } from "../format.js";
+import { h } from "./dom.js";
 import { button, heading, list, Loader, notice, row, tag } from "./elements.js";
+import { formatCount, formatLimit, toSeconds } from "./format.js";
 
 /**
  * clusterSection shows the findings, the servers and the sinks. Only the sinks

@@ -1,9 +1,9 @@
 // This module has the elements that several sections use. Names and texts of
 // users always become text nodes, never markup or links.
 import { reason, retryable, timestampDate } from "/chat/client.js";
-import { $, h, iconButton } from "../dom.js";
-import { explain } from "../errors.js";
-import { openMenu } from "../menu.js";
+import { h } from "./dom.js";
+import { explain } from "./errors.js";
+import { openMenu } from "./menu.js";
 
 const pageSize = 50;
 const dateAndTime = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
@@ -27,7 +27,8 @@ export function row(name, tags, details, ...controls) {
 }
 
 export function menuButton(name, items) {
-  const b = iconButton("more", `Actions for ${name}`, () => openMenu(b, items));
+  const b = button("", () => openMenu(b, items), "more");
+  b.title = b.ariaLabel = `Actions for ${name}`;
   return Object.assign(b, { ariaHasPopup: "menu" });
 }
 
@@ -65,7 +66,7 @@ export class Loader {
     const { signal } = (this.#calls = new AbortController());
     // Without a leader, the client repeats a call for 30 seconds, so the page
     // says that it is waiting. admin.css delays this notice.
-    $(".waiting", this.element)?.remove();
+    this.element.querySelector(".waiting")?.remove();
     this.element.prepend(
       h("div", { className: "waiting" }, notice("The cluster has not answered yet. ", clusterLink())),
     );

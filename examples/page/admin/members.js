@@ -1,5 +1,5 @@
 import { MemberRole, RoomKind } from "/chat/client.js";
-import { ask } from "../dialog.js";
+import { ask } from "./dialog.js";
 import { button, createPagedList, heading, menuButton, row, selectField, tag } from "./elements.js";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;

@@ -1,10 +1,8 @@
 import { isStoredFile } from "/chat/client.js";
-import { ask, showError } from "../dialog.js";
-import { h } from "../dom.js";
-import { bothNames } from "../person.js";
-import { isDirect } from "../room.js";
-import { attachmentName } from "../text.js";
+import { ask, showError } from "./dialog.js";
+import { h } from "./dom.js";
 import { button, buttons, createPagedList, formatTime, heading, selectField, tag } from "./elements.js";
+import { attachmentName, bothNames, isDirect } from "./names.js";
 
 const deletionText = "The message is deleted for everybody. Copies in reports remain. This cannot be undone.";
 const filters = [

@@ -1,9 +1,9 @@
 import { RoomKind } from "/chat/client.js";
-import { ask } from "../dialog.js";
-import { formatCount } from "../format.js";
-import { isDirect } from "../room.js";
+import { ask } from "./dialog.js";
 import { button, createPagedList, heading, menuButton, row, searchField, tag } from "./elements.js";
+import { formatCount } from "./format.js";
 import { roleTag } from "./members.js";
+import { isDirect } from "./names.js";
 import { deleteMessageById } from "./reports.js";
 
 /**

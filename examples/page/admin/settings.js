@@ -1,9 +1,9 @@
 // Each dialog sends one setting, so that it does not undo the changes of other
 // operators.
-import { ask } from "../dialog.js";
-import { h } from "../dom.js";
-import { formatLimit, toSeconds, units } from "../format.js";
+import { ask } from "./dialog.js";
+import { h } from "./dom.js";
 import { button, heading, list, Loader, row } from "./elements.js";
+import { formatLimit, toSeconds, units } from "./format.js";
 
 /**
  * allSettings describes the settings. labels has the texts for false and for
