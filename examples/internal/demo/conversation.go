@@ -1,51 +1,13 @@
 package demo
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"example.com/chat/rpc/client"
 )
-
-// line is a message of the conversations that exist when the web page opens.
-type line struct {
-	place        string // name of a room, or of the recipient
-	sender, text string
-	replyTo      uint64 // number of the message that this message answers
-	threadOf     uint64 // number of the message that begins the thread
-	mentions     string // name of a user
-	reaction, by string // a reaction, and the user who adds it
-	pinned       bool
-}
-
-// The names of a public room and of a private room.
-const launch, notes = "launch", "release-notes"
-
-var lines = []line{
-	{place: launch, sender: "carol", text: "Good morning! The release is on Monday at 10:00.", pinned: true},
-	{place: launch, sender: "dave", text: "All tests of last night have passed.", reaction: "🎉", by: "alice"},
-	{place: launch, sender: "bob", text: "Great. Are the release notes ready?"},
-	{
-		place: launch, sender: "alice", text: "Almost. @bob, can you read them today?",
-		replyTo: 3, mentions: "bob", reaction: "👍", by: "bob",
-	},
-	{place: launch, sender: "bob", text: "Yes, after lunch. What if a server fails on Monday?"},
-	{
-		place: launch, sender: "alice", replyTo: 5,
-		text: "Another one takes over. Try it: kill the leader with the button above, and continue to write.",
-	},
-	{place: launch, threadOf: 6, sender: "carol", text: "How long does that take?"},
-	{place: launch, threadOf: 6, sender: "alice", text: "About half a second. Messages wait until then."},
-	{
-		place: launch, threadOf: 6, sender: "dave", text: "I have tried it, and no message was lost.",
-		reaction: "👍", by: "carol",
-	},
-	{place: "kitchen", sender: "dave", text: "There is cake."},
-	{place: "kitchen", sender: "carol", text: "There was.", reaction: "😢", by: "bob"},
-	{place: notes, sender: "alice", text: "The draft is in this room. Please add what is missing."},
-	{place: "bob", sender: "alice", text: "Have you seen my invitation to #" + notes + "?"},
-}
 
 // conversations are the users of the web page and the IDs of their rooms.
 type conversations struct {
@@ -57,7 +19,7 @@ type conversations struct {
 // creates the rooms and their messages.
 func openConversations(ctx context.Context, addrs []string) (c conversations, err error) {
 	c = conversations{users: map[string]*client.Client{}, rooms: map[string]string{}}
-	for _, name := range []string{"alice", "bob", "carol", "dave"} {
+	for name := range displayNames {
 		user, err := registerAndLogin(ctx, name, addrs)
 		if err != nil {
 			return c, err
@@ -78,36 +40,53 @@ func openConversations(ctx context.Context, addrs []string) (c conversations, er
 
 // create creates the rooms, and sends the lines.
 func (c conversations) create(ctx context.Context) error {
-	for _, user := range c.users {
-		for _, name := range []string{launch, "kitchen"} {
-			room, err := createOrJoinRoom(ctx, user, name)
-			if err != nil {
-				return err
-			}
-			c.rooms[name] = room.ID
-		}
-	}
-	topic := "Release on Monday"
-	if _, err := c.users["alice"].UpdateRoom(ctx, c.rooms[launch], client.RoomUpdate{Topic: &topic}); err != nil {
+	if err := c.createRooms(ctx); err != nil {
 		return err
 	}
-	private, err := c.users["alice"].CreatePrivateRoom(ctx, notes, "bob", "carol")
-	if err == nil {
-		_, err = c.users["carol"].AcceptInvitation(ctx, private.ID)
-	}
-	if err != nil {
-		return err
-	}
-	c.rooms[notes] = private.ID
 	for _, l := range lines {
 		if err := c.sendLine(ctx, l); err != nil {
 			return fmt.Errorf("message %q: %w", l.text, err)
 		}
 	}
-	return nil
+	// A chat opens at its first unread message, and both must show the end.
+	room, err := c.users["bob"].Room(ctx, c.rooms[launch])
+	if err != nil {
+		return err
+	}
+	return c.users["bob"].MarkRead(ctx, room.ID, room.LastSeq)
 }
 
-// sendLine sends a line, and adds its reaction and its pin.
+// createRooms gives the users their display names and their rooms.
+func (c conversations) createRooms(ctx context.Context) error {
+	for name, topic := range topics {
+		room, err := createOrJoinRoom(ctx, c.users["alice"], name)
+		if err == nil {
+			_, err = c.users["alice"].UpdateRoom(ctx, room.ID, client.RoomUpdate{Topic: &topic})
+		}
+		if err != nil {
+			return err
+		}
+		c.rooms[name] = room.ID
+	}
+	for user, displayName := range displayNames {
+		if _, err := c.users[user].UpdateAccount(ctx, client.AccountUpdate{DisplayName: &displayName}); err != nil {
+			return err
+		}
+		for name := range topics {
+			if _, err := c.users[user].JoinRoom(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	private, err := c.users["alice"].CreatePrivateRoom(ctx, notes, "bob", "carol")
+	if err == nil {
+		_, err = c.users["carol"].AcceptInvitation(ctx, private.ID)
+	}
+	c.rooms[notes] = private.ID
+	return err
+}
+
+// sendLine sends a line, and adds its reactions and its pin.
 func (c conversations) sendLine(ctx context.Context, l line) error {
 	target := client.ToUser(l.place)
 	if id := c.rooms[l.place]; id != "" {
@@ -120,9 +99,19 @@ func (c conversations) sendLine(ctx context.Context, l line) error {
 	if l.mentions != "" {
 		draft.Mentions = []string{l.mentions}
 	}
+	if l.hasPhoto {
+		file, err := c.users[l.sender].Upload(ctx, bytes.NewReader(photo), client.UploadOptions{Name: "launch.jpg"})
+		if err != nil {
+			return err
+		}
+		file.Width, file.Height = photoWidth, photoHeight
+		draft.Attachments = []client.Attachment{file}
+	}
 	m, err := c.users[l.sender].Send(ctx, target, draft)
-	if err == nil && l.reaction != "" {
-		_, err = c.users[l.by].React(ctx, m.RoomID, m.Seq, l.reaction)
+	for _, r := range l.reactions {
+		if err == nil {
+			_, err = c.users[r.user].React(ctx, m.RoomID, m.Seq, r.key)
+		}
 	}
 	if err == nil && l.pinned {
 		err = c.users["alice"].Pin(ctx, m.RoomID, m.Seq)

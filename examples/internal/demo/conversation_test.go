@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/client"
 )
@@ -20,7 +21,11 @@ func startNode(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	addr := listener.Addr().String()
-	node, err := chat.New(chat.Options{NodeID: "a", DataDir: t.TempDir(), Advertise: addr, BootstrapExpect: 1})
+	files, err := bucket.OpenDir(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := chat.New(chat.Options{NodeID: "a", DataDir: t.TempDir(), Advertise: addr, BootstrapExpect: 1, Bucket: files})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,8 +23,8 @@ import (
 //go:embed static
 var demoFiles embed.FS
 
-// demoPolicy is the Content-Security-Policy of the page. %s stands for the
-// origins of the nodes.
+// demoPolicy is the Content-Security-Policy of the page around the two chats.
+// %s stands for the origins of the nodes.
 const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self' %s; frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
@@ -84,11 +84,10 @@ func (p *demoPage) newHandler() http.Handler {
 	if err != nil {
 		panic(err) // the directory is embedded
 	}
-	content := http.FileServerFS(files)
+	content := web.Static(files)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", fmt.Sprintf(demoPolicy, strings.Join(p.nodeURLs(), " ")))
-		w.Header().Set("Cache-Control", "no-cache")
 		content.ServeHTTP(w, r)
 	})
 	mux.Handle("GET /chat/", http.StripPrefix("/chat", ui.Handler()))
