@@ -1,46 +1,27 @@
-// Package page contains a complete chat for browsers. It is plain HTML, CSS and
-// JavaScript without a framework, and meant to be copied into other programs.
+// Package page contains a complete chat for browsers. It is a small page around
+// the element <chat-app> of package ui, and meant to be copied into other
+// programs.
 //
-//	api := web.NewHandler(node, web.Options{})
+//	api := web.NewHandler(node, web.Options{UI: ui.Handler()})
 //	mux.Handle("/chat/", http.StripPrefix("/chat", api))
 //	mux.Handle("/", page.Handler())
 //
 // # Who is logged in
 //
 // By default, the page shows a form to log in, and calls /chat/ on its own
-// server. To change that, the host program serves a [Session] as session.json
-// in the directory of the page:
+// server. All tabs share the login, which lasts until a logout. To change that,
+// the host program serves a [Session] as session.json in the directory of the
+// page:
 //
 //	{"user": "alice", "token": "…", "endpoints": ["https://n1.test/chat"]}
 //
 // # Files
 //
-// app.js starts the page. It reads everything from a Mirror of client.js, which
-// is a current copy of the rooms and messages of the user, and it draws the
-// page after each change. Each part of the page has a file:
-//
-//	rooms.js          the conversations, the search and the invitations
-//	view.js           the open room or thread
-//	header.js         the line above the view
-//	messages.js       the messages of the view
-//	message.js        one message
-//	actions.js        the menu of a message
-//	composer.js       the field for new messages
-//	files.js          uploads, and the files of a message
-//	details.js        the panel with the settings of a room
-//	members.js        the members in that panel
-//	collection.js     the pinned messages in that panel
-//	rules.js          the dialog for the rules of a room
-//	search.js         the panel that finds messages
-//	notifications.js  the settings of the user for a room
-//	person.js         the name, the picture and the presence of a user
-//	account.js        the form to log in, and the menu of the user
-//	privacy.js        the privacy settings in that menu
-//	sessions.js       the sessions in that menu
-//	push.js           the subscription to push notifications
-//
-// The other scripts have functions that these files share. chat.css defines all
-// colors at its beginning.
+//	app.js                the user, the language, the address and the title
+//	page.css              the place for your colors
+//	push.js               the subscription to push notifications
+//	push-worker.js        the service worker that shows them
+//	manifest.webmanifest  the name and the icons of the installed page
 //
 // The directory admin has the page for operators, with one file for each of its
 // sections. That page needs web.Options.RegisterAdmin. Operators find it in
@@ -60,35 +41,34 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+
+	"example.com/chat/rpc/web"
 )
 
-//go:embed *.html *.css *.js *.svg admin
+//go:embed *.html *.css *.js *.svg *.png *.webmanifest admin
 var files embed.FS
+
+// content compresses each file only once, because all handlers share it.
+var content = web.Static(files)
 
 // Handler serves the files of the page. A Content-Security-Policy keeps the
 // page from calling other servers than its own. So if nodes run on other
 // servers, pass their origins, such as "https://node1.example".
 func Handler(nodes ...string) http.Handler {
-	sources := []string{"'self'"}
-	images := strings.Join(append([]string{"'self'"}, nodes...), " ")
+	servers := strings.Join(append([]string{"'self'"}, nodes...), " ")
+	// A source with https does not allow a WebSocket with wss.
+	var sockets strings.Builder
 	for _, origin := range nodes {
-		sources = append(sources, origin)
-		// A source with https does not allow a WebSocket with wss.
 		if rest, ok := strings.CutPrefix(origin, "http"); ok {
-			sources = append(sources, "ws"+rest)
+			sockets.WriteString(" ws" + rest)
 		}
 	}
-	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src " + images +
-		"; connect-src " + strings.Join(sources, " ") +
-		"; frame-src 'self'; frame-ancestors 'self'; base-uri 'none'; form-action 'none'"
-	content := http.FileServerFS(files)
+	policy := "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; " +
+		"img-src " + servers + "; media-src " + servers + "; connect-src " + servers + sockets.String() + "; " +
+		"frame-ancestors 'self'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", policy)
-		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Referrer-Policy", "no-referrer")
-		w.Header().Set("Cache-Control", "no-cache")
-		r = r.Clone(r.Context())
-		r.Header.Del("Range") // thousands of ranges in one request would occupy a processor
 		content.ServeHTTP(w, r)
 	})
 }

@@ -1,68 +1,67 @@
 // This module turns on the notifications that appear while the page is closed.
 // examples/webpush sends them, and push-worker.js shows them.
-import { ask } from "./dialog.js";
+import { session, t } from "/chat/ui.js";
 
 // A browser has one push subscription for all tabs. So localStorage holds the
 // user of that subscription, and the key of the server.
 const storageKey = "chat push";
 const stored = () => JSON.parse(localStorage.getItem(storageKey) ?? "{}");
-const isOn = ({ me }) => serverKey && stored().user === me && Notification.permission === "granted";
+const isOn = () => Notification.permission === "granted" && stored().user === session.user;
 
-/** serverKey is undefined if the server or the browser has no Web Push. */
+// The content security policy accepts only trusted addresses of scripts.
+const createScriptURL = () => "push-worker.js";
+const workerURL = (globalThis.trustedTypes?.createPolicy("push", { createScriptURL }) ?? { createScriptURL })
+  .createScriptURL("");
+
 let serverKey;
 
-/**
- * startPush continues the notifications in this session, if the user has turned
- * them on before.
- */
-export function startPush(app, key) {
-  if (!key || !navigator.serviceWorker || !globalThis.PushManager) return;
+/** start continues the notifications, if the user has turned them on before. */
+export function start(key) {
   serverKey = key;
-  navigator.serviceWorker.onmessage = ({ data }) => app.mirror.get(data.roomId) && app.open(data.roomId);
-  if (isOn(app)) navigator.clearAppBadge?.().catch(() => {});
-  continuePush(app);
+  navigator.serviceWorker.onmessage = ({ data: { roomId } }) => {
+    if (session.state === "open" && roomId) location.hash = roomId;
+  };
+  // The push token belongs to a session of the cluster. A login and a new
+  // password begin another session, which needs the push token again.
+  let token;
+  function follow() {
+    if (session.state !== "open" || token === session.client.token) return;
+    token = session.client.token;
+    if (!isOn()) return;
+    navigator.clearAppBadge?.().catch(() => {});
+    subscribe().catch((err) => console.warn("cannot continue the notifications:", err));
+  }
+  session.subscribe(follow);
+  follow();
 }
 
-/** continuePush gives the push token to a new session. */
-export function continuePush(app) {
-  if (isOn(app)) subscribe(app).catch((err) => console.warn("cannot continue the notifications:", err));
+/** menuItem returns the item for the menu of the user. */
+export const menuItem = () => (isOn() ? { label: t("pushOff"), run: turnOff } : { label: t("pushOn"), run: turnOn });
+
+async function turnOn() {
+  if ((await Notification.requestPermission()) !== "granted") throw new Error(t("pushBlocked"));
+  await subscribe();
 }
 
 /**
- * pushItem returns the item for the menu of the user, or nothing without Web
- * Push.
+ * turnOff turns the notifications off. Earlier sessions of this browser can
+ * have the same push token, so clearing the token of this session is not
+ * enough. turnOff also ends the subscription in the browser.
  */
-export function pushItem(app) {
-  if (isOn(app)) return { label: "Turn off notifications", run: () => stopPush(app) };
-  const text = "This browser shows new messages while the chat is closed, until you log out.";
-  const run = () => ask({ title: "Turn on notifications", text, action: "Turn on" }, () => turnOn(app));
-  return serverKey && { label: "Turn on notifications…", run };
-}
-
-/**
- * stopPush turns the notifications off. The sessions of closed tabs have the
- * same push token, so clearing the token of this session is not enough.
- * stopPush also ends the subscription in the browser.
- */
-export async function stopPush(app) {
-  if (!isOn(app)) return;
+export async function turnOff() {
+  if (!isOn()) return;
   localStorage.removeItem(storageKey);
-  await Promise.allSettled([unsubscribe(), app.chat.accounts.updateSession({ pushToken: "" })]);
+  await Promise.allSettled([unsubscribe(), session.client.accounts.updateSession({ pushToken: "" })]);
 }
 
-async function turnOn(app) {
-  if ((await Notification.requestPermission()) !== "granted")
-    throw new Error("The browser blocks notifications. Allow them in its settings for this site.");
-  await subscribe(app);
-}
-
-async function subscribe({ chat, me }) {
-  if (stored().user !== me || stored().key !== serverKey) await unsubscribe();
-  await navigator.serviceWorker.register("push-worker.js");
+async function subscribe() {
+  const { client, user } = session;
+  if (stored().user !== user || stored().key !== serverKey) await unsubscribe();
+  await navigator.serviceWorker.register(workerURL);
   const { pushManager } = await navigator.serviceWorker.ready;
   const subscription = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: serverKey });
-  await chat.accounts.updateSession({ pushToken: JSON.stringify(subscription) });
-  localStorage.setItem(storageKey, JSON.stringify({ user: me, key: serverKey }));
+  await client.accounts.updateSession({ pushToken: JSON.stringify(subscription) });
+  localStorage.setItem(storageKey, JSON.stringify({ user, key: serverKey }));
 }
 
 async function unsubscribe() {

@@ -139,7 +139,7 @@ func TestDemoPage(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	url, stop := startDemoPage(t)
-	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "login", "/me/session.json": "endpoints", "/chat/client.js": "export"} {
+	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "app.js", "/me/session.json": "endpoints", "/chat/client.js": "export"} {
 		if code, text, _ := request(t, "GET", url+path, ""); code != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: status %d, want %q in\n%.300s", path, code, want, text)
 		}

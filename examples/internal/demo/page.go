@@ -24,9 +24,10 @@ import (
 var demoFiles embed.FS
 
 // demoPolicy is the Content-Security-Policy of the page around the two chats.
-// %s stands for the origins of the nodes.
+// %s stands for the origins of the nodes. A download from a node counts as a
+// navigation of the frame of its chat.
 const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
-	"connect-src 'self' %s; frame-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+	"connect-src 'self' %[1]s; frame-src 'self' %[1]s; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
 // demoPage serves a web page with the chats of two users side by side, and with
 // the state of the cluster above the chats.

@@ -8,11 +8,11 @@ import { reportsSection } from "./reports.js";
 import { roomsSection } from "./rooms.js";
 import { settingsSection } from "./settings.js";
 
-// This page uses the session that the chat has in the same tab. See ../app.js
-// and ../account.js.
+// This page uses the session of the chat: that of the host program, or else the
+// login that <chat-app> has stored.
 const response = await fetch(`../session.json${location.search}`).catch(() => null);
 const session = response?.ok ? await response.json() : {};
-const { user, token } = session.user ? session : JSON.parse(sessionStorage.getItem("chat session") ?? "{}");
+const { user, token } = session.user ? session : JSON.parse(localStorage.getItem("chat session") ?? "{}");
 const chat = new Client({ endpoints: session.endpoints, token, user });
 const app = { admin: createAdminClient(chat), chat, me: user, open };
 

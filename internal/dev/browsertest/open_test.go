@@ -20,7 +20,7 @@ import (
 // strictPolicy is the strictest Content-Security-Policy under which the
 // components work.
 const strictPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; " +
-	"img-src 'self' blob:; media-src 'self' blob:; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
+	"img-src 'self'; media-src 'self'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 
 // pageOptions describe a page of the host program. The zero value is an English
 // page with the strict policy, in a light window of 1100 by 700 pixels.

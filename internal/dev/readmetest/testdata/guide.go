@@ -27,6 +27,7 @@ import (
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
 )
 
 // These names stand for the program of the reader.

@@ -8,7 +8,7 @@ export { ChatApp, type TitleDetail } from "./chatapp.ts";
 export { ChatRoom } from "./chatroom.ts";
 export { ChatRoomList } from "./chatroomlist.ts";
 export { ChatUnread } from "./chatunread.ts";
-export { addStrings, type Strings } from "./locale.ts";
+export { addStrings, t, type Strings } from "./locale.ts";
 export type { MenuItem } from "./menu.ts";
 export type { OpenDetail } from "./roomlist.ts";
 export { configure, logout, session, type Configuration } from "./session.ts";

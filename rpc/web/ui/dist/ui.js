@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-E6YZSM32.js";
-import "./ui/chunk-KHGPSLSV.js";
-export * from "./ui/index-FJUOYH3S.js";
+import "./ui/chunk-BPEB3MME.js";
+import "./ui/chunk-RHKY3SMP.js";
+export * from "./ui/index-O3HRBVSS.js";

@@ -410,6 +410,12 @@ export const en = {
   blockedTitle: "Blocked users",
   blockedEmpty: "You block nobody. The menu of a message blocks its sender.",
 
+  // The menu of examples/page
+  administration: "Administration",
+  pushBlocked: "The browser blocks notifications. Allow them in its settings for this site.",
+  pushOff: "Turn off notifications",
+  pushOn: "Turn on notifications",
+
   // Errors. A key in capitals is the reason of an error in the schema.
   failed: "That did not work",
   notLoaded: "This part of the chat could not be loaded. Try again, or reload the page.",

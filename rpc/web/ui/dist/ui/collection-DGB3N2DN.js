@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-WO2UIEN2.js";import"./chunk-5V6SJ7VA.js";import"./chunk-WGFOM67V.js";import"./chunk-E6YZSM32.js";import"./chunk-KHGPSLSV.js";export{a as collections,b as showCollection,c as showSaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-XQZ65M6I.js";import"./chunk-E6YZSM32.js";import"./chunk-KHGPSLSV.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{A as e,ca as f,da as g,ea as h,fa as i}from"./chunk-E6YZSM32.js";import{c as a,d as b,e as c,h as d}from"./chunk-KHGPSLSV.js";export{f as ChatApp,g as ChatRoom,h as ChatRoomList,i as ChatUnread,d as addStrings,b as configure,c as logout,e as registerCard,a as session};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-ZTWBN3GK.js";import"./chunk-WGFOM67V.js";import"./chunk-E6YZSM32.js";import"./chunk-KHGPSLSV.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
