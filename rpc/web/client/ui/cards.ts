@@ -17,7 +17,7 @@ import { session } from "./session.ts";
  */
 export type CardRenderer<Data = any> = (data: Data, message: Message, card: Card) => unknown;
 
-/** Card is one card on the page. It stays the same when its message is edited. */
+/** Card is one card on the page. It stays the same across edits. */
 export interface Card {
   /** The signal aborts when the card leaves the page. */
   readonly signal: AbortSignal;
@@ -138,8 +138,7 @@ export class Content extends ChatElement {
   static #sizes = globalThis.ResizeObserver && new ResizeObserver((entries) => {
     for (const { target } of entries) {
       const content = target.closest<Content>("chat-content");
-      const box = target.parentElement;
-      if (content && box && !content.isUnfolded) content.isLong = (target as HTMLElement).offsetHeight > box.offsetHeight + 1;
+      if (content && !content.isUnfolded) content.isLong = target.clientHeight > target.parentElement!.clientHeight + 1;
     }
   });
 
@@ -173,14 +172,15 @@ export class Content extends ChatElement {
       this.#card = renderer && new SlottedCard(renderer, this.host, () => this.requestUpdate());
     }
     this.#card?.update(this.message);
-    if (this.isConnected && this.message) this.#text = renderText(this.message);
+    if (this.isConnected && this.message && session.state === "open") this.#text = renderText(this.message);
   }
 
   protected render() {
     if (this.#card?.isShown) return html`<div class="card" part="card"><slot name=${this.#card.slot}></slot></div>`;
-    if (!this.message?.text) return this.message?.type ? html`<div class="text"><em>${t("unknownCard")}</em></div>` : nothing;
+    if (!this.message?.text) return this.message?.type ? html`<em>${t("unknownCard")}</em>` : nothing;
     const classes = `text${this.isUnfolded ? "" : " folded"}${this.isLong ? " long" : ""}`;
-    return html`<div class=${classes} part="text" @focusin=${this.#reveal}>${guard([this.#text], () => this.#text)}</div>
+    return html`<div class=${classes} part="text" @focusin=${this.#reveal}
+        >${guard([this.#text], () => this.#text)}</div>
       ${this.isLong
         ? html`<button type="button" class="fold" aria-expanded=${!!this.isUnfolded} @click=${this.#toggle}
             >${t(this.isUnfolded ? "showLess" : "showMore")}${icon("down")}</button>`

@@ -24,7 +24,10 @@ export class Code extends ChatElement {
       border: 1px solid var(--line); border-radius: var(--radius); background: var(--side);
     }
     chat-code .label { padding: 0.7em 44px 0 12px; color: var(--soft); font-size: 0.77em; line-height: 1.2; }
-    chat-code pre { margin: 0; padding: 9px 44px 9px 12px; overflow-x: auto; outline-offset: -2px; tab-size: 4; font: 0.87em / 1.5 var(--mono); }
+    chat-code pre {
+      margin: 0; padding: 9px 44px 9px 12px; overflow-x: auto; outline-offset: -2px;
+      font: 0.87em / 1.5 var(--mono); tab-size: 4;
+    }
     chat-code .label + pre { padding-top: 5px; }
     chat-code code { font: inherit; }
     chat-code .icon { position: absolute; top: 4px; inset-inline-end: 4px; background: var(--side); }
@@ -76,8 +79,8 @@ export class Code extends ChatElement {
     if (this.label && !this.runs && this.isConnected) this.#visibility.observe(this);
   }
 
-  // Code is readable without colors. If they do not arrive, the next time that
-  // the block becomes visible is the next try.
+  // Code is readable without colors. If their module does not arrive, the block
+  // asks for it again when it next becomes visible.
   async #highlight() {
     const module = await import("./highlight.ts").catch(() => undefined);
     if (!module) return;

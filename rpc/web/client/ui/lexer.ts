@@ -13,7 +13,7 @@ const never = /(?!)/g;
 /**
  * ChatLexer is the lexer of marked without the rules that surprise people in a
  * chat. It finds blocks and emphasis. Code and links have been taken out of its
- * input, and HTML is text. It throws a RangeError if a text needs too much work.
+ * input, and HTML is text. It throws a RangeError after too much work.
  */
 export class ChatLexer {
   readonly #lexer: Lexer;
@@ -67,7 +67,8 @@ class ChatTokenizer extends Tokenizer {
   }
 
   list(src: string) {
-    const lines = /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
+    const lines =
+      /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
     return lines ? this.#nest(lines.length, () => super.list(lines)) : undefined;
   }
 

@@ -7,7 +7,8 @@ export interface Link {
 }
 
 /** email matches an e-mail address, but not an address of git or scp. */
-export const email = /(?<![\w.+@/-])((?:mailto:)?\w[\w.+-]{0,63}@(?:[a-z\d-]{1,63}\.){1,8}[a-z]{2,24})(?![\w@-]|[.:]\w)/i;
+export const email =
+  /(?<![\w.+@/-])((?:mailto:)?\w[\w.+-]{0,63}@(?:[a-z\d-]{1,63}\.){1,8}[a-z]{2,24})(?![\w@-]|[.:]\w)/i;
 
 const unspaced = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]`;
 
@@ -39,7 +40,7 @@ export function trimAddress(address: string, before: string): string {
  * valid or could run a script.
  */
 export function toLink(address: string, label = address): Link | undefined {
-  const url = parse(/^www\./i.test(address) ? `https://${address}` : address);
+  const url = parse(/^www\.[^./]+\./i.test(address) ? `https://${address}` : address);
   if (!url || !/^(https?|mailto):$/.test(url.protocol)) return;
   return { href: url.href, target: label === address ? hiddenHost(url) : otherTarget(url, label) };
 }
@@ -50,6 +51,10 @@ export function toLink(address: string, label = address): Link | undefined {
  */
 const hiddenHost = (url: URL) => (url.username || url.password || url.host.includes("xn--") ? url.host : undefined);
 
+// Several scripts have characters that look like a dot.
+const likeAddress =
+  /:\/\/|[\p{L}\p{N}]\.\p{L}{2}|[a-z][。\u0660\u06d4\u06f0\u0701\u0702\ua4f8\ua60e][a-z]{2}|\d(\.\d{1,3}){3}/iu;
+
 /**
  * otherTarget returns the target of a link if its label contains something like
  * an address, and the link leads elsewhere.
@@ -58,8 +63,7 @@ function otherTarget(url: URL, label: string): string | undefined {
   const visible = label.normalize("NFKC").replace(/[\p{DI}\p{Cc}]/gu, "");
   const isMail = url.protocol === "mailto:";
   for (const word of visible.split(/[\s()<>"]+/)) {
-    if (!/:\/\/|[\p{L}\p{N}][.\u0660\u06d4\u06f0\u0701\u0702\ua4f8\ua60e]\p{L}{2}|[a-z]。[a-z]{2}|\d(\.\d+){3}/iu.test(word))
-      continue;
+    if (!likeAddress.test(word)) continue;
     if (isMail) {
       if (word !== url.pathname) return url.pathname;
       continue;

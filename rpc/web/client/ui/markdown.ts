@@ -22,11 +22,12 @@ const formatted = new WeakMap<Written, Formatted>();
 
 /**
  * renderText returns the text of a message as a template, which needs
- * {@link textStyles}. It returns the same object until the text would change.
+ * {@link textStyles}. It returns the same object while nothing has changed.
  */
 export function renderText(m: Written): unknown {
   const f = format(m);
-  return (f.template ??= html`<div class=${isOnlyEmoji(m.text) ? "markdown large" : "markdown"}>${renderAll(f.parts)}</div>`);
+  f.template ??= html`<div class=${isOnlyEmoji(m.text) ? "markdown large" : "markdown"}>${renderAll(f.parts)}</div>`;
+  return f.template;
 }
 
 /**
@@ -52,8 +53,12 @@ function format(m: Written): Formatted {
   return f;
 }
 
-const emoji = String.raw`\p{RI}{2}|[#*\d]\ufe0f?\u20e3|(?:\p{Emoji_Presentation}|\p{ExtPict}(?=\ufe0f|\p{EMod}))`;
-const onlyEmoji = new RegExp(String.raw`^\s*(?:(?:${emoji})(?:\ufe0f|[\u{e0020}-\u{e007f}]|\p{EMod}|\u200d\p{ExtPict})*\s*){1,6}$`, "u");
+// The alternatives exclude each other, so that a mismatch is found at once.
+const emoji =
+  String.raw`\p{RI}{2}|[#*\d]\ufe0f?\u20e3|` +
+  String.raw`(?![\p{EMod}\p{RI}])\p{EPres}|\P{EPres}(?<=\p{ExtPict})(?=\ufe0f|\p{EMod})`;
+const modifier = String.raw`[\ufe0f\u{e0020}-\u{e007f}\p{EMod}]|\u200d\p{ExtPict}`;
+const onlyEmoji = new RegExp(String.raw`^\s*(?:(?:${emoji})(?:${modifier})*\s*){1,6}$`, "u");
 const isOnlyEmoji = (text: string) => text.length < 100 && onlyEmoji.test(text);
 
 const renderAll = (parts: Part[]): unknown => (parts.length === 1 ? renderPart(parts[0]) : parts.map(renderPart));
@@ -73,7 +78,8 @@ function renderPart(part: Part): unknown {
       return html`<hr />`;
     case "list":
       return ".)".includes(part.marker)
-        ? html`<ol dir=${directionOf(part)} data-marker=${part.marker} ?data-long=${part.parts.some(isAbove99)}>${inner}</ol>`
+        ? html`<ol dir=${directionOf(part)} data-marker=${part.marker} ?data-long=${part.parts.some(isAbove99)}
+            >${inner}</ol>`
         : html`<ul dir=${directionOf(part)} data-marker=${part.marker}>${inner}</ul>`;
     case "item":
       return html`<li value=${ifDefined(part.number)}>${renderCheckbox(part.checked)}${inner}</li>`;
@@ -97,8 +103,9 @@ function renderPart(part: Part): unknown {
     case "codeblock":
       return html`<chat-code part="code-block" dir="ltr" .code=${part.parts[0]} .label=${part.label}></chat-code>`;
     case "link":
-      return html`<a part="link" href=${part.href} title=${part.isAddress ? nothing : [part.title, part.href].join("\n").trim()}
-        dir=${part.isAddress ? "ltr" : "auto"} target="_blank" rel="noopener noreferrer ugc"
+      return html`<a part="link" href=${part.href} target="_blank" rel="noopener noreferrer ugc"
+        dir=${part.isAddress ? "ltr" : "auto"}
+        title=${part.isAddress ? nothing : [part.title, part.href].join("\n").trim()}
         >${inner}${part.target ? html` <bdi class="target">(${part.target})</bdi>` : nothing}</a>`;
     case "mention": {
       const isOwn = !part.name || part.name === session.user;
@@ -169,7 +176,8 @@ export const textStyles = css`
   .markdown ol[data-marker=")"] > li::marker { content: counter(list-item) ") "; }
   /* Plus and minus may stand for arguments, or for the lines of a change. */
   .markdown ul[data-marker="+"] { list-style: "+  "; }
-  .markdown [data-marker="+"] + [data-marker="-"], .markdown [data-marker="-"]:has(+ [data-marker="+"]) { list-style: "−  "; }
+  .markdown [data-marker="+"] + [data-marker="-"],
+  .markdown [data-marker="-"]:has(+ [data-marker="+"]) { list-style: "−  "; }
   .markdown li { position: relative; margin-top: 0.1em; }
   .markdown li::marker { color: var(--soft); }
   .markdown ul > li:has(> .task) { list-style: none; }

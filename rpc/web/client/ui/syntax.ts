@@ -40,10 +40,13 @@ export function parse(text: string, mentions: Mentions["ranges"] = []): Part[] {
   return [{ kind: "paragraph", parts: [text] }];
 }
 
-const count = (parts: Part[]): number => parts.reduce((n, p) => (typeof p === "string" ? n : n + 1 + count(p.parts)), 0);
+/** count returns about how many elements the parts need. */
+const count = (parts: Part[]): number =>
+  parts.reduce((n, p) => (typeof p === "string" ? n : n + (p.kind === "codeblock" ? 10 : 1) + count(p.parts)), 0);
 
 /** textOf returns the text of inline parts. */
-export const textOf = (parts: Part[]): string => parts.map((p) => (typeof p === "string" ? p : textOf(p.parts))).join("");
+export const textOf = (parts: Part[]): string =>
+  parts.map((p) => (typeof p === "string" ? p : textOf(p.parts))).join("");
 
 // Unicode reserves these characters for the internal use of programs. To
 // marked, a placeholder is a word.
@@ -65,7 +68,8 @@ const besideWide = new RegExp(
 // A backslash is removed only where it prevents formatting: before a pair of
 // signs around words, and before the sign of a block. Elsewhere it belongs to a
 // path, a pattern or a shrug.
-const escapes = /(?<=^|[\s(])(?:\\[*_~]){1,3}[^\s\\][^\n\\]*(?:\\[*_~]){1,3}|(?<=^ {0,3})(?:\\[#>*+-]|\d+\\\.)(?=[ #])/gm;
+const escapes =
+  /(?<=^|[\s(])(?:\\[*_~]){1,3}[^\s\\][^\n\\]*(?:\\[*_~]){1,3}|(?<=^ {0,3})(?:\\[#>*+-]|\d+\\\.)(?=[ #])/gm;
 
 class Parser {
   readonly #lexer = new ChatLexer();
@@ -88,7 +92,8 @@ class Parser {
   #hideLiterals(text: string, mentions: Mentions["ranges"], inLink = false): string {
     // A backtick in the name of a mentioned user does not begin code.
     let unnamed = text;
-    for (const { start, end } of mentions) unnamed = unnamed.slice(0, start) + "@".repeat(end - start) + text.slice(end);
+    for (const { start, end } of mentions)
+      unnamed = unnamed.slice(0, start) + "@".repeat(end - start) + text.slice(end);
     let source = "";
     let at = 0;
     for (const range of [...mentions, ...findLiterals(unnamed)].sort((a, b) => a.start - b.start)) {
@@ -97,7 +102,8 @@ class Parser {
       let part: Part;
       if ("name" in range) part = { kind: "mention", name: range.name, parts: [typed] };
       else if (range.kind === "code") part = toCode(typed, text, range.start);
-      else if (range.link) part = inLink ? range.link.label : (this.#link(range.link, text.slice(range.end)) ?? typed);
+      else if (range.link && inLink) part = range.link.label;
+      else if (range.link) part = this.#link(range.link, text.slice(range.end)) ?? typed;
       else {
         typed = trimAddress(typed, text[range.start - 1]);
         const link = inLink ? undefined : toLink(typed);
@@ -215,7 +221,8 @@ function splitAtCode(parts: Part[]): Part[] {
   let line: Part[] = [];
   for (const part of parts) {
     if (typeof part !== "string" && part.kind === "codeblock") {
-      blocks.push(...paragraph(line.map((p, i) => (i === line.length - 1 && typeof p === "string" ? p.trimEnd() : p))), part);
+      const last = line.pop() ?? "";
+      blocks.push(...paragraph([...line, typeof last === "string" ? last.trimEnd() : last]), part);
       line = [];
     } else line.push(blocks.length && !line.length && typeof part === "string" ? part.trimStart() : part);
   }

@@ -1,0 +1,192 @@
+package browsertest
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/client"
+)
+
+// outlineScript defines outline(text, fields), which shows a message in the
+// page and returns its elements in a short form: b(bold) a[href](label).
+const outlineScript = `
+  const describe = (n) => {
+    if (n.nodeType !== Node.ELEMENT_NODE) return n.nodeType === Node.TEXT_NODE ? n.data : "";
+    const inner = [...n.childNodes].map(describe).join("");
+    if (n.matches("chat-code")) return "pre[" + n.label + "](" + n.code + ")";
+    if (n.matches(".task")) return "[" + n.ariaLabel + "]";
+    if (n.matches(".table, tbody, .markdown:not(.large)")) return inner;
+    const detail = n.getAttribute("href") ?? n.getAttribute("value");
+    return (n.classList.item(n.classList.length - 1) ?? n.localName) + (detail ? "[" + detail + "]" : "") + "(" + inner + ")";
+  };
+  globalThis.outline = async (text, fields) => {
+    const content = (globalThis.content ??= $(".frame").appendChild(document.createElement("chat-content")));
+    content.message = { text, ...fields };
+    await content.updateComplete;
+    return describe(content.querySelector(".markdown"));
+  }`
+
+// textCases has texts and their outlines. An empty outline means one paragraph
+// with the text as it was typed. The sign ´ stands for a backtick.
+var textCases = [][2]string{
+	{"a\nb\n\nc", "p(a\nb)p(c)"},
+	{"**b** *i* _i_ ~~s~~ ´*c*´", "p(strong(b) em(i) em(i) del(s) code(*c*))"},
+	{"これは**「重要」**です **注意：**Go 中文*强调*中文", "p(これはstrong(「重要」)です strong(注意：)Go 中文em(强调)中文)"},
+	{"# Title\ntext\n\n---", "heading(strong(Title))p(text)hr()"},
+	{"> question\nanswer", "blockquote(p(question))p(answer)"},
+	{"- a\n  - b\nthanks", "ul(li(p(a)ul(li(p(b)))))p(thanks)"},
+	{"1. a\nnote\n2. b\n5. c", "ol(li[1](p(a)))p(note)ol(li[2](p(b))li[5](p(c)))"},
+	{"- [x] a\n- [ ] b", "ul(li([Done]p(a))li([Not done]p(b)))"},
+	{"a|b\n-|-\n´x|y´|2\nend", "table(tr(th(a)th(b))tr(td(code(x|y))td(2)))p(end)"},
+	{"1. run\n   ´´´go\n   if s == \"´´´\" {\n    x()\n   ´´´", "ol(li[1](p(run)pre[go](if s == \"´´´\" {\n x())))"},
+	{"see ´´´a\nb´´´ here", "p(see)pre[](a\nb)p(here)"},
+	{"> ´´´\n> a\n> ´´´", "blockquote(pre[](a))"},
+	{`\*a\* b`, "p(*a* b)"},
+	{"🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣", "large(p(🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣))"},
+
+	// No character disappears.
+	{"snake_case_name __init__ 2*3*4 x**2+y**2 (a)*(b)*(c) ~5 to ~10"}, {"*.js,*.ts src/*.js lib/*.ts /* a */ b /* c */"},
+	{`¯\_(ツ)_/¯ ¯\_(ツ)_/¯ ^_^ -_- ^_^ *_*`}, {`C:\paths\_new\*.txt \\server\a \d+\.\d`},
+	{"[1]: note\n[1] a[0](x) &amp; &#35;"}, {"<b>a</b> <!-- b -->\n<div>\n<img src=x onerror=alert(1)>"},
+	{">5 users\n-\n#\n2024. What a year\n==="}, {"a:\n    b: 1"}, {"a|b\n-|-\n1|2|3"}, {"***"}, {"´´´"}, {"123"}, {"©"},
+	{"it´s one\nline"},
+
+	// A link ends before the punctuation around it.
+	{"请看https://example.org/a，然后回复", "p(请看a[https://example.org/a](https://example.org/a)，然后回复)"},
+	{"(see https://a.org/Go_(game))", "p((see a[https://a.org/Go_(game)](https://a.org/Go_(game))))"},
+	{"open ´https://example.org/a´ now", "p(open code(https://example.org/a) now)"},
+	{"[https://a.org/a] «https://a.org/b»", "p([a[https://a.org/a](https://a.org/a)] «a[https://a.org/b](https://a.org/b)»)"},
+	{"(It is at https://a.org/b.)", "p((It is at a[https://a.org/b](https://a.org/b).))"},
+	{"**https://a.org/_b_**؟ www.a.orgです", "p(strong(a[https://a.org/_b_](https://a.org/_b_))؟ a[https://www.a.org/](www.a.org)です)"},
+	{"ann@example.org, git@example.org:a", "p(a[mailto:ann@example.org](ann@example.org), git@example.org:a)"},
+
+	// A link cannot hide where it leads, run a script or load a picture.
+	{"[the ´docs´](https://a.org) ![cat](https://a.org/c.png)", "p(a[https://a.org/](the code(docs)) a[https://a.org/c.png](cat))"},
+	{"[bank.com](https://evil.org)", "p(a[https://evil.org/](bank.com target((evil.org))))"},
+	{"[´bank´\u200b．com](https://evil.org)", "p(a[https://evil.org/](code(bank)\u200b．com target((evil.org))))"},
+	{"[bank](https://evil.org).com", "p(a[https://evil.org/](bank target((evil.org))).com)"},
+	{"[a.org/good](https://a.org/bad)", "p(a[https://a.org/bad](a.org/good target((a.org/bad))))"},
+	{"https://bank.com@evil.org", "p(a[https://bank.com@evil.org/](https://bank.com@evil.org target((evil.org))))"},
+	{"[a](javascript:alert(1)) [b](data:text/html,x) <javascript:alert(1)> [c](//evil.org) file:///etc"},
+}
+
+// TestText shows texts in one element, without sending them.
+func TestText(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.setDisplayName("Ben *B* Okafor")
+	ben.send(room, "hello")
+	tab := ann.open(room.tag(), pageOptions{script: outlineScript})
+	tab.sees(".rows", "Okafor")
+	check := func(text, fields, want string) {
+		t.Helper()
+		text, want = strings.ReplaceAll(text, "´", "`"), strings.ReplaceAll(want, "´", "`")
+		if got := eval[string](t, tab, fmt.Sprintf("outline(%s, %s)", quote(text), fields)); got != want {
+			t.Errorf("%.200q:\n got %.200q\nwant %.200q", text, got, want)
+		}
+	}
+	for _, c := range textCases {
+		check(c[0], "{}", cmp.Or(c[1], "p("+c[0]+")"))
+	}
+
+	// Only what has notified somebody is marked.
+	both := fmt.Sprintf("{ mentions: [%q, %q], mentionsEveryone: true }", ann.name, ben.name)
+	check("请问＠"+ben.name+"さん **@"+ann.name+"** @everyone", both,
+		"p(请问mention(@Ben *B* Okafor)さん strong(own(@"+ann.name+")) own(@everyone))")
+	check("@ben *b* okafor", both, "p(mention(@Ben *B* Okafor))")
+	check("´@everyone´ [@everyone](https://a.org) a.org/@everyone", both, "p(code(@everyone) a[https://a.org/](@everyone) a.org/@everyone)")
+	check("@everyone @"+ben.name, "{}", "p(@everyone @"+ben.name+")")
+
+	// A text that needs too much work or too many elements is not formatted.
+	for _, unit := range []string{"*a* ", "*a _b ", "- a\n", "´a´ ", "a\n\n", "www.a.b "} {
+		text := strings.Repeat(unit, 16000/len(unit)) + "b_ a*"
+		check(text, "{}", "p("+text+")")
+	}
+	for _, text := range []string{
+		strings.Repeat("```\na\n```\n", 1000),
+		strings.Repeat("> ", 8000) + "a", strings.Repeat("- ", 8000) + "a", strings.Repeat("*", 8000) + "a" + strings.Repeat("*", 8000),
+		strings.Repeat("|a", 2000) + "\n" + strings.Repeat("|-", 2000) + strings.Repeat("\n|", 4000), strings.Repeat(`[\`, 8000) + "*a*",
+	} {
+		tab.expect(fmt.Sprintf(`outline(%s).then(() => content.querySelectorAll("*").length < 30)`, quote(text)), "true")
+	}
+}
+
+// TestText_CodeAndFolding: code gets colors without moving and can be copied, a
+// long text is folded, and nothing leaves its message.
+func TestText_CodeAndFolding(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	code := "func main() {\n\tprintln(\"<b>" + strings.Repeat("wide ", 40) + "\")\n}"
+	room.importMessages(importedTexts(ben,
+		strings.Repeat("line\n", 100)+"https://example.org/end",
+		strings.Repeat("Z"+strings.Repeat("\u0301", 40), 12)+strings.Repeat("_wide", 50),
+		strings.Repeat("|column", 30)+"\n"+strings.Repeat("|-", 30),
+		"```go\n"+code+"\n```")...)
+	tab := ann.open(room.tag(), pageOptions{phone: true, script: `navigator.clipboard.writeText = async (s) => (globalThis.copied = s)`})
+	tab.sees("chat-code .keyword", "func")
+	tab.click("chat-code button", "Copy code")
+	tab.sees("chat-code", "Copied")
+	tab.expect(`copied`, code)
+	tab.expect(`$(".scroll").scrollWidth - $(".scroll").clientWidth`, "0")
+	tab.expect(`$$("chat-content > .text").every((e) => getComputedStyle(e).contain === "paint")`, "true")
+	tab.run(`const block = $("chat-code"), height = block.offsetHeight;
+	  block.label = "unknown";
+	  await block.updateComplete;
+	  globalThis.shift = [block.offsetHeight - height, $$("chat-code .keyword").length]`)
+	tab.expect(`shift`, "0,0")
+
+	const isFolded = `$("chat-content").offsetHeight < 600`
+	tab.expect(`$$(".fold").length + " " + (`+isFolded+`)`, "1 true")
+	tab.click(".fold", "Show more")
+	tab.waitFor(`!(` + isFolded + `)`)
+	tab.click(".fold", "Show less")
+	tab.waitFor(isFolded)
+	tab.focus("chat-content a", "/end")
+	tab.waitFor(`!(` + isFolded + `)`)
+}
+
+// TestCards: a renderer may come late, fail, and clean up after its card.
+func TestCards(t *testing.T) {
+	pages.enter(t)
+	ann, _, room := newPair(t)
+	order := room.post(client.Draft{Type: "order", Text: "text of order", Data: `{"id":7}`})
+	for _, kind := range []string{"note", "throws", "rejects", "unknown"} {
+		room.post(client.Draft{Type: kind, Text: "text of " + kind, Data: "<b>no JSON"})
+	}
+	tab := ann.open(room.tag(), pageOptions{css: `.order { position: fixed; inset: 0; color: rgb(1, 2, 3) }`})
+	tab.sees(".rows", "text of order")
+	tab.run(`globalThis.calls = [];
+	  ui.registerCard("throws", () => { throw new Error("expected") });
+	  ui.registerCard("rejects", () => Promise.reject(new Error("expected")));
+	  globalThis.remove = ui.registerCard("note", async (data) => data, $("chat-room"));
+	  ui.registerCard("unknown", () => "for another element", document.createElement("chat-room"));
+	  ui.registerCard("order", (data, message, { signal }) => {
+	    calls.push("show " + message.type);
+	    signal.onabort = () => calls.push("abort");
+	    return Object.assign(document.createElement("p"), { className: "order", textContent: "Order " + data.id });
+	  })`)
+	tab.waitFor(`document.querySelector("chat-room").textContent === "Order 7<b>no JSON"`)
+	tab.misses(".rows", "text of order")
+	tab.expect(`$$(".markdown").map((e) => e.textContent)`, "text of throws,text of rejects,text of unknown")
+	tab.expect(`[getComputedStyle($(".order")).color, $(".order").offsetHeight < 100]`, "rgb(1, 2, 3),true")
+
+	tab.run(`remove(); await chat.messages.react({ roomId: %q, seq: %dn, key: "👍" })`, room.ID, order)
+	tab.sees(".rows", "text of note")
+	tab.sees(".reactions", "👍")
+	tab.run(`(globalThis.element = $("chat-room")).remove()`)
+	tab.waitFor(`calls.join() === "show order,abort" && element.childElementCount === 0`)
+	tab.run(`document.body.append(element)`)
+	tab.sees(".order", "Order 7")
+}
+
+func importedTexts(sender testUser, texts ...string) (messages []*adminpb.ImportedMessage) {
+	for i, text := range texts {
+		messages = append(messages, &adminpb.ImportedMessage{Id: fmt.Sprint(i), Sender: sender.name, Text: text, CreateTime: timestamppb.Now()})
+	}
+	return messages
+}
