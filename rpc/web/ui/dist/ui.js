@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-BPEB3MME.js";
-import "./ui/chunk-RHKY3SMP.js";
-export * from "./ui/index-O3HRBVSS.js";
+import "./ui/chunk-2YV7BSS5.js";
+import "./ui/chunk-S46QV6YK.js";
+export * from "./ui/index-JJ2JIRVV.js";

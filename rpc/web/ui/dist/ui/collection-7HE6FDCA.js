@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-FUIWQPIV.js";import"./chunk-R4AVNVM4.js";import"./chunk-TWEH4CXU.js";import"./chunk-BPEB3MME.js";import"./chunk-RHKY3SMP.js";export{a as collections,b as showCollection,c as showSaved};

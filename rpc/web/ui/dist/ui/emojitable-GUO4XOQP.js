@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-4JPZYCB2.js";import"./chunk-BPEB3MME.js";import"./chunk-RHKY3SMP.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-LGASBPFF.js";import"./chunk-TWEH4CXU.js";import"./chunk-BPEB3MME.js";import"./chunk-RHKY3SMP.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
