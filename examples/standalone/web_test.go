@@ -202,7 +202,7 @@ func TestRunNode_Web(t *testing.T) {
 		}
 	}
 	go func() { _, _ = io.Copy(io.Discard, out) }() // ends with the node
-	if code, text, _ := request(t, "GET", url+"/", ""); code != http.StatusOK || !strings.Contains(text, "login") {
+	if code, text, _ := request(t, "GET", url+"/", ""); code != http.StatusOK || !strings.Contains(text, "app.js") {
 		t.Errorf("the page: status %d\n%.300s", code, text)
 	}
 	for host, want := range map[string]string{"localhost:" + port: `{"endpoints":["` + url + `/chat"],"pushKey":"B`, "127.0.0.1:" + port: `{"pushKey":"B`} {
