@@ -1,8 +1,14 @@
 package browsertest
 
 import (
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
+
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/client"
 )
 
 // TestClient_FindMentions shares its table with the test of the Go client.
@@ -22,25 +28,6 @@ func TestClient_FindMentions(t *testing.T) {
 	})`)
 	if wrong != "" {
 		t.Errorf("these texts have wrong mentions:\n%s", wrong)
-	}
-}
-
-// TestPage_MentionByDisplayName: the page looks up the member, also in a text
-// without spaces.
-func TestPage_MentionByDisplayName(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ben.run(`await chat.accounts.updateAccount({ displayName: "Quentin Acme" })`)
-	ann.loadPage(room)
-	ann.sees(".composer [placeholder]", "")
-	ann.run(`const form = document.querySelector(".composer");
-	  form.elements.text.value = "请问＠quentin acmeさん";
-	  form.requestSubmit()`)
-	ann.sees(".messages", "quentin acme")
-	const mentions = `chat.messages.listMessages({ target: toRoom(roomId) }).then((r) => r.messages.flatMap((m) => m.mentions).join())`
-	ben.run(`while (!(await chat.messages.listMessages({ target: toRoom(roomId) })).messages.some((m) => m.text));`)
-	if got := eval[string](t, ben, mentions); got != ben.name {
-		t.Errorf("the message mentions %q, want %q", got, ben.name)
 	}
 }
 
@@ -77,5 +64,89 @@ func TestMirror_WaitsForMentions(t *testing.T) {
 	  .then((r) => r.messages.filter((m) => m.mentions.includes("bob")).map((m) => m.seq + m.text).join())`
 	if got := eval[string](t, tab, stored); got != "3@bob" {
 		t.Errorf("these messages mention bob: %q", got)
+	}
+}
+
+// TestComposer_Mentions: members are offered and mentioned by the names that
+// users know, in any language, and nothing else mentions them.
+func TestComposer_Mentions(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t)
+	ann, mara, henrik, late := s.newUserNamed("ann"), s.newUserNamed("mara"), s.newUserNamed("u48213"), s.newUserNamed("latecomer")
+	henrik.setDisplayName("Henrik Dahl")
+	room := s.newRoom(ann, mara, henrik, s.newUserNamed("hélène"), s.newUserNamed("o'neill"))
+	tab := ann.open(room.tag())
+
+	for _, tt := range []struct{ text, want string }{
+		{"@maraさんお疲れ様です明日の会議の資料を送ってください", "mara"},
+		{"请问＠henrik dahlさん", "u48213"},
+		{"thanks @o'neill", "o'neill"},
+		{"open @9½ today, team@mara", ""},
+		{"write `@everyone` or read https://blog.example/@mara/post", ""},
+	} {
+		tab.fill(composerField, tt.text)
+		m := mara.receives(client.ToRoom(room.ID), tt.text)
+		if got := strings.Join(m.Mentions, ","); got != tt.want || m.MentionsEveryone {
+			t.Errorf("%q mentions %q and everyone: %t, want %q", tt.text, got, m.MentionsEveryone, tt.want)
+		}
+	}
+
+	tab.write(composerField, "@")
+	tab.sees(".suggestions", "@everyone")
+	_, err := late.JoinRoom(t.Context(), room.Name)
+	must(t, err)
+	for _, tt := range []struct{ typed, offered, want string }{
+		{"@late", "latecomer", "@latecomer "},
+		{"hi @Henr", "Henrik Dahl", "hi @u48213 "},
+		{"请问＠HELENE", "hélène", "请问@hélène "},
+	} {
+		tab.write(composerField, tt.typed)
+		tab.sees(".suggestions [aria-selected=true]:only-child", tt.offered)
+		tab.press("Enter")
+		tab.hasTyped(tt.want)
+	}
+
+	// Enter sends a name that is typed out, and Escape closes only the list.
+	tab.write(composerField, "bye @mara")
+	tab.sees(".suggestions", "mara")
+	tab.press("Enter")
+	mara.receives(client.ToRoom(room.ID), "bye @mara")
+	tab.write(composerField, "@ma")
+	tab.sees(".suggestions", "mara")
+	tab.press("Escape", "Enter")
+	mara.receives(client.ToRoom(room.ID), "@ma")
+}
+
+// TestComposer_MentionsWithIDs: a choice among equal display names lasts over a
+// reload, also if a node finds these members only on its second page.
+func TestComposer_MentionsWithIDs(t *testing.T) {
+	waits.enter(t)
+	s := startSite(t, hostUsers(map[string]string{"Xk3Pa": "Ann Lee", "Xk3Pb": "Kim", "Xk3PB": "Kim"}))
+	ann := s.newUserNamed("Xk3Pa")
+	room := s.newKeyRoom("Everybody", ann)
+	var ids []string
+	for i := range 500 {
+		ids = append(ids, fmt.Sprint("Xk3P", i))
+	}
+	for batch := range slices.Chunk(append(ids, "Xk3Pb", "Xk3PB"), 100) {
+		_, err := s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Members: batch})
+		must(t, err)
+	}
+	s.newUserNamed("Xk3Pb") // The first call stores the display name.
+	s.newUserNamed("Xk3PB")
+	tab := ann.open(room.tag())
+	tab.write(composerField, "chosen @k")
+	tab.waitFor(`$$(".suggestions li").filter((e) => e.textContent.includes("Kim")).length === 2`)
+	tab.expect(`/xk3p/i.test($("chat-composer").outerHTML)`, "false")
+	tab.press("ArrowDown", "Enter")
+	tab.reload()
+	tab.hasTyped("chosen @Kim ")
+	tab.click("chat-composer .send", "")
+	if got := ann.receives(client.ToRoom(room.ID), "chosen @Kim").Mentions; len(got) != 1 || got[0] != "Xk3PB" {
+		t.Errorf("the choice mentions %q", got)
+	}
+	tab.fill(composerField, "typed @Kim ")
+	if got := ann.receives(client.ToRoom(room.ID), "typed @Kim").Mentions; len(got) != 0 {
+		t.Errorf("an ambiguous name mentions %q", got)
 	}
 }

@@ -2,7 +2,7 @@ import { timestampDate, type Message, type OutgoingMessage } from "chat-client";
 import { html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
 import { composerStyles } from "./composerstyles.ts";
-import { ask, showError } from "./dialog.ts";
+import { ask } from "./dialog.ts";
 import { draftOf, type Content, type Draft, type Typed } from "./drafts.ts";
 import { ChatElement, define, isComposing, isTouch } from "./element.ts";
 import { pickEmoji } from "./emoji.ts";
@@ -90,7 +90,7 @@ export class Composer extends ChatElement {
   }
 
   get #draft(): Draft {
-    if (this.#opened?.key !== this.key || !this.#opened.isActive) {
+    if (this.#opened?.key !== this.key || this.#opened.mirror !== session.mirror) {
       this.#close();
       (this.#opened = draftOf(this.key)).listeners.add(this.#redraw);
     }
@@ -144,6 +144,7 @@ export class Composer extends ChatElement {
     const refusal = this.#describeRefusal();
     const label = draft.edit ? t("editMessage") : refusal || this.#describeTarget();
     const { id, index, selected } = this.#suggestions;
+    const mayAttach = !refusal && !draft.edit && storesFiles();
     const waiting = draft.waiting.filter((c) => c.uploads.length);
     return html`
       ${this.#suggestions.render((s) => this.#complete(s))}
@@ -152,12 +153,13 @@ export class Composer extends ChatElement {
       <form part="composer" @submit=${(e: Event) => (e.preventDefault(), this.#submit())}>
         ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
         <div class="line">
-          ${refusal || draft.edit || !storesFiles() ? nothing : iconButton("attach", t("attachFiles"), () => this.#chooseFiles())}
+          ${mayAttach ? iconButton("attach", t("attachFiles"), () => this.#chooseFiles()) : nothing}
           <div class="grow">
             <div class="copy" aria-hidden="true" data-text=${text.slice(0, maxMeasured)}></div>
             <textarea part="input" name="text" rows="1" dir=${text ? "auto" : nothing} .value=${live(text)}
               placeholder=${label} aria-label=${label} ?disabled=${!!refusal} aria-autocomplete="list"
               aria-controls=${selected ? id : nothing} aria-activedescendant=${selected ? `${id}-${index}` : nothing}
+              aria-describedby="${id}-pause"
               @input=${this.#onInput} @keydown=${this.#onKey} @paste=${this.#onPaste} @blur=${this.#onBlur}
               @keyup=${this.#followCursor} @click=${this.#followCursor}></textarea>
           </div>
@@ -188,7 +190,8 @@ export class Composer extends ChatElement {
     const error = (text && refusal) || this.#error;
     if (error || !count) return error ? html`<p class="error">${error}</p>` : nothing;
     const asFile = html`<button type="button" class="link" @click=${this.#attachText}>${t("attachAsFile")}</button>`;
-    return html`<p class="error">${t("textTooLong", { count })} ${storesFiles() && !this.#draft.edit ? asFile : nothing}</p>`;
+    const mayAttach = !this.#draft.edit && storesFiles();
+    return html`<p class="error">${t("textTooLong", { count })} ${mayAttach ? asFile : nothing}</p>`;
   }
 
   #renderWaiting(c: Content) {
@@ -211,8 +214,7 @@ export class Composer extends ChatElement {
 
   #renderButtons() {
     const label = t(this.#draft.edit ? "save" : "send");
-    const pick = (button: HTMLElement) =>
-      pickEmoji(button).then((emoji) => emoji && this.#insert(emoji), (err) => showError(this, err));
+    const pick = (button: HTMLElement) => pickEmoji(button).then((emoji) => emoji && this.#insert(emoji));
     // The field keeps the focus, and thus a phone its keyboard.
     return html`${iconButton("smile", t("insertEmoji"), pick)}
       <button class="icon send" part="send" title=${label} aria-label=${label} ?disabled=${!this.#canSubmit}
@@ -226,8 +228,9 @@ export class Composer extends ChatElement {
     clearTimeout(this.#timer);
     if (count) this.#timer = setTimeout(this.#redraw, 1000);
     const who = typing.length ? t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) }) : "";
+    const id = `${this.#suggestions.id}-pause`;
     return html`<div class="status"><span class="typing ellipsis" part="typing">${who}</span>
-      <span class="pause ellipsis">${count ? describePause(count) : ""}</span></div>`;
+      <span class="pause ellipsis" id=${id}>${count ? describePause(count) : ""}</span></div>`;
   }
 
   // What the user does
@@ -332,7 +335,8 @@ export class Composer extends ChatElement {
 
   /** Only the host program and bots can edit a message with a type. */
   #editLast() {
-    const m = session.mirror.get(this.key)?.messages.findLast((m) => m.sender === session.user && !m.deleteTime);
+    const mirrored = session.mirror.get(this.key);
+    const m = mirrored?.current && mirrored.messages.findLast((m) => m.sender === session.user && !m.deleteTime);
     const windowMs = Number(session.settings?.editWindow?.seconds || Infinity) * 1000;
     if (m && !m.type && Date.now() - +timestampDate(m.createTime!) < windowMs) this.edit(m);
   }
@@ -394,5 +398,6 @@ const describePause = (seconds: number) =>
 
 /** renderBar shows what the next message depends on, and a way to end that. */
 const renderBar = (sign: Icon, title: string, text: string, endLabel: string, end: () => void) =>
-  html`<div class="subject">${icon(sign)}<p class="ellipsis"><b>${title}</b> <bdi>${text.slice(0, 200)}</bdi></p>
+  html`<div class="subject">${icon(sign)}
+    <p><b class="ellipsis">${title}</b> <bdi class="ellipsis">${text.slice(0, 200)}</bdi></p>
     ${iconButton("close", endLabel, end)}</div>`;

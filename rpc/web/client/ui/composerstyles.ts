@@ -2,28 +2,33 @@ import { css } from "lit";
 
 /** composerStyles has the look of the composer, its files and suggestions. */
 export const composerStyles = css`
-  chat-composer { display: block; position: relative; flex: none; min-width: 0; padding: 0 16px; }
+  /* Each part scrolls before the composer takes the place of the messages. */
+  chat-composer {
+    position: relative; display: flex; flex-direction: column; flex: none; min-width: 0; max-height: 60%;
+    padding: 0 var(--gutter);
+  }
   chat-composer form {
+    display: flex; flex-direction: column; min-height: 44px;
     border: 1px solid color-mix(in srgb, var(--ink) 22%, var(--paper)); border-radius: calc(var(--radius) * 1.5);
     background: var(--raised);
   }
   chat-composer form:has(textarea:focus) { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   chat-composer form:has(textarea:disabled) { border-color: var(--line); background: var(--side); }
   chat-composer small { color: var(--soft); font-size: 0.83em; }
-  chat-composer .line { display: flex; align-items: flex-end; gap: 2px; padding: 5px; }
+  chat-composer .line { display: flex; align-items: flex-end; gap: 2px; min-height: 42px; padding: 5px; }
   chat-composer .send { margin-inline-start: 2px; }
-  chat-composer .send:enabled, chat-composer .send.icon:enabled:hover { background: var(--accent); color: var(--on-accent); }
+  chat-composer .line .icon.send:enabled { background: var(--accent); color: var(--on-accent); }
   chat-composer .link { color: var(--accent); font-weight: 600; }
   chat-composer .link:hover { text-decoration: underline; }
 
   /* Only Chromium lets a textarea grow. So a hidden copy sets its height. */
-  chat-composer .grow { position: relative; flex: 1; min-width: 0; }
+  chat-composer .grow { position: relative; flex: 1; align-self: stretch; min-width: 0; overflow: hidden; }
   chat-composer :is(.copy, textarea) {
     padding: 5px 6px; line-height: 1.47; white-space: pre-wrap; overflow-wrap: anywhere;
   }
-  chat-composer .copy { min-height: 32px; max-height: min(15em, 30cqh); overflow: hidden; visibility: hidden; }
+  chat-composer .copy { min-height: 32px; max-height: 15em; overflow: hidden; visibility: hidden; }
   chat-composer .copy::after { content: attr(data-text) " "; }
-  chat-composer textarea {
+  chat-composer .grow textarea {
     position: absolute; inset: 0; width: 100%; height: 100%; margin: 0; border: 0; outline: 0;
     background: none; resize: none;
   }
@@ -41,21 +46,23 @@ export const composerStyles = css`
   chat-composer form .subject { border-bottom: 1px solid var(--line); }
   chat-composer .subject svg { width: 16px; height: 16px; }
   chat-composer .subject .icon { padding: 6px 8px; }
-  chat-composer .subject p { flex: 1; }
-  chat-composer .subject b { margin-inline-end: 4px; color: var(--ink); font-weight: 600; }
+  chat-composer .subject p { display: flex; gap: 8px; flex: 1; min-width: 0; }
+  chat-composer .subject b { flex: none; max-width: 100%; color: var(--ink); font-weight: 600; }
   chat-composer .notice p { padding: 0 2px 6px; }
   chat-composer .waiting { margin-bottom: 6px; border-radius: calc(var(--radius) * 1.5); background: var(--side); }
   chat-composer .waiting .uploads { padding-block: 0 8px; }
-  chat-composer .queue { max-height: 30cqh; overflow-y: auto; }
+  chat-composer .queue { flex-shrink: 3; overflow-y: auto; }
+  chat-composer .queue:has(.waiting) { min-height: 38px; }
 
-  chat-composer .uploads { display: flex; flex-wrap: wrap; gap: 6px; max-height: min(170px, 24cqh); padding: 8px 8px 0; overflow-y: auto; }
+  chat-composer .uploads { display: flex; flex-wrap: wrap; gap: 6px; padding: 8px 8px 0; }
+  chat-composer form .uploads { overflow-y: auto; }
   chat-composer .upload {
-    display: flex; align-items: center; gap: 8px; width: 230px; max-width: 100%; padding: 5px;
+    display: flex; align-items: center; gap: 8px; flex: 1 1 200px; min-width: 0; max-width: 280px; padding: 5px;
     border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper);
   }
-  chat-composer .upload.failed { width: 466px; border-color: var(--bad); }
+  chat-composer .upload.failed { flex-basis: 400px; max-width: 566px; border-color: var(--bad); }
   chat-composer .upload > div { display: grid; flex: 1; min-width: 0; line-height: 1.3; }
-  chat-composer .upload bdi { justify-self: start; max-width: 100%; font-size: 0.9em; font-weight: 550; }
+  chat-composer .upload div > bdi { justify-self: start; max-width: 100%; font-size: 0.9em; font-weight: 550; }
   chat-composer .upload .error { font-size: 1em; overflow-wrap: anywhere; }
   chat-composer .upload .icon svg { width: 16px; height: 16px; }
   chat-composer .preview {
@@ -73,8 +80,8 @@ export const composerStyles = css`
   chat-composer progress::-moz-progress-bar { background: var(--accent); }
 
   chat-composer .suggestions {
-    position: absolute; z-index: 5; bottom: calc(100% + 6px); inset-inline-start: 16px;
-    width: min(380px, 100% - 32px); padding: 4px; border: 1px solid var(--line);
+    position: absolute; z-index: 5; bottom: calc(100% + 6px); inset-inline-start: var(--gutter);
+    width: min(380px, 100% - 2 * var(--gutter)); padding: 4px; border: 1px solid var(--line);
     border-radius: calc(var(--radius) * 1.5); background: var(--raised); box-shadow: var(--shadow);
   }
   chat-composer .suggestions li {
@@ -83,11 +90,13 @@ export const composerStyles = css`
   }
   chat-composer .suggestions li:hover { background: var(--hover); }
   chat-composer .suggestions li[aria-selected="true"] { background: var(--tint); outline: 1px solid transparent; }
-  chat-composer .symbol { display: grid; place-items: center; flex: none; width: 24px; font-size: 1.2em; line-height: 24px; }
+  chat-composer .symbol {
+    display: grid; place-items: center; flex: none; width: 24px; font-size: 1.2em; line-height: 24px;
+  }
 
   /* The line keeps its height, so that typing moves no message. */
   chat-composer .status {
-    display: flex; justify-content: space-between; gap: 12px; height: 2em; padding: 0 4px;
+    display: flex; justify-content: space-between; flex: none; gap: 12px; height: 2em; padding: 0 4px;
     color: var(--soft); font-size: 0.8em; line-height: 2em;
   }
   chat-composer .pause { flex: none; max-width: 100%; font-variant-numeric: tabular-nums; }

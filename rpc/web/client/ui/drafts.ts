@@ -100,10 +100,7 @@ export class Draft implements Content {
     return !this.#isSaved || this.waiting.length > 0 || this.uploads.some((u) => u.isRunning);
   }
 
-  get allUploads(): Upload[] {
-    return [this, ...this.waiting].flatMap((c) => c.uploads);
-  }
-
+  /** notify calls the listeners, for a change that is not stored. */
   notify() {
     for (const listener of [...this.listeners]) listener();
   }
@@ -156,12 +153,11 @@ export class Draft implements Content {
     ];
   }
 
-  /** flush saves the changes now. After a logout, it saves nothing. */
+  /** flush saves the changes now. */
   flush() {
     if (!this.#timer) return;
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (!this.isActive) return;
     this.load();
     const { typed, replyTo, edit } = this;
     const files = this.uploads.flatMap((u) => u.uploaded ?? []);
@@ -206,41 +202,50 @@ function removeOldest(store: Store, characters = 0) {
       store.removeItem(key);
 }
 
+/** The drafts of the open session, by the keys of the mirror. */
 const drafts = new Map<string, Draft>();
-let isWatching = false;
 
 /** draftOf returns the draft for a key of the mirror. */
 export function draftOf(key: string): Draft {
-  if (!isWatching) watchPage();
-  removeInactive();
-  if (!drafts.size) removeOldest(session.storage);
+  if (!drafts.size) {
+    watchPage();
+    removeOldest(session.storage);
+  }
   if (!drafts.has(key)) drafts.set(key, new Draft(key));
   return drafts.get(key)!;
 }
 
-/** removeInactive ends the uploads of a session that has ended. */
-function removeInactive() {
-  for (const draft of drafts.values()) {
-    if (draft.isActive) continue;
-    drafts.delete(draft.key);
-    for (const upload of draft.allUploads) upload.cancel();
-  }
-}
-
+/** watchPage may be repeated, because a listener is added only once. */
 function watchPage() {
-  isWatching = true;
-  const synchronize = () => drafts.forEach((d) => (d.flush(), d.load(), d.notify()));
-  session.subscribe(removeInactive);
+  session.beforeClose.add(closeAll);
   addEventListener("storage", synchronize);
   // A page that the browser has frozen has missed the events of the storage.
   document.addEventListener("visibilitychange", synchronize);
-  addEventListener("beforeunload", (e) => {
-    synchronize();
-    if ([...drafts.values()].some((d) => d.isAtRisk)) e.preventDefault();
-  });
-  // The uploads end with the page, but their captions need not.
-  addEventListener("pagehide", () => {
-    for (const draft of drafts.values()) for (const c of [...draft.waiting].reverse()) draft.putBack(c);
-    synchronize();
-  });
+  addEventListener("beforeunload", warn);
+  addEventListener("pagehide", saveWaiting);
+}
+
+function synchronize() {
+  for (const draft of drafts.values()) {
+    draft.flush();
+    draft.load();
+    draft.notify();
+  }
+}
+
+function warn(e: Event) {
+  synchronize();
+  if ([...drafts.values()].some((d) => d.isAtRisk)) e.preventDefault();
+}
+
+/** Uploads end with the page or the session, but their captions need not. */
+function saveWaiting() {
+  for (const draft of drafts.values()) while (draft.waiting.length) draft.putBack(draft.waiting.at(-1)!);
+  synchronize();
+}
+
+function closeAll() {
+  saveWaiting();
+  for (const { uploads } of drafts.values()) for (const upload of uploads) upload.cancel();
+  drafts.clear();
 }

@@ -1,7 +1,7 @@
 import { threadKey, timestampDate, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
-import { nameReactors, renderActions, toggleReaction } from "./actions.ts";
+import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
 import "./attachments.ts";
 import "./cards.ts";
 import { navigate } from "./element.ts";
@@ -193,7 +193,9 @@ const renderReplies = (m: Message, unread: bigint) =>
 function renderNote({ outgoing, isLate }: Row) {
   if (isLate) return html`<p class="marks">${t("sending")}</p>`;
   if (!outgoing?.error) return nothing;
+  const takeBack = (e: Event) => composerOf(e.target as Element)?.takeBack(outgoing);
   return html`<p class="note"><span class="error" role="alert">${t("notSent", { reason: explain(outgoing.error) })}</span>
     <button type="button" @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
+    <button type="button" @click=${takeBack}>${t("edit")}</button>
     <button type="button" @click=${() => session.mirror.discard(outgoing)}>${t("discard")}</button></p>`;
 }

@@ -1,12 +1,9 @@
-import { findRoomMentions, MemberRole, timestampDate, type Room } from "chat-client";
+import { findMentions, findRoomMentions, MemberRole, timestampDate, type Room } from "chat-client";
 import type { Content, Draft, Edit, Typed } from "./drafts.ts";
 import { replaceShortcodes } from "./emoji.ts";
 import { t } from "./locale.ts";
 import { may, parentRoom } from "./room.ts";
 import { session } from "./session.ts";
-
-/** A text such as :tada: is sent as it is if the emoji take longer to load. */
-const emojiTimeoutMs = 2000;
 
 /**
  * cleanText removes the escape sequences of terminals and other control
@@ -22,7 +19,8 @@ export const cleanText = (text: string) =>
  * trim keeps the spaces before the first of several lines, because they are the
  * indentation of code or of a list.
  */
-export const trim = (text: string) => (text.trim().includes("\n") ? text.replace(/^\s*\n/, "").trimEnd() : text.trim());
+export const trim = (text: string) =>
+  text.trim().includes("\n") ? text.replace(/^\s*\n/, "").trimEnd() : text.trim();
 
 /** excess returns the number of characters by which a text is too long. */
 export function excess(text: string): number {
@@ -42,9 +40,9 @@ const unprepared = new WeakSet<Content>();
 export function send(draft: Draft) {
   const content = draft.take();
   content.typed = { ...content.typed, text: trim(content.typed.text) };
-  if (hasShortcodes(content.typed.text)) {
+  if (/:[\w+-]+:/.test(content.typed.text)) {
     unprepared.add(content);
-    void withEmoji(content.typed.text).then((text) => {
+    void replaceShortcodes(content.typed.text).then((text) => {
       content.typed.text = text;
       unprepared.delete(content);
       draft.notify();
@@ -71,7 +69,9 @@ function sendReady(draft: Draft) {
     const { typed, replyTo, uploads } = content;
     draft.waiting.splice(draft.waiting.indexOf(content), 1);
     const attachments = uploads.map(({ uploaded, size }) => ({ ...uploaded, sizeBytes: BigInt(size) }));
-    const message = { text: typed.text, replyTo: BigInt(replyTo), attachments };
+    // These mentions remain if the page ends before the others are looked up.
+    const mentions = findMentions(typed.text, [], typed.chosen).mentions;
+    const message = { text: typed.text, replyTo: BigInt(replyTo), attachments, mentions };
     // The user may have left the room during the upload.
     if (draft.mirror.get(draft.key)) draft.mirror.send(draft.key, message, lookUpMentions(draft, typed));
     else draft.putBack(content);
@@ -79,14 +79,6 @@ function sendReady(draft: Draft) {
 }
 
 const isDue = (c: Content) => c.uploads.every((u) => u.uploaded);
-
-const hasShortcodes = (text: string) => /(?<!\w):[\w+-]+:/.test(text);
-
-async function withEmoji(text: string): Promise<string> {
-  if (!hasShortcodes(text)) return text;
-  const timeout = new Promise<string>((resolve) => setTimeout(resolve, emojiTimeoutMs, text));
-  return Promise.race([replaceShortcodes(text).catch(() => text), timeout]);
-}
 
 async function lookUpMentions(draft: Draft, { text, chosen }: Typed) {
   const room = parentRoom(draft.key);
@@ -102,7 +94,7 @@ async function lookUpMentions(draft: Draft, { text, chosen }: Typed) {
 export async function saveEdit(draft: Draft, edit: Edit) {
   const { messages } = session.client;
   const roomId = draft.mirror.get(draft.key)!.room.id;
-  const text = await withEmoji(trim(edit.text));
+  const text = await replaceShortcodes(trim(edit.text));
   const [old] = (await messages.batchGetMessages({ roomId, seqs: [BigInt(edit.seq)] })).messages;
   const continueFrom = (revision: number, original: string) =>
     draft.edit?.seq === edit.seq && draft.change({ edit: { ...draft.edit, revision, original } });

@@ -47,6 +47,9 @@ class Session {
    */
   settings?: Settings;
 
+  /** These functions are called while the storage still accepts changes. */
+  readonly beforeClose = new Set<() => void>();
+
   /** What a message can contain, or undefined until the settings are loaded. */
   limits?: { maxTextBytes: number; maxAttachments: number; storesFiles: boolean };
 
@@ -275,6 +278,7 @@ class Session {
   }
 
   #close(state: "starting" | "loggedOut", error?: unknown) {
+    for (const save of this.beforeClose) save();
     this.#closed.abort();
     this.mirror?.close();
     this.state = state;

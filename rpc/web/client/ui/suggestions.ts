@@ -66,16 +66,17 @@ export class Suggestions {
     const start = cursor - token.length;
     if (token === this.#token && start === this.start) return;
     // Until the answer arrives, Enter must not select what no longer matches.
-    const word = fold(token.slice(1));
-    const kept = token && start === this.start ? this.items.filter((s) => rank(s, word) < noMatch) : [];
+    const matches = (s: Suggestion) => rank(s, fold(token.slice(1))) < noMatch;
+    const kept = token && start === this.start ? this.items.filter(matches) : [];
     this.close();
     [this.#token, this.start] = [token, start];
     this.#show(kept);
     if (!token) return;
     const { signal } = (this.#search = new AbortController());
     const show = (items: Suggestion[]) => signal.aborted || this.#show(items);
-    // Without suggestions, the user can still type the whole name.
-    (token[0] === ":" ? suggestEmoji(token.slice(1)).then(show) : suggestMembers(key, token.slice(1), signal, show)).catch(() => {});
+    const word = token.slice(1);
+    const search = token[0] === ":" ? suggestEmoji(word).then(show) : suggestMembers(key, word, signal, show);
+    search.catch(() => {}); // The user can still type the whole name.
   }
 
   /** close hides the list until the word changes. */
@@ -110,7 +111,8 @@ export class Suggestions {
     // The field must keep the focus.
     return html`<ul class="suggestions" part="suggestions" id=${this.id} role="listbox" aria-label=${t("suggestions")}
       @mousedown=${(e: Event) => e.preventDefault()}>${this.items.map((s, i) => html`
-      <li id="${this.id}-${i}" role="option" aria-selected=${i === this.index} @click=${() => choose(s)}>${s.render()}</li>`,
+      <li id="${this.id}-${i}" role="option" aria-selected=${i === this.index}
+        @click=${() => choose(s)}>${s.render()}</li>`,
     )}</ul>`;
   }
 }
@@ -151,15 +153,18 @@ async function suggestMembers(key: string, word: string, signal: AbortSignal, sh
   // Among equal matches, those who have written last come first.
   const senders = mirror.get(key)?.messages.map((m) => m.sender) ?? [];
   const byActivity = (a: string, b: string) => senders.lastIndexOf(b) - senders.lastIndexOf(a);
+  const byPrefix = (a: string, b: string) => +b.startsWith(fold(word)) - +a.startsWith(fold(word));
   const found: Account[] = [];
   let pageToken = "";
   do {
-    const page = await client.rooms.listMembers({ roomId: room.id, pattern: word, pageSize: 500, pageToken }, { signal });
-    const names = page.members.map((m) => m.name).filter((name) => name && name !== user);
-    names.sort((a, b) => +fold(b).startsWith(fold(word)) - +fold(a).startsWith(fold(word)) || byActivity(a, b));
+    const request = { roomId: room.id, pattern: word, pageSize: 500, pageToken };
+    const page = await client.rooms.listMembers(request, { signal });
+    const others = page.members.map((m) => m.name).filter((name) => name && name !== user);
+    const names = others.sort((a, b) => byPrefix(a, b) || byActivity(a, b)).slice(0, maxBatch);
+    if (names.length) found.push(...(await client.accounts.batchGetAccounts({ names }, { signal })).accounts);
+    found.sort((a, b) => byActivity(a.name, b.name));
     pageToken = page.nextPageToken;
-    if (names.length) found.push(...(await client.accounts.batchGetAccounts({ names: names.slice(0, maxBatch) }, { signal })).accounts);
-    if (names.length || !pageToken) show([...found.sort((a, b) => byActivity(a.name, b.name)).flatMap(toSuggestion), ...everyone]);
+    if (names.length || !pageToken) show([...found.flatMap(toSuggestion), ...everyone]);
   } while (pageToken && found.length < enoughMembers);
 }
 

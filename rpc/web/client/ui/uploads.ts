@@ -25,7 +25,9 @@ export type Uploaded = Pick<Attachment, "uri" | "name" | "mediaType" | "data" | 
   time: number;
 };
 
-export function toUploaded({ uri, name, mediaType, data, thumbnailUri, width, height, sizeBytes }: Attachment): Uploaded {
+/** toUploaded returns the JSON of a file that was just uploaded. */
+export function toUploaded(a: Attachment): Uploaded {
+  const { uri, name, mediaType, data, thumbnailUri, width, height, sizeBytes } = a;
   return { uri, name, mediaType, data, thumbnailUri, width, height, size: Number(sizeBytes), time: Date.now() };
 }
 
@@ -141,7 +143,7 @@ function renderStoredPreview({ uploaded, file }: Upload) {
 
 function renderState(u: Upload) {
   if (u.isRunning) return html`<progress aria-label=${t("uploadOf", { name: u.name })} value=${u.progress}></progress>`;
-  if (!u.error) return html`<small>${formatSize(u.size)}</small>`;
+  if (!u.error) return html`<small><bdi>${formatSize(u.size)}</bdi></small>`;
   const retry = html`<button type="button" class="link" @click=${() => u.start()}>${t("retry")}</button>`;
-  return html`<small><span class="error" role="alert">${u.error}</span> ${u.file ? retry : nothing}</small>`;
+  return html`<small><bdi class="error" role="alert">${u.error}</bdi> ${u.file ? retry : nothing}</small>`;
 }

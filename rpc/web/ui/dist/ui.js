@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-2YV7BSS5.js";
-import "./ui/chunk-S46QV6YK.js";
-export * from "./ui/index-JJ2JIRVV.js";
+import "./ui/chunk-X7JRNAO5.js";
+import "./ui/chunk-DAMPF34Q.js";
+export * from "./ui/index-VVZTROMH.js";

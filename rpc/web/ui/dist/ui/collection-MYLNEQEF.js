@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-K6H73LB4.js";import"./chunk-KA6GLUCO.js";import"./chunk-RZTE4BIU.js";import"./chunk-2YV7BSS5.js";import"./chunk-S46QV6YK.js";export{a as collections,b as showCollection,c as showSaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-MTQ7EU2E.js";import"./chunk-2YV7BSS5.js";import"./chunk-S46QV6YK.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-LUK7L26N.js";import"./chunk-RZTE4BIU.js";import"./chunk-2YV7BSS5.js";import"./chunk-S46QV6YK.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
