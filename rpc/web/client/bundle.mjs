@@ -101,7 +101,8 @@ function decodeDescriptor(source) {
  * To esbuild, both are strings that it must not change.
  */
 function shrinkTemplates(source) {
-  const minify = (_, text) => `css\`${transformSync(text, { loader: "css", minifyWhitespace: true }).code.trim()}\``;
+  const options = { loader: "css", minifyWhitespace: true, charset: "utf8" }; // a template cannot hold escapes of CSS
+  const minify = (_, text) => `css\`${transformSync(text, options).code.trim()}\``;
   return source.replace(/\bcss`([^`$\\]*)`/g, minify).replace(/^ +/gm, "");
 }
 

@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-X7JRNAO5.js";
-import "./ui/chunk-DAMPF34Q.js";
-export * from "./ui/index-VVZTROMH.js";
+import "./ui/chunk-KDEMR6GR.js";
+import "./ui/chunk-MXOWMFBI.js";
+export * from "./ui/index-IOZTOA64.js";

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-JYTVFUQC.js";import"./chunk-2MFW3NUI.js";import"./chunk-RADTWLYZ.js";import"./chunk-X7JRNAO5.js";import"./chunk-DAMPF34Q.js";export{a as collections,b as showCollection,c as showSaved};

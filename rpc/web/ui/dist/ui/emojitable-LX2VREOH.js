@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-56ATGMZE.js";import"./chunk-X7JRNAO5.js";import"./chunk-DAMPF34Q.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-A3WEU3L2.js";import"./chunk-RADTWLYZ.js";import"./chunk-X7JRNAO5.js";import"./chunk-DAMPF34Q.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
