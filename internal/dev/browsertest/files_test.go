@@ -1,19 +1,31 @@
 package browsertest
 
 import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
+	"image"
+	"image/png"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
+
+	"example.com/chat/rpc/client"
 )
 
 // willChoose makes the next dialog for files return the result of a JavaScript
-// expression.
+// expression, which is a File or an array of them.
 func (a person) willChoose(file string) {
 	a.t.Helper()
 	a.run(`const files = new DataTransfer();
-	  files.items.add(%s);
+	  for (const file of [%s].flat()) files.items.add(file);
 	  HTMLInputElement.prototype.click = function () {
 	    this.files = files.files;
 	    this.dispatchEvent(new Event("change"));
@@ -31,55 +43,220 @@ func (a person) allowDownloads() string {
 	return dir
 }
 
-// TestPage_Files: a photo and an avatar load for another user, the script in a
-// file does not run, and the URL of a deleted photo fails.
-func TestPage_Files(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	const photo = `new File([await new OffscreenCanvas(40, 30).getContext("2d").canvas.convertToBlob()], "cat.png")`
-	ann.loadPage(room)
-	ann.willChoose(photo)
-	ann.choose("#account", "Change picture")
-	waitFor(t, ann, `document.querySelector("#account .avatar img")?.naturalWidth === 40`)
-	ann.willChoose(photo)
-	ann.click(".composer .attach", "")
-	ann.willChoose(`new File(Array(101).fill(new Blob([new Uint8Array(1 << 20)])), "huge.bin")`)
-	ann.click(".composer .attach", "")
-	ann.sees(".composer .hint", "huge.bin was not sent. The file is too large")
+// upload stores a file of the user.
+func (u testUser) upload(name, mediaType string, content []byte) client.Attachment {
+	t := u.site.t
+	t.Helper()
+	o := client.UploadOptions{Name: name, MediaType: mediaType, Size: int64(len(content))}
+	a, err := u.Upload(t.Context(), bytes.NewReader(content), o)
+	must(t, err)
+	return a
+}
 
-	ben.run(`globalThis.urls = [];
-	  const script = "<script>localStorage.hacked = 1</script>";
-	  for (const type of ["text/html", "image/svg+xml", "image/png"]) {
-	    const content = '<svg xmlns="http://www.w3.org/2000/svg">' + script + "</svg>";
-	    const file = await chat.files.upload(new File([content], "evil", { type }));
-	    await chat.messages.send({ target: toRoom(roomId), attachments: [file] });
-	    urls.push(await chat.files.url(file.uri));
-	  }`)
-	for _, url := range eval[[]string](t, ben, `urls`) {
-		// The browser aborts the navigation, because it saves the file.
-		if err := chromedp.Do(ben, chromedp.Navigate(url)); err == nil {
-			t.Errorf("the browser has opened %s; its script has run: %t", url, eval[bool](t, ben, `!!localStorage.hacked`))
+// attach sends a message without a text, and returns its number.
+func (u testUser) attach(r testRoom, attachments ...client.Attachment) uint64 {
+	u.site.t.Helper()
+	return u.sendDraft(client.ToRoom(r.ID), client.Draft{Attachments: attachments})
+}
+
+// readFile returns the content of a stored file.
+func (u testUser) readFile(uri string) []byte {
+	t := u.site.t
+	t.Helper()
+	d, err := u.Download(t.Context(), uri)
+	must(t, err)
+	defer d.Close()
+	content, err := io.ReadAll(d)
+	must(t, err)
+	return content
+}
+
+// noisePNG returns an image that no compression can make smaller.
+func noisePNG(t *testing.T, width, height int) []byte {
+	m := image.NewGray(image.Rect(0, 0, width, height))
+	_, _ = rand.Read(m.Pix) // never fails
+	var b bytes.Buffer
+	must(t, png.Encode(&b, m))
+	return b.Bytes()
+}
+
+// silentWAV returns a second of audio.
+func silentWAV() []byte {
+	const rate = 8000
+	size := func(n uint32) string { return string(binary.LittleEndian.AppendUint32(nil, n)) }
+	return []byte("RIFF" + size(36+rate) + "WAVEfmt " + size(16) + "\x01\x00\x01\x00" + size(rate) + size(rate) +
+		"\x01\x00\x08\x00data" + size(rate) + strings.Repeat("\x80", rate))
+}
+
+// TestFiles_Upload: photos and videos leave the browser without their metadata,
+// but with the same pixels and orientation, and get thumbnails.
+func TestFiles_Upload(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	tab := ann.open(room.tag())
+	names := []string{"photo.jpg", "photo.avif", "animation.png", "animation.webp", "animation.gif", "video.mp4"}
+	tab.run(`globalThis.originals = []`)
+	addFile := func(name string, content []byte) {
+		path := ann.site.serve("application/octet-stream", "", string(content))
+		tab.run(`originals.push(new File([await (await fetch(%q)).blob()], %q))`, path, name)
+	}
+	for _, name := range names {
+		content, err := os.ReadFile(filepath.Join("testdata", "media", name))
+		must(t, err)
+		if !bytes.Contains(content, []byte("SECRET")) {
+			t.Fatalf("%s has no metadata", name)
 		}
+		addFile(name, content)
+	}
+	addFile("large.png", noisePNG(t, 1200, 600))
+	tab.willChoose("originals")
+	tab.click("chat-composer button", "Attach files")
+	tab.fill("textarea", "holidays")
+	tab.waitFor(`(globalThis.message = ui.session.mirror.get(%q).messages[0])`, room.ID)
+	tab.run(`globalThis.sent = message.attachments`)
+
+	messages, err := ben.Messages(t.Context(), room.ID, eval[uint64](t, tab, `Number(message.seq)`))
+	must(t, err)
+	var got []string
+	for _, a := range messages[0].Attachments {
+		if bytes.Contains(ben.readFile(a.URI), []byte("SECRET")) {
+			t.Errorf("%s still has its metadata", a.Name)
+		}
+		got = append(got, fmt.Sprint(a.MediaType, " ", a.Width*a.Height, " ", a.ThumbnailURI != ""))
+	}
+	const want = "image/jpeg 512 false, image/avif 512 false, image/png 512 false, image/webp 512 false, " +
+		"image/gif 512 true, video/mp4 512 true, image/png 720000 true"
+	if got := strings.Join(got, ", "); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 
-	ben.loadPage(room)
-	ben.sees("button.file", "evil")
-	const image = `document.querySelector(".file img[alt='cat.png']")`
-	waitFor(t, ben, image+`?.naturalWidth === 40 && `+image+`.height === 30`)
-	waitFor(t, ben, `document.querySelector(".messages .avatar img")?.naturalWidth === 40`)
-	url := eval[string](t, ben, image+`.src`)
+	tab.expect(`[sent[0].width, sent[0].height]`, "16,32") // turned by its orientation
+
+	tab.run(`globalThis.decode = async (blob, type) => {
+	    const decoder = new ImageDecoder({ data: await blob.arrayBuffer(), type });
+	    await decoder.tracks.ready;
+	    const frames = [];
+	    for (let frameIndex = 0; frameIndex < decoder.tracks[0].frameCount; frameIndex++) {
+	      const { image } = await decoder.decode({ frameIndex });
+	      const canvas = new OffscreenCanvas(32, 32).getContext("2d");
+	      canvas.drawImage(image, 0, 0);
+	      image.close();
+	      frames.push(canvas.getImageData(0, 0, 32, 32).data.join());
+	    }
+	    return frames;
+	  }`)
+	tab.expect(`Promise.all(sent.slice(0, 5).map(async ({ uri, mediaType }, i) => {
+	    const [before, after] = [await decode(originals[i], mediaType), await decode(await chat.files.download(uri), mediaType)];
+	    return String(before) === String(after) ? after.length : "changed";
+	  }))`, "1,1,2,2,2")
+
+	// The message shows the thumbnail of the large image, and the GIF itself.
+	tab.waitFor(`$$(".photo img")[5]?.naturalWidth === 980 && $$(".photo img").every((e) => e.naturalWidth)`)
+	tab.expect(`$$(".photo img")[4].src.includes(sent[4].uri.slice("chat-file:".length))`, "true")
+	tab.click("[part=video] button", "Play video.mp4")
+	tab.waitFor(`$("video")?.currentTime > 0 && $focused() === $("video")`)
+}
+
+// TestFiles_Photos: photos have their size before they load and after they
+// fail, load only near the screen, and open in the viewer.
+func TestFiles_Photos(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	photo := func(name string, width, height int) client.Attachment {
+		a := ben.upload(name, "", noisePNG(t, width, height))
+		a.Width, a.Height = uint32(width), uint32(height)
+		return a
+	}
+	ben.attach(room, photo("far.png", 10, 10))
+	ben.send(room, strings.Repeat("line\n", 150))
+	broken := ben.upload("broken.png", "", []byte("\x89PNG\r\n\x1a\n and nothing else"))
+	broken.Width, broken.Height = 200, 100
+	ben.attach(room, broken)
+	seq := ben.attach(room, photo("cat.png", 40, 30), photo("dog.png", 1500, 20), ben.upload("song.wav", "", silentWAV()))
+	ann.send(room, "nice") // The room now opens at its end.
+	tab := ann.open(room.tag(), pageOptions{script: `
+	  const { show } = Object.getPrototypeOf(chat.files);
+	  const allowed = new Promise((resolve) => (globalThis.allow = resolve));
+	  Object.getPrototypeOf(chat.files).show = function (...args) { allowed.then(() => show.apply(this, args)) }`})
+	const sizes = `$$("chat-attachments").map((e) => e.offsetHeight).join()`
+	tab.waitFor(`$$(".photo").length === 4 && $$(".photo img").length >= 3`)
+	before := eval[string](t, tab, sizes)
+	tab.run(`allow()`)
+	tab.waitFor(`$$(".photos img").map((e) => e.naturalWidth).join() === "40,1500"`)
+	tab.expect(`$("img", $find(".photo", "far.png"))`, "null")
+	tab.waitFor(`$("audio").duration === 1`)
+
+	tab.focus(".photo", "cat.png")
+	tab.press("Enter")
+	tab.sees("dialog .original[alt='cat.png']", "")
+	tab.press("ArrowRight")
+	tab.sees("dialog", "2 of 2")
+	tab.sees("dialog .original[alt='dog.png']", "")
+	tab.click("dialog button", "Actual size")
+	tab.waitFor(`$(".original").width === 1500`)
+	tab.click("dialog button", "Next photo")
+	dir := tab.allowDownloads()
+	tab.click("dialog button", "Save cat.png")
+	waitUntil(t, "the photo is saved", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "cat.png"))
+		return err == nil
+	})
+	tab.press("Escape")
+	tab.waitFor(`!$("dialog") && $focused() === $find(".photo", "cat.png")`)
 
 	// An image whose URL has stopped working gets a new one.
-	ben.run(`%s.src += "expired"`, image)
-	waitFor(t, ben, image+`?.complete && `+image+`.naturalWidth === 40 && !`+image+`.src.endsWith("expired")`)
+	const cat = `$(".photos img")`
+	url := eval[string](t, tab, cat+`.src`)
+	tab.run(`%s.src += "expired"`, cat)
+	tab.waitFor(`%s.complete && %[1]s.naturalWidth === 40 && !%[1]s.src.endsWith("expired")`, cat)
 
-	ann.run(`const { Client, toRoom } = await import("/chat/client.js");
-	  const { endpoints } = await (await fetch("session.json")).json();
-	  const chat = new Client({ endpoints, ...JSON.parse(sessionStorage.getItem("chat session")) });
-	  const { messages } = await chat.messages.listMessages({ target: toRoom(%q) });
-	  const { roomId, seq } = messages.find((m) => m.attachments[0].name === "cat.png");
-	  await chat.messages.deleteMessages({ roomId, seqs: [seq] })`, room)
-	if status := eval[int](t, ben, fmt.Sprintf(`fetch(%q).then((r) => r.status)`, url)); status != 404 {
-		t.Errorf("the URL of a deleted photo has the status %d", status)
+	tab.sees(".photo", "Cannot be shown")
+	tab.expect(sizes, before)
+	must(t, ben.Delete(t.Context(), room.ID, seq))
+	tab.expect(fmt.Sprintf(`fetch(%q).then((r) => r.status)`, url), "404")
+}
+
+// TestFiles_Hostile: no name, type, size or address runs a script, loads from
+// another host, or leaves its message.
+func TestFiles_Hostile(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	var scripts []client.Attachment
+	for _, mediaType := range []string{"text/html", "image/svg+xml", "image/png"} {
+		const content = `<svg xmlns="http://www.w3.org/2000/svg"><script>localStorage.hacked = 1</script></svg>`
+		scripts = append(scripts, ben.upload("evil", mediaType, []byte(content)))
+	}
+	ben.attach(room, scripts...)
+	for _, size := range [][2]uint32{{1, math.MaxUint32}, {math.MaxUint32, 1}, {0, 7}} {
+		a := ben.upload("<img src=x>.png", "", noisePNG(t, 2, 900))
+		a.Width, a.Height, a.ThumbnailURI = size[0], size[1], "https://evil.example/thumbnail.png"
+		ben.attach(room, a)
+	}
+	ben.attach(room,
+		client.Attachment{URI: "https://example.com/1", Name: "bill\u202efdp.exe", MediaType: "image/png", Width: 9, Height: 9},
+		client.Attachment{URI: "https://bank.example@evil.example/", Name: "bank.example", MediaType: "video/mp4"},
+		client.Attachment{URI: "https://" + strings.Repeat("bank.example.", 15) + "evil.example/" + strings.Repeat("a", 1000)},
+		client.Attachment{URI: " java\nscript:alert(1)", Name: "click", Size: math.MaxUint64},
+		client.Attachment{URI: "data:text/html,x", MediaType: "audio/" + strings.Repeat("x", 200)},
+		ben.upload("a.pdf"+strings.Repeat("_W", 100)+".exe", "", []byte("MZ")),
+		ben.upload("Z"+strings.Repeat("\u0301", 100)+strings.Repeat("\ufdfd", 15), "", []byte("text")),
+	)
+	tab := ann.open(room.tag(), pageOptions{noPolicy: true, phone: true})
+	tab.setSize(320, 2000)
+	tab.sees("a.file", "billfdp.exe")
+	tab.waitFor(`$$(".photo img").filter((e) => e.naturalWidth).length === 3`)
+	tab.expect(`$$("a.file").map((a) => a.protocol + $("small", a).textContent.slice(-12))`,
+		"https:example.com,https:evil.example,https:evil.example")
+	tab.expect(`$$(".file, .photo, .file-name > span").filter((e) => {
+	    const [box, outer] = [e, e.closest("chat-attachments")].map((e) => e.getBoundingClientRect());
+	    return box.right > outer.right + 1 || outer.right > 320 || box.height > (e.matches(".photo") ? 300 : 60);
+	  }).map((e) => e.textContent)`, "")
+
+	for _, a := range scripts {
+		// The browser aborts the navigation, because it saves the file.
+		url := eval[string](t, tab, fmt.Sprintf(`chat.files.url(%q).then((url) => new URL(url, location).href)`, a.URI))
+		if err := chromedp.Do(tab, chromedp.Navigate(url)); err == nil {
+			t.Errorf("the browser has opened %s; its script has run: %t", url, eval[bool](t, tab, `!!localStorage.hacked`))
+		}
 	}
 }

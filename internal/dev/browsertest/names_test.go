@@ -18,12 +18,3 @@ func TestPage_DisplayNames(t *testing.T) {
 	ann.fill("#panel input", "hello")
 	ann.sees("#panel .by", "Quentin Acme")
 }
-
-// TestPage_AttachmentName: U+202E cannot make a program look like a document.
-func TestPage_AttachmentName(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ben.run(`await chat.messages.send({ target: toRoom(roomId), attachments: [{ uri: "https://example.com/1", name: "bill\u202efdp.exe" }] })`)
-	ann.loadPage(room)
-	ann.sees(".files a", "billfdp.exe")
-}

@@ -42,11 +42,4 @@ export async function replaceShortcodes(text: string): Promise<string> {
   });
 }
 
-/** A message must not wait for the table longer than these milliseconds. */
-const tableTimeoutMs = 3000;
-
-const loadTable = () =>
-  Promise.race([
-    import("./emojitable.ts").catch(() => undefined),
-    new Promise<undefined>((resolve) => setTimeout(resolve, tableTimeoutMs)),
-  ]);
+const loadTable = () => import("./emojitable.ts").catch(() => undefined);

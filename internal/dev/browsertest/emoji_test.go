@@ -1,0 +1,72 @@
+package browsertest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestEmoji: the picker works by keyboard, remembers the skin tone and recent
+// emoji, and accepts a short text. Shortcodes are replaced only in prose.
+func TestEmoji(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.send(room, "shipped")
+	tab := ann.open(room.tag())
+	tab.sees(".message", "shipped")
+	tab.expect(`performance.getEntriesByType("resource").filter((r) => /emoji(table|picker)/.test(r.name))`, "")
+
+	lines := [][2]string{
+		{":tada: :TADA:, (:thumbsup:) :thinking_face: :flag-de:", "🎉 🎉, (👍) 🤔 🇩🇪"},
+		{":+1::skin-tone-4::heart::nope::one:", "👍🏽❤️:nope:1️⃣"},
+		{"やった:tada:です", "やった🎉です"},
+		{"10:30:45 1:100:2 main.go:100: fe80::a:b: std::x::y :constructor: :__proto__:"},
+		{"`:tada:` https://example.org/?a=:tada: [a](https://example.org/=:tada:)"},
+		{"```\n:tada:\n```"},
+	}
+	var typed, want []string
+	for _, line := range lines {
+		if line[1] == "" {
+			line[1] = line[0]
+		}
+		typed, want = append(typed, line[0]), append(want, line[1])
+	}
+	tab.write("textarea", strings.Join(typed, "\n"))
+	tab.click("[part=send]", "")
+	last := fmt.Sprintf(`ui.session.mirror.get(%q).messages[1]?.text`, room.ID)
+	tab.waitFor("%s", last)
+	tab.expect(last, strings.Join(want, "\n"))
+
+	const selected = "chat-emoji-picker [aria-selected=true]"
+	open := func(selector, label string) {
+		t.Helper()
+		tab.click(selector, label)
+		tab.waitFor(`$focused().matches("chat-emoji-picker input")`)
+	}
+	open("chat-composer button", "Insert an emoji")
+	tab.setValue("chat-emoji-picker select", "✋🏿")
+	tab.click("chat-emoji-picker button", "Gestures")
+	tab.sees(selected, "👋🏿")
+	tab.press("ArrowDown", "ArrowRight", "ArrowUp")
+	tab.sees(selected, "🤚🏿")
+	tab.insertText("woman techn")
+	tab.sees(selected, "👩🏿‍💻")
+	tab.run(`$focused().dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", keyCode: 229, bubbles: true }))`)
+	tab.expect(`$("chat-emoji-picker").matches(":popover-open")`, "true")
+	tab.press("Enter")
+	tab.waitFor(`$("textarea").value === "👩🏿‍💻" && $focused() === $("textarea")`)
+
+	open("chat-composer button", "Insert an emoji")
+	tab.sees(selected, "👩🏿‍💻")
+	tab.press("Escape")
+	tab.waitFor(`!$("chat-emoji-picker") && $focused().ariaLabel === "Insert an emoji"`)
+
+	tab.hover(".message", "shipped")
+	tab.click(".actions button", "React")
+	open(".menu [title='Other reaction']", "")
+	tab.insertText(strings.Repeat("x", 33))
+	tab.sees("chat-emoji-picker [role=status]", "No emoji")
+	tab.misses(selected, "")
+	tab.fill("chat-emoji-picker input", "LGTM")
+	tab.sees("[part=reaction]", "LGTM")
+}
