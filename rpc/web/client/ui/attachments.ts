@@ -52,16 +52,28 @@ export class Attachments extends ChatElement {
       display: flex; flex-direction: column; align-items: center; justify-content: center; gap: 4px;
       color: var(--soft); font-size: 0.87em; text-align: center;
     }
-    chat-attachments .play { padding: 12px; border-radius: 50%; background: var(--paper); color: var(--ink); box-shadow: var(--shadow); }
+    chat-attachments .play {
+      padding: 12px; border-radius: 50%; background: var(--paper); color: var(--ink); box-shadow: var(--shadow);
+    }
     chat-attachments .play svg { fill: currentColor; }
-    chat-attachments .card { width: 320px; border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper); }
-    chat-attachments .card .tile { width: 100%; border-end-start-radius: 0; border-end-end-radius: 0; outline-offset: -2px; }
+    chat-attachments .card {
+      width: 320px; border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper);
+    }
+    chat-attachments .card .tile {
+      width: 100%; border-end-start-radius: 0; border-end-end-radius: 0; outline-offset: -2px;
+    }
     chat-attachments .card .tile::after { border-width: 0 0 1px; }
-    chat-attachments .file { display: flex; align-items: center; gap: 10px; padding: 8px; color: inherit; text-decoration: none; }
+    chat-attachments .file {
+      display: flex; align-items: center; gap: 10px; padding: 8px; color: inherit; text-decoration: none;
+    }
     chat-attachments :is(a, button).file:hover { background: var(--side); }
     chat-attachments .file > svg { margin-inline: 6px; color: var(--soft); }
-    chat-attachments .kind { padding: 9px; border-radius: var(--radius); background: var(--tint); color: var(--accent); }
-    chat-attachments .facts { display: grid; flex: 1; grid-template-columns: minmax(0, 1fr); min-width: 0; line-height: 1.35; }
+    chat-attachments .kind {
+      padding: 9px; border-radius: var(--radius); background: var(--tint); color: var(--accent);
+    }
+    chat-attachments .facts {
+      display: grid; flex: 1; grid-template-columns: minmax(0, 1fr); min-width: 0; line-height: 1.35;
+    }
     chat-attachments .facts small { min-height: 1lh; font-size: 0.82em; }
     chat-attachments .facts small:not(.error) { color: var(--soft); }
     chat-attachments audio { display: block; width: calc(100% - 16px); height: 36px; margin: 0 8px 8px; }
@@ -162,8 +174,10 @@ export class Attachments extends ChatElement {
         <video controls autoplay playsinline aria-label=${name} data-uri=${a.uri} ${this.#source(a.uri)}></video>
       </div>`;
     }
-    return html`<button type="button" class="tile" aria-label=${t("playFile", { name })} ${shape} @click=${() => this.#play(a)}
-      >${this.#renderImage(a.thumbnailUri)}<span class="cover"><span class="play">${icon("play")}</span></span></button>`;
+    return html`<button type="button" class="tile" aria-label=${t("playFile", { name })} ${shape}
+      @click=${() => this.#play(a)}>
+      ${this.#renderImage(a.thumbnailUri)}<span class="cover"><span class="play">${icon("play")}</span></span>
+    </button>`;
   }
 
   async #play({ uri }: Attachment) {
@@ -203,8 +217,8 @@ function renderLink(a: Attachment) {
   if (!url || !/^https?:$/.test(url.protocol)) {
     return html`<div class="card file" part="file">${renderFacts("file", a, t("linkRefused"))}</div>`;
   }
-  return html`<a class="card file" part="file" href=${url.href} title=${url.host} target="_blank" rel="noopener noreferrer"
-    >${renderFacts("link", a, url.host.length > 36 ? `…${url.host.slice(-35)}` : url.host)}</a>`;
+  return html`<a class="card file" part="file" href=${url.href} title=${url.host} target="_blank"
+    rel="noopener noreferrer">${renderFacts("link", a, url.host.length > 36 ? `…${url.host.slice(-35)}` : url.host)}</a>`;
 }
 
 const renderFacts = (kind: Icon, a: Attachment, detail: string, isError = false) =>

@@ -53,15 +53,20 @@ class EmojiPicker extends ChatElement {
     }
     chat-emoji-picker .categories [aria-pressed="true"] { border-color: var(--accent); }
     chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span { filter: grayscale(1); opacity: 0.7; }
-    chat-emoji-picker .choices { flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain; }
+    chat-emoji-picker .choices {
+      flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain;
+    }
     chat-emoji-picker [role="group"] { display: grid; grid-template-columns: repeat(${columns}, minmax(0, 1fr)); }
-    chat-emoji-picker .caption { grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600; }
+    chat-emoji-picker .caption {
+      grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600;
+    }
     chat-emoji-picker [role="option"] {
       height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
       font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer; user-select: none;
     }
     chat-emoji-picker [role="option"].typed {
-      grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit; text-align: start; text-overflow: ellipsis;
+      grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
+      text-align: start; text-overflow: ellipsis;
     }
     chat-emoji-picker [aria-selected="true"] { background: var(--tint); box-shadow: inset 0 0 0 1px var(--accent); }
     chat-emoji-picker .preview {
@@ -123,13 +128,15 @@ class EmojiPicker extends ChatElement {
           aria-label=${t("emojiSearch")} placeholder=${t("emojiSearch")} maxlength="100"
           autocomplete="off" autocapitalize="off" spellcheck="false" @input=${this.#type} @keydown=${this.#key} />
         <select class="field" aria-label=${t("skinTone")} title=${t("skinTone")} @change=${this.#changeTone}>
-          ${[0, 1, 2, 3, 4, 5].map((tone) => html`<option ?selected=${tone === skinTone()}>${lookUp("hand", tone)}</option>`)}
+          ${[0, 1, 2, 3, 4, 5].map((n) => html`<option ?selected=${n === skinTone()}>${lookUp("hand", n)}</option>`)}
         </select>
       </div>
       <div class="categories">${categories.map((category, i) => this.#renderCategory(category, i))}</div>
       <div class="choices" id="emoji-list" role=${this.#choices.length ? "listbox" : nothing} tabindex="-1"
-        aria-label=${this.#choices.length ? t("emojiPicker") : nothing} @click=${this.#click} @pointermove=${this.#point}
-        @mousedown=${(e: Event) => e.preventDefault()}>${this.#choices.length ? this.#renderSections() : nothing}</div>
+        aria-label=${this.#choices.length ? t("emojiPicker") : nothing}
+        @click=${this.#click} @pointermove=${this.#point} @mousedown=${(e: Event) => e.preventDefault()}>
+        ${this.#choices.length ? this.#renderSections() : nothing}
+      </div>
       <div class="preview ellipsis">
         <span role="status">${isEmpty ? t("emojiNotFound") : nothing}</span>
         <bdi dir="ltr">${shortcode ? `:${shortcode}:` : nothing}</bdi>

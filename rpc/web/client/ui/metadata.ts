@@ -14,7 +14,7 @@ type Bytes = Uint8Array<ArrayBuffer>;
  * Damaged files lose what follows the damage, or fail with a RangeError.
  */
 export async function removeMetadata(file: Blob): Promise<Blob> {
-  const head = text(await read(file.slice(0, 12)), 0, 12);
+  const head = text(await read(file.slice(0, 64)), 0, 64);
   const clean = formats.find(([signature]) => signature.test(head))?.[1];
   if (clean) return new Blob(clean(await read(file)), { type: file.type });
   const isVideo = /^\0\0..ftyp(?!M4[AB]|crx)/s.test(head); // not music, or a raw photo of Canon
@@ -26,7 +26,7 @@ const formats: [RegExp, (b: Bytes) => Bytes[]][] = [
   [/^\x89PNG\r\n\x1a\n/, cleanPNG],
   [/^RIFF....WEBP/s, cleanWebP],
   [/^GIF8[79]a/, cleanGIF],
-  [/^\0\0..ftyp(avi|he[iv]|m[is]f1)/s, cleanHEIF],
+  [/^\0\0..ftyp(....)*(avi[fs]|hei[cx]|m[is]f[12])/s, cleanHEIF],
 ];
 
 const read = async (blob: Blob) => new Uint8Array(await blob.arrayBuffer());

@@ -39,7 +39,9 @@ class Viewer extends ChatElement {
       outline: none; user-select: none;
     }
     chat-viewer .zoomed:focus-visible { outline: 2px solid var(--accent); outline-offset: -2px; }
-    chat-viewer img { position: relative; flex: none; max-width: 100%; max-height: 100%; margin: auto; cursor: zoom-in; }
+    chat-viewer img {
+      position: relative; flex: none; max-width: 100%; max-height: 100%; margin: auto; cursor: zoom-in;
+    }
     chat-viewer .zoomed img { max-width: none; max-height: none; cursor: zoom-out; }
     chat-viewer .preview { position: absolute; width: 100%; height: 100%; object-fit: contain; }
     chat-viewer .turn > .icon {
