@@ -155,6 +155,27 @@ func TestFiles_Upload(t *testing.T) {
 	tab.expect(`$$(".photo img")[4].src.includes(sent[4].uri.slice("chat-file:".length))`, "true")
 	tab.click("[part=video] button", "Play video.mp4")
 	tab.waitFor(`$("video")?.currentTime > 0 && $focused() === $("video")`)
+
+	tab.willChoose(`new File(Array(101).fill(new Blob([new Uint8Array(1 << 20)])), "huge.bin")`)
+	tab.click("chat-composer button", "Attach files")
+	tab.sees("[part=upload]", "too large")
+}
+
+// TestFiles_Avatar: a picture becomes a small square.
+func TestFiles_Avatar(t *testing.T) {
+	pages.enter(t)
+	tab := sharedSite(t).newUser("ann").open(`<chat-app></chat-app>`)
+	choose := func(file string) {
+		t.Helper()
+		tab.willChoose(file)
+		tab.click("[part=account]", "")
+		tab.click(".menu button", "Change picture")
+	}
+	choose(`new File(["text"], "cat.png", { type: "image/png" })`)
+	tab.sees("dialog", "not a picture")
+	tab.press("Escape")
+	choose(`new File([await new OffscreenCanvas(900, 300).getContext("2d").canvas.convertToBlob()], "cat.png")`)
+	tab.waitFor(`$(".avatar img")?.naturalWidth === 256 && $(".avatar img").naturalHeight === 256`)
 }
 
 // TestFiles_Photos: photos have their size before they load and after they
