@@ -165,6 +165,7 @@ func TestFiles_Upload(t *testing.T) {
 func TestFiles_Avatar(t *testing.T) {
 	pages.enter(t)
 	tab := sharedSite(t).newUser("ann").open(`<chat-app></chat-app>`)
+	tab.waitFor(`ui.session.limits && ui.session.mirror?.profile(%q)`, tab.name) // They decide what the menu offers.
 	choose := func(file string) {
 		t.Helper()
 		tab.willChoose(file)
@@ -189,7 +190,9 @@ func TestFiles_Photos(t *testing.T) {
 		return a
 	}
 	ben.attach(room, photo("far.png", 10, 10))
-	ben.send(room, strings.Repeat("line\n", 150))
+	for range 5 {
+		ben.send(room, strings.Repeat("line\n", 20))
+	}
 	broken := ben.upload("broken.png", "", []byte("\x89PNG\r\n\x1a\n and nothing else"))
 	broken.Width, broken.Height = 200, 100
 	ben.attach(room, broken)

@@ -217,8 +217,9 @@ function renderLink(a: Attachment) {
   if (!url || !/^https?:$/.test(url.protocol)) {
     return html`<div class="card file" part="file">${renderFacts("file", a, t("linkRefused"))}</div>`;
   }
+  const host = url.host.length > 26 ? `…${url.host.slice(-25)}` : url.host; // Its end names the owner.
   return html`<a class="card file" part="file" href=${url.href} title=${url.host} target="_blank"
-    rel="noopener noreferrer">${renderFacts("link", a, url.host.length > 36 ? `…${url.host.slice(-35)}` : url.host)}</a>`;
+    rel="noopener noreferrer">${renderFacts("link", a, host)}</a>`;
 }
 
 const renderFacts = (kind: Icon, a: Attachment, detail: string, isError = false) =>

@@ -8,6 +8,6 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-KDEMR6GR.js";
-import "./ui/chunk-MXOWMFBI.js";
-export * from "./ui/index-IOZTOA64.js";
+import "./ui/chunk-RXKUJ37Z.js";
+import "./ui/chunk-SDEH5KP7.js";
+export * from "./ui/index-AU3ECWKQ.js";

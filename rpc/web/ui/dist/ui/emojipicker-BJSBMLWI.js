@@ -1,4 +1,4 @@
-import{a as f,b as g,c as v,d as x,e as j,f as k,g as b}from"./chunk-BCRTVXTQ.js";import{Q as $,a as h,b as n,c as r,e as d,i as m,j as u,k as a}from"./chunk-KDEMR6GR.js";import{i as o}from"./chunk-MXOWMFBI.js";var l=8,S=160,E=32,y=[["emojiSmileys","\u{1F600}"],["emojiPeople","\u{1F44B}"],["emojiAnimals","\u{1F43B}"],["emojiFood","\u{1F34E}"],["emojiPlaces","\u{1F697}"],["emojiActivities","\u26BD"],["emojiObjects","\u{1F4A1}"],["emojiSymbols","\u{1F523}"],["emojiFlags","\u{1F3C1}"]];function M(c){return new Promise(e=>{if(!c.isConnected)return e(void 0);let i=document.createElement("chat-emoji-picker");$(c,Object.assign(i,{resolve:e,role:"dialog",part:"emoji-picker",tabIndex:-1})),i.ariaLabel=o("emojiPicker")})}var p=class extends d{static properties={active:{state:!0}};static styles=h`
+import{a as f,b as g,c as v,d as x,e as j,f as k,g as b}from"./chunk-ACQA3Z7G.js";import{Q as $,a as h,b as n,c as r,e as d,i as m,j as u,k as a}from"./chunk-RXKUJ37Z.js";import{i as o}from"./chunk-SDEH5KP7.js";var l=8,S=160,E=32,y=[["emojiSmileys","\u{1F600}"],["emojiPeople","\u{1F44B}"],["emojiAnimals","\u{1F43B}"],["emojiFood","\u{1F34E}"],["emojiPlaces","\u{1F697}"],["emojiActivities","\u26BD"],["emojiObjects","\u{1F4A1}"],["emojiSymbols","\u{1F523}"],["emojiFlags","\u{1F3C1}"]];function M(c){return new Promise(e=>{if(!c.isConnected)return e(void 0);let i=document.createElement("chat-emoji-picker");$(c,Object.assign(i,{resolve:e,role:"dialog",part:"emoji-picker",tabIndex:-1})),i.ariaLabel=o("emojiPicker")})}var p=class extends d{static properties={active:{state:!0}};static styles=h`
 chat-emoji-picker.popover { width: 336px; height: 392px; padding: 0; overflow: hidden; outline: none; }
 chat-emoji-picker:popover-open { display: flex; flex-direction: column; }
 chat-emoji-picker .top { display: flex; gap: 6px; padding: 10px 10px 4px; }
@@ -10,15 +10,20 @@ flex: 1; height: 34px; border-bottom: 2px solid transparent; outline-offset: -2p
 }
 chat-emoji-picker .categories [aria-pressed="true"] { border-color: var(--accent); }
 chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span { filter: grayscale(1); opacity: 0.7; }
-chat-emoji-picker .choices { flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain; }
+chat-emoji-picker .choices {
+flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain;
+}
 chat-emoji-picker [role="group"] { display: grid; grid-template-columns: repeat(${l}, minmax(0, 1fr)); }
-chat-emoji-picker .caption { grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600; }
+chat-emoji-picker .caption {
+grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600;
+}
 chat-emoji-picker [role="option"] {
 height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
 font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer; user-select: none;
 }
 chat-emoji-picker [role="option"].typed {
-grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit; text-align: start; text-overflow: ellipsis;
+grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
+text-align: start; text-overflow: ellipsis;
 }
 chat-emoji-picker [aria-selected="true"] { background: var(--tint); box-shadow: inset 0 0 0 1px var(--accent); }
 chat-emoji-picker .preview {
@@ -38,8 +43,10 @@ ${[0,1,2,3,4,5].map(t=>n`<option ?selected=${t===f()}>${v("hand",t)}</option>`)}
 </div>
 <div class="categories">${y.map((t,s)=>this.#c(t,s))}</div>
 <div class="choices" id="emoji-list" role=${this.#e.length?"listbox":r} tabindex="-1"
-aria-label=${this.#e.length?o("emojiPicker"):r} @click=${this.#m} @pointermove=${this.#d}
-@mousedown=${t=>t.preventDefault()}>${this.#e.length?this.#a():r}</div>
+aria-label=${this.#e.length?o("emojiPicker"):r}
+@click=${this.#m} @pointermove=${this.#d} @mousedown=${t=>t.preventDefault()}>
+${this.#e.length?this.#a():r}
+</div>
 <div class="preview ellipsis">
 <span role="status">${i?o("emojiNotFound"):r}</span>
 <bdi dir="ltr">${e?`:${e}:`:r}</bdi>

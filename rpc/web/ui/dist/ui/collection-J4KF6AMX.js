@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-VJW32ROC.js";import"./chunk-KSOMRCMQ.js";import"./chunk-HTNQE5Y5.js";import"./chunk-KDEMR6GR.js";import"./chunk-MXOWMFBI.js";export{a as collections,b as showCollection,c as showSaved};

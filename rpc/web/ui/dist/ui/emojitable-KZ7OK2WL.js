@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-BCRTVXTQ.js";import"./chunk-KDEMR6GR.js";import"./chunk-MXOWMFBI.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

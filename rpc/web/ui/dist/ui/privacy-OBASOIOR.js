@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-7ZNW34EC.js";import"./chunk-HTNQE5Y5.js";import"./chunk-KDEMR6GR.js";import"./chunk-MXOWMFBI.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
