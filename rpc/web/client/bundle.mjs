@@ -36,7 +36,20 @@ const client = await build({
   outdir: "..",
   plugins: [rewrite(/_pb\.ts$/, decodeDescriptor)],
 });
-const ui = await buildComponents();
+const ui = await build({
+  ...common,
+  entryPoints: [main],
+  outdir: `${dist}/ui`,
+  splitting: true,
+  entryNames: "[name]-[hash]",
+  chunkNames: "[name]-[hash]",
+  plugins: [
+    { name: "client", setup: useServedClient },
+    { name: "chunks", setup: keepFirstLoadTogether },
+    rewrite(/\.ts$/, shrinkTemplates),
+    rewrite(/marked\.esm\.js$/, keepOnlyLexer),
+  ],
+});
 
 const files = new Map(ui.outputFiles.map((file) => [`ui/${basename(file.path)}`, file.text]));
 for (const file of client.outputFiles) {
@@ -56,36 +69,33 @@ rmSync(dist, { recursive: true, force: true });
 mkdirSync(`${dist}/ui`, { recursive: true });
 for (const [name, content] of files) writeFileSync(`${dist}/${name}`, content);
 
-/**
- * buildComponents splits the components into chunks. esbuild makes a chunk for
- * each combination of lazy modules that share code, which would cut the first
- * load into dozens of files. So a first pass finds the lazy modules, and the
- * second pass lets each of them import all eager modules. These modules then
- * have the same combination, and become one chunk.
- */
-async function buildComponents() {
-  const run = (...plugins) =>
-    build({
-      ...common,
-      entryPoints: [main],
-      outdir: `${dist}/ui`,
-      splitting: true,
-      entryNames: "[name]-[hash]",
-      chunkNames: "[name]-[hash]",
-      plugins: [{ name: "client", setup: useServedClient }, ...plugins],
-    });
-  const eager = staticImports((await run()).metafile.inputs, main);
-  const importMain = `\nimport ${JSON.stringify(join(process.cwd(), main))};`;
-  return run(rewrite(/\.ts$/, (source, name) => shrinkTemplates(source) + (eager.has(name) ? "" : importMain)));
+/** useServedClient lets the components share client.js with the host's page. */
+function useServedClient(b) {
+  b.onResolve({ filter: /^chat-client$/ }, () => ({ path: "../client.js", external: true }));
 }
 
-/** rewrite returns a plugin that changes TypeScript before esbuild reads it. */
+/**
+ * esbuild makes a chunk for each combination of lazy modules that share code,
+ * which would cut the first load into dozens of files. keepFirstLoadTogether
+ * leads each import() through a module that also imports the main module. All
+ * code of the first load then has the same combination, and becomes one chunk.
+ */
+function keepFirstLoadTogether(b) {
+  b.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
+    if (kind !== "dynamic-import") return;
+    return { namespace: "lazy", path: relative(".", join(resolveDir, path)).replaceAll(sep, "/") };
+  });
+  b.onLoad({ namespace: "lazy", filter: /./ }, ({ path }) => {
+    const exports = /^export default/m.test(readFileSync(path, "utf8")) ? ["*", "{ default }"] : ["*"];
+    const contents = `import "./${main}";` + exports.map((names) => `export ${names} from "./${path}";`).join("");
+    return { contents, resolveDir: process.cwd() };
+  });
+}
+
+/** rewrite returns a plugin that changes sources before esbuild reads them. */
 function rewrite(filter, change) {
-  const load = ({ path }) => {
-    const name = relative(".", path).replaceAll(sep, "/");
-    return { loader: "ts", contents: change(readFileSync(path, "utf8"), name) };
-  };
-  return { name: "rewrite", setup: (b) => b.onLoad({ filter }, load) };
+  const load = ({ path }) => ({ loader: "default", contents: change(readFileSync(path, "utf8")) });
+  return { name: change.name, setup: (b) => b.onLoad({ namespace: "file", filter }, load) };
 }
 
 /**
@@ -106,24 +116,21 @@ function shrinkTemplates(source) {
   return source.replace(/\bcss`([^`$\\]*)`/g, minify).replace(/^ +/gm, "");
 }
 
-/** useServedClient lets the components share client.js with the host's page. */
-function useServedClient(b) {
-  b.onResolve({ filter: /^chat-client$/ }, () => ({ path: "../client.js", external: true }));
-}
-
-/** staticImports returns a module and all modules that are loaded with it. */
-function staticImports(graph, root) {
-  const found = new Set([root]);
-  for (const name of found) {
-    for (const i of graph[name].imports) if (i.kind === "import-statement" && !i.external) found.add(i.path);
-  }
-  return found;
+/**
+ * marked ends with statements that tie all its classes together, so esbuild
+ * would keep its renderer for HTML. keepOnlyLexer removes these statements.
+ */
+function keepOnlyLexer(source) {
+  const local = (name) => source.match(`(\\w+) as ${name}\\b`)[1];
+  const end = source.match(`var \\w+=new ${local("Marked")};`).index;
+  return `${source.slice(0, end)}export { ${local("Lexer")} as Lexer, ${local("Tokenizer")} as Tokenizer };`;
 }
 
 /** listFirstLoad returns the main module and the chunks that it needs. */
 function listFirstLoad({ metafile: { outputs } }) {
   const entry = Object.keys(outputs).find((name) => outputs[name].entryPoint === main);
-  return [...staticImports(outputs, entry)].map((name) => `ui/${basename(name)}`);
+  const chunks = outputs[entry].imports.filter((i) => i.kind === "import-statement" && !i.external);
+  return [entry, ...chunks.map((i) => i.path)].map((name) => `ui/${basename(name)}`);
 }
 
 /**

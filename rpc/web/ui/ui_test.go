@@ -103,7 +103,7 @@ func TestHandler_FirstLoad(t *testing.T) {
 		t.Errorf("want at most %d bytes, and %d with gzip; load more code with import()", maxBytes, maxGzipBytes)
 	}
 	if len(names) < 3 || len(names) > maxFiles {
-		t.Errorf("want at most %d files; an import() of a module of the first load divides its chunk", maxFiles)
+		t.Errorf("want 3 to %d files", maxFiles)
 	}
 }
 

@@ -1,0 +1,76 @@
+package browsertest
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestComponents_FirstLoad: a page with the whole chat and some Markdown loads
+// four scripts of at most 130 kB. The rest comes when the user needs it.
+func TestComponents_FirstLoad(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.send(room, "**Hello** `world` 🎉")
+	a := ann.open(`<chat-app></chat-app>`)
+	a.sees("[part~=message] strong", "Hello")
+	a.run(`globalThis.scripts = () => performance.getEntriesByType("resource").filter((r) => /\/chat\/.*\.js$/.test(r.name));
+	  globalThis.hasLoaded = (name) => scripts().some((r) => r.name.includes(name))`)
+	a.expect(`scripts().map((r) => r.name.match(/(\w+)[^/]*$/)[1]).sort()`, "chunk,client,index,ui")
+	if size := eval[int](t, a, `scripts().reduce((sum, r) => sum + r.encodedBodySize, 0)`); size == 0 || size > 130_000 {
+		t.Errorf("the scripts have %d bytes, want at most 130,000", size)
+	}
+	ben.send(room, "```go\nfunc main() {}\n```")
+	a.waitFor(`hasLoaded("highlight")`)
+	a.expect(`hasLoaded("emoji")`, "false")
+	a.click("[part=composer] button", "emoji")
+	a.waitFor(`hasLoaded("emojipicker")`)
+}
+
+// hostileStyles are styles of a page that would destroy elements without a
+// shadow root, and some that a shadow root inherits. The page may still move
+// and frame the elements, so they keep their box.
+const hostileStyles = `
+  html { font-size: 4px !important }
+  body { transform: translateX(0); filter: opacity(1) }
+  * {
+    font: italic small-caps 900 40px/4 cursive !important; color: red !important; background: blue !important;
+    letter-spacing: 9px !important; word-spacing: 30px !important; text-transform: uppercase !important;
+    text-align: right !important; text-indent: 70px !important; white-space: pre !important; word-break: break-all !important;
+    text-shadow: 3px 3px red !important; list-style: square !important; cursor: wait !important; box-sizing: content-box !important;
+    fill: red !important; stroke-width: 9px !important; user-select: none !important;
+    --paper: red !important; --ink: red !important; --size: 99px !important; --behind: red !important; --fill: red !important;
+  }
+  button, textarea, input, ul, li, p, a, svg, img, div, span, header, form, dialog, .frame, .message, .menu {
+    display: none !important;
+  }`
+
+// TestComponents_HostileStyles: the styles of a page change no pixel of the
+// chat, and of its menus.
+func TestComponents_HostileStyles(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.send(room, "A [link](https://example.org), `code` and a list:\n- one\n- two")
+	a := ann.open(`<chat-app></chat-app>`)
+	a.hover("[part~=message]", "a list")
+	a.click("[part=actions] button", "More")
+	a.sees("[role=menuitem]", "")
+	// Both descriptions are made in one task, so nothing else can change.
+	changes := eval[[]string](t, a, `(() => {
+	  const describe = () => $$("chat-app >>> *").map((e) => {
+	    const style = getComputedStyle(e), box = JSON.stringify(e.getBoundingClientRect());
+	    return [box, ...[...style].filter((p) => !p.startsWith("--")).map((p) => p + ": " + style.getPropertyValue(p))]
+	      .map((text) => e.localName + "." + e.className + " " + text);
+	  }).flat();
+	  const before = describe(), sheet = new CSSStyleSheet();
+	  sheet.replaceSync(`+quote(hostileStyles)+`);
+	  document.adoptedStyleSheets = [sheet];
+	  return describe().filter((text, i) => text !== before[i]).slice(0, 20);
+	})()`)
+	if len(changes) > 0 {
+		t.Errorf("the page has changed:\n%s", strings.Join(changes, "\n"))
+	}
+	a.screenshot("hostile")
+	a.press("Escape")
+	a.fill("[part=input]", "still usable")
+	a.sees("[part~=own-message]", "still usable")
+}
