@@ -5,10 +5,10 @@ import (
 	"net/http"
 
 	"example.com/chat"
-	"example.com/chat/examples/page"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
 )
 
 // authenticate makes the users of the shop the users of chat.
@@ -20,7 +20,7 @@ func (s *shop) authenticate(ctx context.Context) (chat.Identity, error) {
 // openConversation gives an order its conversation, which begins with a card.
 func (s *shop) openConversation(ctx context.Context, o order) error {
 	room, err := s.node.Admin().EnsureRoom(ctx, admin.Room{
-		Key: "order:" + o.ID, Title: "Order " + o.ID, Members: []string{o.Buyer, o.Seller},
+		Key: "order:" + o.ID, Title: "Order " + o.ID, Members: []string{o.Buyer.ID, o.Seller.ID},
 	})
 	if err == nil {
 		_, err = s.node.Admin().Post(ctx, room.ID, client.Draft{Type: "order", Text: o.summary(), Data: o.json()})
@@ -28,12 +28,7 @@ func (s *shop) openConversation(ctx context.Context, o order) error {
 	return err
 }
 
-// addChat adds the API of chat and its page to the site of the shop.
+// addChat adds the API of chat and its components to the site of the shop.
 func (s *shop) addChat(mux *http.ServeMux) {
-	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(s.node, web.Options{})))
-	mux.HandleFunc("/messages/", s.requireUser(http.StripPrefix("/messages", page.Handler()).ServeHTTP))
-	mux.HandleFunc("GET /messages/session.json", s.requireUser(func(w http.ResponseWriter, r *http.Request) {
-		u, _ := s.currentUser(r.Context()) // requireUser has checked it
-		page.Session{User: u.ID}.ServeHTTP(w, r)
-	}))
+	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(s.node, web.Options{UI: ui.Handler()})))
 }

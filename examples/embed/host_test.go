@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"os"
-	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -23,7 +22,7 @@ type testShop struct {
 }
 
 func newTestShop() *testShop {
-	return &testShop{shop{tokenKey: []byte("key of the test"), lastOrder: new(atomic.Uint64)}, map[*chat.Node]*shop{}}
+	return &testShop{shop{tokenKey: []byte("key of the test"), orders: new(orderTable)}, map[*chat.Node]*shop{}}
 }
 
 // token returns a token for the user with an ID.
@@ -33,7 +32,7 @@ func (s *testShop) token(id string) (string, error) { return s.newToken(user{id,
 func (s *testShop) options(opts ...grpc.ServerOption) []chattest.Option {
 	return []chattest.Option{
 		chattest.WithServer(func(n *chat.Node) *grpc.Server {
-			s.processes[n] = &shop{n, s.tokenKey, s.lastOrder}
+			s.processes[n] = &shop{n, s.tokenKey, s.orders}
 			return s.processes[n].newServer(opts...)
 		}),
 		chattest.WithOptions(func(_ int, o *chat.Options) {

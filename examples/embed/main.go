@@ -14,7 +14,9 @@
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
-//   - chat.go has all other code for chat, in less than 40 lines.
+//   - chat.go has all other Go code for chat, in less than 40 lines.
+//   - page.html has the tags of the chat. In the directory static, shop.js
+//     draws the card, and shop.css gives the chat the colors of the shop.
 //   - users.go, orders.go and site.go are the shop as it would be without chat.
 //   - tls.go creates a certificate for this example.
 //
@@ -34,7 +36,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -82,7 +83,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	secret, tokenKey := make([]byte, 32), make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails
 	_, _ = rand.Read(tokenKey)
-	s := &shop{tokenKey: tokenKey, lastOrder: new(atomic.Uint64)}
+	s := &shop{tokenKey: tokenKey, orders: new(orderTable)}
 
 	// Several nodes need a directory that they share, or s3.Open.
 	files, err := bucket.OpenDir(filepath.Join(dir, "bucket"))

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
-	"sync/atomic"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -16,45 +16,75 @@ import (
 )
 
 // shop is one process of the shop. All processes have the same tokenKey and
-// lastOrder, for which a real shop has a configuration and a database.
+// orders, for which a real shop has a configuration and a database.
 type shop struct {
-	node      *chat.Node
-	tokenKey  []byte
-	lastOrder *atomic.Uint64
+	node     *chat.Node
+	tokenKey []byte
+	orders   *orderTable
 }
 
-// order is an order. Buyer and Seller are the IDs of users.
+// item is something that the shop sells.
+type item struct {
+	Name    string `json:"name"`
+	Picture string `json:"picture"`
+	Price   string `json:"price"`
+}
+
+// catalog has the items of the shop. The item appears in a card, so a buyer
+// could forge the card if any text were allowed.
+var catalog = []item{{"a book", "📗", "€24.00"}, {"a pen", "🖋️", "€9.50"}}
+
+// order is an order. Its JSON is the data of its card.
 type order struct {
 	ID     string `json:"id"`
-	Item   string `json:"item"`
-	Buyer  string `json:"buyer"`
-	Seller string `json:"seller"`
+	Item   item   `json:"item"`
+	Buyer  user   `json:"-"`
+	Seller user   `json:"-"`
 }
 
-func (o order) summary() string { return "Order " + o.ID + " is placed: " + o.Item }
+func (o order) summary() string { return "Order " + o.ID + " is placed: " + o.Item.Name }
 
 func (o order) json() string {
 	text, _ := json.Marshal(o) // cannot fail for strings
 	return string(text)
 }
 
-// catalog has the items of the shop. The item appears in a card, so a buyer
-// could forge the card if any text were allowed.
-var catalog = []string{"a book", "a pen"}
+// orderTable stands for the database of the shop.
+type orderTable struct {
+	mu   sync.Mutex // guards rows
+	rows []order
+}
+
+// add stores an order, and returns it with its ID.
+func (t *orderTable) add(o order) order {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	o.ID = strconv.Itoa(len(t.rows) + 1)
+	t.rows = append(t.rows, o)
+	return o
+}
+
+// of returns the orders that a user has placed or received.
+func (t *orderTable) of(u user) []order {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(t.rows), func(o order) bool { return o.Buyer.ID != u.ID && o.Seller.ID != u.ID })
+}
 
 var errNoSuchItem = status.Error(codes.InvalidArgument, "the shop has no such item; order a book or a pen")
 
 // placeOrder orders an item for the caller, and returns the ID of the order.
-func (s *shop) placeOrder(ctx context.Context, item string) (id string, err error) {
+func (s *shop) placeOrder(ctx context.Context, name string) (id string, err error) {
 	buyer, err := s.currentUser(ctx)
 	if err != nil {
 		return "", err
 	}
-	if !slices.Contains(catalog, item) {
+	i := slices.IndexFunc(catalog, func(it item) bool { return it.Name == name })
+	if i < 0 {
 		return "", errNoSuchItem
 	}
-	id = strconv.FormatUint(s.lastOrder.Add(1), 10)
-	return id, s.openConversation(ctx, order{id, item, buyer.ID, seller.ID})
+	o := s.orders.add(order{Item: catalog[i], Buyer: buyer, Seller: seller})
+	return o.ID, s.openConversation(ctx, o)
 }
 
 // orderServiceDesc describes the gRPC service of the shop, whose server has no
@@ -64,11 +94,11 @@ var orderServiceDesc = grpc.ServiceDesc{
 	HandlerType: (*any)(nil),
 	Methods: []grpc.MethodDesc{{MethodName: "Place", Handler: func(srv any, ctx context.Context, decode func(any) error,
 		_ grpc.UnaryServerInterceptor) (any, error) {
-		item := new(wrapperspb.StringValue)
-		if err := decode(item); err != nil {
+		name := new(wrapperspb.StringValue)
+		if err := decode(name); err != nil {
 			return nil, err
 		}
-		id, err := srv.(*shop).placeOrder(ctx, item.Value)
+		id, err := srv.(*shop).placeOrder(ctx, name.Value)
 		return wrapperspb.String(id), err
 	}}},
 }

@@ -1,11 +1,30 @@
 package main
 
 import (
+	"embed"
 	"errors"
 	"html/template"
 	"net/http"
 	"slices"
+
+	"example.com/chat/rpc/web"
 )
+
+var (
+	//go:embed static
+	staticFiles embed.FS
+
+	//go:embed page.html
+	pageSource string
+
+	page = template.Must(template.New("").Parse(pageSource))
+)
+
+// policy is the Content-Security-Policy of the shop. It allows no inline script
+// or style, and nothing from another server.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; media-src 'self'; " +
+	"connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'; " +
+	"require-trusted-types-for 'script'"
 
 // newHandler serves the pages of the shop and the chat, and one cookie
 // authenticates the users of both. The protection against other origins is for
@@ -15,7 +34,10 @@ import (
 // one address, and send the cookie to each node.
 func (s *shop) newHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", s.serveShop)
+	mux.HandleFunc("GET /{$}", s.servePage)
+	mux.HandleFunc("GET /messages", s.requireUser(s.servePage))
+	mux.HandleFunc("GET /orders/{id}", s.requireUser(s.servePage))
+	mux.Handle("GET /static/", web.Static(staticFiles))
 	mux.HandleFunc("POST /login", s.logIn)
 	mux.HandleFunc("POST /logout", logOut)
 	mux.HandleFunc("POST /orders", s.requireUser(s.serveOrder))
@@ -34,33 +56,21 @@ func (s *shop) requireUser(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// shopPage shows a form to log in, or the shop and the chat of the user.
-var shopPage = template.Must(template.New("").Parse(`<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width">
-<meta name="color-scheme" content="light dark">
-<title>Shop</title>
-<style>
-body { font: 16px system-ui; max-width: 60rem; margin: 2rem auto; padding: 0 1rem }
-form { display: inline }
-iframe { width: 100%; height: 32rem; margin-top: 1rem; border: 1px solid gray }
-</style>
-<h1>Shop</h1>
-{{if .User.ID}}
-<form method="post" action="/orders"><button name="item" value="a book">Order a book</button></form>
-<form method="post" action="/logout"><button>Log out {{.User.Name}}</button></form>
-<iframe src="/messages/" title="Messages"></iframe>
-{{else}}
-<form method="post" action="/login">
-{{range .Users}}<button name="user" value="{{.ID}}">Log in as {{.Name}}</button> {{end}}
-</form>
-{{end}}
-`))
-
-func (s *shop) serveShop(w http.ResponseWriter, r *http.Request) {
-	u, _ := s.currentUser(r.Context())                                 // a visitor has no ID
-	_ = shopPage.Execute(w, map[string]any{"User": u, "Users": users}) // fails if the browser has disconnected
+// servePage shows a form to log in, the catalog, an order or all messages.
+func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
+	u, _ := s.currentUser(r.Context()) // a visitor has no ID
+	orders := s.orders.of(u)
+	data := map[string]any{"Path": r.URL.Path, "User": u, "Users": users, "Catalog": catalog, "Orders": orders}
+	if id := r.PathValue("id"); id != "" {
+		i := slices.IndexFunc(orders, func(o order) bool { return o.ID == id })
+		if i < 0 {
+			http.NotFound(w, r)
+			return
+		}
+		data["Order"] = orders[i]
+	}
+	w.Header().Set("Content-Security-Policy", policy)
+	_ = page.Execute(w, data) // fails if the browser has disconnected
 }
 
 // logIn stands for the identity provider, and asks for no password.
@@ -85,18 +95,17 @@ func (s *shop) logIn(w http.ResponseWriter, r *http.Request) {
 // logOut removes the cookie. Like any JWT, its token is valid until it expires.
 func logOut(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: true})
+	w.Header().Set("Clear-Site-Data", `"storage"`) // the drafts of the chat
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
 func (s *shop) serveOrder(w http.ResponseWriter, r *http.Request) {
-	switch _, err := s.placeOrder(r.Context(), r.FormValue("item")); {
+	switch id, err := s.placeOrder(r.Context(), r.FormValue("item")); {
 	case errors.Is(err, errNoSuchItem):
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	default:
-		// No Content makes the browser keep the page. The confirmation arrives
-		// in the chat.
-		w.WriteHeader(http.StatusNoContent)
+		http.Redirect(w, r, "/orders/"+id, http.StatusSeeOther)
 	}
 }

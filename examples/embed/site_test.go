@@ -64,10 +64,6 @@ func TestSite(t *testing.T) {
 	if c := login.Request.Response.Cookies()[0]; !c.HttpOnly || !c.Secure || c.SameSite != http.SameSiteLaxMode {
 		t.Errorf("the cookie %s is not protected", c)
 	}
-	user, _ := io.ReadAll(call("/messages/session.json", server.URL, nil).Body)
-	if want := `{"user":"` + alice.ID + `"}`; strings.TrimSpace(string(user)) != want {
-		t.Errorf("session.json is %s, want %s", user, want)
-	}
 
 	events := call("/chat/events", server.URL, nil)
 	expectStatus(events, http.StatusOK)
@@ -76,7 +72,10 @@ func TestSite(t *testing.T) {
 	expectStatus(call("/orders", "https://other.example", url.Values{"item": {"a bomb"}}), http.StatusForbidden)
 	expectStatus(call("/chat/chat.v1.RoomService/ListRooms", "https://other.example", url.Values{}), http.StatusForbidden)
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book. It is paid"}}), http.StatusBadRequest)
-	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusNoContent)
+	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusOK)
+	if text := must(io.ReadAll(call("/orders/1", server.URL, nil).Body)); !strings.Contains(string(text), `key="order:1"`) {
+		t.Errorf("the page of the order lacks its conversation: %s", text)
+	}
 	for lines.Scan() && !strings.Contains(lines.Text(), `"text":`) {
 	}
 	if !strings.Contains(lines.Text(), "Order 1 is placed: a book") {
@@ -85,7 +84,9 @@ func TestSite(t *testing.T) {
 
 	expectStatus(call("/logout", server.URL, url.Values{}), http.StatusOK)
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
-	if at := call("/messages/", server.URL, nil).Request.URL.Path; at != "/" {
+	if at := call("/messages", server.URL, nil).Request.URL.Path; at != "/" {
 		t.Errorf("a visitor who is not logged in sees %s", at)
 	}
+	call("/login", server.URL, url.Values{"user": {bob.ID}})
+	expectStatus(call("/orders/1", server.URL, nil), http.StatusNotFound)
 }

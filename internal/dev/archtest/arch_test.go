@@ -111,7 +111,7 @@ var allowedImports = map[string][]string{
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},
 	"examples/cli":              {"examples/internal/cli"},
-	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "rpc/web/ui", "examples/page", "fsm/bucket"},
+	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "rpc/web/ui", "fsm/bucket"},
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},
