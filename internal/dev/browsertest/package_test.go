@@ -6,8 +6,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
+
+const packageSource = "../../../rpc/web/client"
 
 // program sends a message to its own user, and prints the text of the event.
 // Its argument is session.json of the page.
@@ -37,43 +40,66 @@ func TestPackage(t *testing.T) {
 	waits.enter(t)
 	carol := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `fetch("/me/session.json?as=carol").then((r) => r.text())`)
 	dir := t.TempDir()
-	run := func(workDir, command string, args ...string) string {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), command, args...)
-		cmd.Dir = workDir
-		var stderr strings.Builder
-		cmd.Stderr = &stderr
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%s %s: %v\n%s%s", command, strings.Join(args, " "), err, out, &stderr)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	const source = "../../../rpc/web/client"
-	readme, err := os.ReadFile(filepath.Join(source, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var examples strings.Builder
-	for _, m := range regexp.MustCompile("(?s)```ts\n(.*?)```").FindAllSubmatch(readme, -1) {
-		examples.Write(m[1])
-	}
 	for name, text := range map[string]string{
 		"package.json": `{ "type": "module" }`,
 		"program.ts":   program,
-		"readme.ts":    examples.String(),
+		"readme.ts":    readExamples(t, packageSource+"/README.md", "ts"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	run(source, "npm", "pack", "--silent", "--pack-destination", dir)
-	run(dir, "npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "./chat-client-0.1.0.tgz", "typescript@7.1.2", "esbuild@0.28.2")
-	run(dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts")
-	run(dir, "node_modules/.bin/esbuild", "program.ts", "--bundle", "--format=esm", "--outfile=bundle.js")
+	installPackage(t, dir, "typescript@7.1.2", "esbuild@0.28.2")
+	runCommand(t, dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts")
+	runCommand(t, dir, "node_modules/.bin/esbuild", "program.ts", "--bundle", "--format=esm", "--outfile=bundle.js")
 	for _, file := range []string{"program.js", "bundle.js"} {
-		if got := run(dir, "node", file, carol); got != "from Node.js" {
+		if got := runCommand(t, dir, "node", file, carol); got != "from Node.js" {
 			t.Errorf("%s: got %q", file, got)
 		}
 	}
+}
+
+// pack builds the npm package in tempDir.
+var pack = sync.OnceValues(func() ([]byte, error) {
+	cmd := exec.Command("npm", "pack", "--pack-destination", tempDir)
+	cmd.Dir = packageSource
+	return cmd.CombinedOutput()
+})
+
+// installPackage installs the npm package and further packages in a project.
+func installPackage(t *testing.T, dir string, others ...string) {
+	t.Helper()
+	const file = "chat-client-0.1.0.tgz"
+	if out, err := pack(); err != nil {
+		t.Fatalf("npm pack: %v\n%s", err, out)
+	}
+	must(t, os.Link(filepath.Join(tempDir, file), filepath.Join(dir, file)))
+	install := []string{"install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "./" + file}
+	runCommand(t, dir, "npm", append(install, others...)...)
+}
+
+// readExamples returns all pieces of code of a language in a document.
+func readExamples(t *testing.T, document, language string) string {
+	t.Helper()
+	text, err := os.ReadFile(document)
+	must(t, err)
+	var examples strings.Builder
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(text, -1) {
+		examples.Write(m[1])
+	}
+	return examples.String()
+}
+
+// runCommand runs a program in a directory, and returns its output.
+func runCommand(t *testing.T, dir, command string, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), command, args...)
+	cmd.Dir = dir
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s%s", command, strings.Join(args, " "), err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out))
 }

@@ -8,6 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-RXKUJ37Z.js";
-import "./ui/chunk-SDEH5KP7.js";
-export * from "./ui/index-AU3ECWKQ.js";
+import "./ui/chunk-VW533EEB.js";
+export * from "./ui/index-5YSCTBUJ.js";

@@ -1,0 +1,100 @@
+package browsertest
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"example.com/chat/rpc/client"
+)
+
+// TestReact: examples/react installs the npm package, and is built with Vite.
+// The examples of the guide and testdata/react compile in the same project.
+func TestReact(t *testing.T) {
+	waits.enter(t)
+	needBrowser(t)
+	const example, maxLines = "../../../examples/react", 15
+	dir := t.TempDir()
+	for name := range strings.FieldsSeq(runCommand(t, example, "git", "ls-files")) {
+		text, err := os.ReadFile(filepath.Join(example, name))
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		if n := strings.Count(string(text), "\n"); name == "main.tsx" && n > maxLines {
+			t.Errorf("%s has %d lines, want at most %d", name, n, maxLines)
+		}
+	}
+	must(t, os.CopyFS(filepath.Join(dir, "features"), os.DirFS("testdata/react")))
+	for _, language := range []string{"ts", "tsx"} {
+		text := readExamples(t, "../../../rpc/web/ui/README.md", language)
+		must(t, os.WriteFile(filepath.Join(dir, "guide-"+language+"."+language), []byte(text), 0o600))
+	}
+	installPackage(t, dir)
+	runCommand(t, dir, "node_modules/.bin/tsc", "--noEmit", "false", "--outDir", "compiled", "--rewriteRelativeImportExtensions")
+	runCommand(t, dir, "node_modules/.bin/vite", "build", "--base", "./")
+	runCommand(t, dir, "node_modules/.bin/vite", "build", "features", "--base", "./")
+
+	t.Run("example", func(t *testing.T) { checkReactExample(t, dir) })
+	t.Run("features", func(t *testing.T) { checkReactFeatures(t, dir) })
+}
+
+// checkReactExample runs the example with the shop, whose leader dies.
+func checkReactExample(t *testing.T, dir string) {
+	s := startShop(t, filepath.Join(dir, "dist"))
+	alice, sam := s.logIn("Alice"), s.logIn("Sam's Books")
+	alice.click("button", "Order a book")
+	alice.sees("h1", "Order 1")
+	alice.navigate(s.url + "/app/")
+	alice.sees("chat-room a", "Order 1: a book for €24.00")
+	sam.navigate(s.url + "/app/")
+	s.sendWhileLeaderDies(alice, sam)
+	alice.run(`await fetch("/orders", { method: "POST", body: new URLSearchParams({ item: "a pen" }) })`)
+	sam.waitFor(`$("chat-unread").count === 1`)
+	sam.sees("h1 >>> [part=badge]", "1")
+}
+
+// checkReactFeatures renders testdata/react in Node.js, and continues with this
+// HTML in the browser.
+func checkReactFeatures(t *testing.T, dir string) {
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room, other := s.newKeyRoom("First", ann), s.newKeyRoom("Second", ann)
+	seq := room.post(client.Draft{Type: "poll", Text: "a poll", Data: `{"question": "Tea?"}`})
+	broken := room.post(client.Draft{Type: "poll", Text: "a broken poll", Data: `null`})
+	other.post(client.Draft{Text: "in the second room"})
+
+	html := runCommand(t, dir, "node", "compiled/features/server.js", room.Key)
+	if want := fmt.Sprintf(`<chat-room key="%s"`, room.Key); !strings.Contains(strings.ToLower(html), want) {
+		t.Fatalf("the server has rendered %s, want %s", html, want)
+	}
+	built, prefix := filepath.Join(dir, "features/dist"), "/react-"+randomName()+"/"
+	index, err := os.ReadFile(filepath.Join(built, "index.html"))
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(built, "index.html"), []byte(strings.Replace(string(index), "SERVER", html, 1)), 0o600))
+	s.mux.Handle(prefix, http.StripPrefix(prefix, http.FileServer(http.Dir(built))))
+	query := url.Values{"token": {ann.token}, "key": {room.Key}}
+	a := openURL(t, ann.name, s.url+prefix+"?"+query.Encode(), pageOptions{})
+
+	// A card has the contexts of the application, and keeps its state.
+	a.click("chat-room button", "Tea? 0 votes")
+	a.sees("[part~=message]", "a broken poll")
+	edit := func(seq uint64, data string) {
+		must(t, s.node.Admin().Edit(t.Context(), room.ID, seq, client.Draft{Text: "a poll", Data: data}))
+	}
+	edit(seq, `{"question": "Coffee?"}`)
+	a.sees("chat-room button", "Coffee? 1 votes")
+	edit(broken, `{"question": "Cake?"}`)
+	a.sees("chat-room button", "Cake? 0 votes")
+
+	// The hook and the events work, and cards end with their room.
+	a.sees("#titles", "First,Second")
+	a.sees("#unread", "1")
+	a.sees("#cards", "2")
+	a.click("chat-room-list >>> a, button", "Second")
+	a.sees("[part~=message]", "in the second room")
+	a.sees("#cards", "0")
+	a.sees("#unread", "0")
+}

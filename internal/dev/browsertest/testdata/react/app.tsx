@@ -1,0 +1,27 @@
+// This application uses all features of chat-client/react, for TestReact.
+import { ChatRoom, ChatRoomList, ChatUnread, useMirror, type CardProps } from "chat-client/react";
+import { createContext, use, useEffect, useState } from "react";
+
+const CountCards = createContext((_: number) => {});
+
+function Poll({ data }: CardProps<{ question: string }>) {
+  const [votes, setVotes] = useState(0);
+  const count = use(CountCards);
+  useEffect(() => (count(1), () => count(-1)), []);
+  return <button onClick={() => setVotes(votes + 1)}>{data.question} {votes} votes</button>;
+}
+
+export function App({ firstKey }: { firstKey: string }) {
+  const [key, setKey] = useState(firstKey);
+  const [unread, setUnread] = useState(0);
+  const [cards, setCards] = useState(0);
+  const titles = useMirror((mirror) => mirror.rooms.map((r) => r.room.displayName).sort());
+  return (
+    <CountCards value={(n) => setCards((old) => old + n)}>
+      <b id="titles">{titles?.join()}</b> <b id="unread">{unread}</b> <b id="cards">{cards}</b>
+      <ChatUnread onUnread={({ count }) => setUnread(count)} /> <chat-unread room="none" />
+      <ChatRoom roomKey={key} cards={{ poll: Poll }} />
+      <ChatRoomList style={{ height: 200 }} onOpen={({ key }) => setKey(key)} />
+    </CountCards>
+  );
+}

@@ -1,0 +1,219 @@
+"use client";
+/**
+ * This module has the elements of chat-client/ui as components for React 19,
+ * and a hook for their mirror. It can be imported on a server, where the
+ * components are empty tags.
+ *
+ *     <ChatRoom roomKey="order:4711" cards={{ order: OrderCard }} />
+ *
+ * @module
+ */
+import type { Message, Mirror } from "chat-client";
+import * as React from "react";
+import { createPortal } from "react-dom";
+import { registerCard, session, type Card } from "./ui/index.ts";
+
+export { addStrings, configure, logout, session } from "./ui/index.ts";
+
+/** CardProps are the props of a component that shows a card. */
+export interface CardProps<Data = any> {
+  /** Message.data, parsed if it is JSON. Nothing checks its type. */
+  data: Data;
+  message: Message;
+}
+
+/**
+ * Cards has a component for each Message.type. A card is part of the tree of
+ * its chat, so it can use contexts and state. If it throws, the message shows
+ * its text.
+ */
+export type Cards = Record<string, React.ComponentType<CardProps>>;
+
+type Tag = "chat-app" | "chat-room" | "chat-room-list" | "chat-unread";
+
+type ElementProps<T extends Tag> = React.HTMLAttributes<HTMLElementTagNameMap[T]> &
+  React.RefAttributes<HTMLElementTagNameMap[T]> & {
+    /** The ID of a room, or "ROOM/SEQ" for the thread of a message. */
+    room?: string;
+  };
+
+/** Each of these props receives the detail of an event. */
+const events = { onOpen: "chat-open", onTitle: "chat-title", onUnread: "chat-unread" } as const;
+
+/** Props has the props of all components. Each of them has a selection. */
+interface Props {
+  /** The key of a room, such as "order:4711". React keeps the name key. */
+  roomKey?: string;
+
+  /** The id of the ChatRoom that shows the chosen conversation. */
+  for?: string;
+
+  cards?: Cards;
+
+  /** onOpen is called when the user goes to another conversation. */
+  onOpen?(detail: HTMLElementEventMap["chat-open"]["detail"]): void;
+
+  /** onTitle is called with the values for the title of the page. */
+  onTitle?(detail: HTMLElementEventMap["chat-title"]["detail"]): void;
+
+  /** onUnread is called after each change of the count. */
+  onUnread?(detail: HTMLElementEventMap["chat-unread"]["detail"]): void;
+}
+
+/** ChatRoom shows one complete conversation. */
+export const ChatRoom = component<"chat-room", "roomKey" | "cards" | "onOpen">("chat-room");
+
+/** ChatRoomList shows and finds the conversations of the user. */
+export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-room-list");
+
+/** ChatUnread shows the number of unread messages, of one room or of all. */
+export const ChatUnread = component<"chat-unread", "roomKey" | "onUnread">("chat-unread");
+
+/** ChatApp shows the list of conversations beside the open one. */
+export const ChatApp = component<"chat-app", "cards" | "onOpen" | "onTitle">("chat-app");
+
+function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<ElementProps<T> & Pick<Props, P>> {
+  function Component(props: Props & React.RefAttributes<HTMLElement>) {
+    const { roomKey, cards, ref, onOpen, onTitle, onUnread, ...attributes } = props;
+    const element = React.useRef<HTMLElement>(null);
+    React.useImperativeHandle(ref, () => element.current!, []);
+    // React would not add listeners for custom events to HTML from a server.
+    React.useLayoutEffect(() => {
+      const removed = new AbortController();
+      for (const [prop, type] of Object.entries(events)) {
+        const listener = (e: Event) => props[prop as keyof typeof events]?.((e as CustomEvent).detail);
+        element.current!.addEventListener(type, listener, { signal: removed.signal });
+      }
+      return () => removed.abort();
+    }, [onOpen, onTitle, onUnread]);
+    return React.createElement(
+      React.Fragment,
+      null,
+      // HTML ignores the case of attributes, so KEY sets the attribute key.
+      React.createElement(tag, { ...attributes, KEY: roomKey, ref: element }),
+      cards && React.createElement(CardPortals, { element, cards }),
+    );
+  }
+  return Object.assign(Component, { displayName: tag }) as React.FC<ElementProps<T> & Pick<Props, P>>;
+}
+
+/** ShownCard is a card that an element shows, and its place on the page. */
+interface ShownCard extends CardProps {
+  key: number;
+  card: Card;
+  container: HTMLElement;
+}
+
+/** CardStore knows the cards that one element shows. */
+class CardStore {
+  #cards = new Map<Card, ShownCard>();
+  #list?: ShownCard[];
+  #listener?: () => void;
+  #lastKey = 0;
+
+  readonly list = () => (this.#list ??= [...this.#cards.values()]);
+
+  readonly subscribe = (listener: () => void) => {
+    this.#listener = listener;
+    return () => (this.#listener = undefined);
+  };
+
+  /** render returns the same container after an edit, so the state stays. */
+  readonly render = (data: unknown, message: Message, card: Card) => {
+    const old = this.#cards.get(card);
+    if (!old) card.signal.addEventListener("abort", () => this.remove(card));
+    const { key, container } = old ?? { key: ++this.#lastKey, container: document.createElement("div") };
+    this.#cards.set(card, { key, container, card, data, message });
+    this.#changed();
+    return container;
+  };
+
+  remove(card: Card) {
+    if (this.#cards.delete(card)) this.#changed();
+  }
+
+  #changed() {
+    this.#list = undefined;
+    this.#listener?.();
+  }
+}
+
+/** CardPortals draws the cards of an element into their containers. */
+function CardPortals({ element, cards }: { element: React.RefObject<HTMLElement | null>; cards: Cards }) {
+  const [store] = React.useState(() => new CardStore());
+  const types = Object.keys(cards);
+  React.useLayoutEffect(() => {
+    const removers = types.map((type) => registerCard(type, store.render, element.current!));
+    return () => removers.forEach((remove) => remove());
+  }, [JSON.stringify(types)]);
+  return React.useSyncExternalStore(store.subscribe, store.list, store.list)
+    .filter(({ message }) => types.includes(message.type))
+    .map((shown) => {
+      const boundary = React.createElement(CardBoundary, { store, shown, type: cards[shown.message.type] });
+      return createPortal(boundary, shown.container, shown.key);
+    });
+}
+
+/** CardBoundary keeps a card that throws or waits from hiding the whole page. */
+class CardBoundary extends React.PureComponent<{ store: CardStore; shown: ShownCard; type: Cards[string] }> {
+  state = { hasFailed: false };
+
+  static getDerivedStateFromError = () => ({ hasFailed: true });
+
+  componentDidCatch(error: unknown) {
+    const { store, shown } = this.props;
+    store.remove(shown.card); // an edit of the message creates the card again
+    shown.card.fail(error);
+  }
+
+  render() {
+    if (this.state.hasFailed) return null;
+    const { data, message } = this.props.shown;
+    const card = React.createElement(this.props.type, { data, message });
+    return React.createElement(React.Suspense, { fallback: message.text }, card);
+  }
+}
+
+/** version counts the changes of the session. It is 0 until a hook needs it. */
+let version = 0;
+
+function subscribe(listener: () => void) {
+  if (!version) {
+    version++;
+    session.subscribe(() => version++);
+  }
+  return session.subscribe(listener);
+}
+
+/**
+ * useMirror returns a value from the mirror that the elements share, and draws
+ * the component again when this value changes. The result is undefined on a
+ * server, and while no user is logged in.
+ *
+ *     const rooms = useMirror((mirror) => mirror.rooms);
+ */
+export function useMirror<T>(select: (mirror: Mirror) => T): T | undefined {
+  // select may return a new object each time, but React needs the same result
+  // until something has changed.
+  const read = React.useMemo(() => {
+    let last: { version: number; value?: T } | undefined;
+    return () => {
+      if (last?.version !== version) {
+        last = { version, value: session.state === "open" ? select(session.mirror) : undefined };
+      }
+      return last.value;
+    };
+  }, [select]);
+  return React.useSyncExternalStore(subscribe, read, () => undefined);
+}
+
+declare module "react" {
+  namespace JSX {
+    interface IntrinsicElements {
+      "chat-app": ElementProps<"chat-app">;
+      "chat-room": ElementProps<"chat-room">;
+      "chat-room-list": ElementProps<"chat-room-list"> & Pick<Props, "for">;
+      "chat-unread": ElementProps<"chat-unread">;
+    }
+  }
+}

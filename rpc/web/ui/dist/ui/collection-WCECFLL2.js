@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-2V6YBW7T.js";import"./chunk-6PIWDCU7.js";import"./chunk-MX4LINWR.js";import"./chunk-RXKUJ37Z.js";import"./chunk-SDEH5KP7.js";export{a as collections,b as showCollection,c as showSaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f,g}from"./chunk-ACQA3Z7G.js";import"./chunk-RXKUJ37Z.js";import"./chunk-SDEH5KP7.js";export{f as addRecent,d as listGroup,e as listRecent,c as lookUp,g as search,b as setSkinTone,a as skinTone};

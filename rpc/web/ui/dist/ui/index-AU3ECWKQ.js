@@ -1,1 +1,0 @@
-import{A as f,ca as g,da as h,ea as i,fa as j}from"./chunk-RXKUJ37Z.js";import{c as a,d as b,e as c,h as d,i as e}from"./chunk-SDEH5KP7.js";export{g as ChatApp,h as ChatRoom,i as ChatRoomList,j as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};

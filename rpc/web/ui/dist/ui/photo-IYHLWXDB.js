@@ -1,0 +1,1 @@
+import{fa as o,ga as r}from"./chunk-VW533EEB.js";export{r as uploadAvatar,o as uploadFile};

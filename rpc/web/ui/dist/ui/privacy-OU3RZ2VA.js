@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-A5XYKWOC.js";import"./chunk-MX4LINWR.js";import"./chunk-RXKUJ37Z.js";import"./chunk-SDEH5KP7.js";export{e as blockItem,b as downloadData,a as editProfile,c as reportMessage,f as showBlocked,d as toggleBlock};
