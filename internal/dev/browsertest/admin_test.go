@@ -12,7 +12,6 @@ import (
 type adminTest struct {
 	cluster
 	t         *testing.T
-	profile   profile
 	axe       string
 	olga, ben person
 	page      person // the page for operators, with the session of olga
@@ -24,14 +23,15 @@ func TestAdmin(t *testing.T) {
 	waits.enter(t)
 	p := newProfile(t)
 	c := startCluster(t)
-	a := adminTest{cluster: c, t: t, profile: p, axe: installAxe(t), olga: c.register(t, p, "olga"), ben: c.register(t, p, "ben")}
+	a := adminTest{cluster: c, t: t, axe: installAxe(t), olga: c.register(t, p, "olga"), ben: c.register(t, p, "ben")}
 	c.makeOperator(a.olga)
 	a.ben.run(`globalThis.roomId = (await chat.rooms.createRoom({ name: "lobby", topic: "Questions and news" })).room.id`)
 	a.olga.run(`globalThis.roomId = (await chat.rooms.joinRoom({ room: { case: "name", value: "lobby" } })).room.id`)
-	a.page = c.openPage(p, a.olga, "/")
-	a.page.sees("#state.live", "")
+	a.page = c.openPage(a.olga, "/")
+	a.page.sees(".connection.live", "")
 	a.page.expect(`performance.getEntriesByType("resource").some((e) => e.name.includes("admin"))`, "false")
-	a.page.choose("#account", "Administration")
+	a.page.waitFor(`$("chat-app").menuItems()[1]`) // the account is loaded
+	a.page.choose(".account", "Administration")
 	a.page.sees(".notice", "no such reports")
 
 	a.testReports()
@@ -150,67 +150,66 @@ func (a adminTest) testGuest() {
 	for _, addr := range a.addrs { // the call waits until the node has the settings
 		a.olga.run(`await createAdminClient(new Client({ endpoints: ["http://%s/chat"], token: chat.token })).getSettings({})`, addr)
 	}
-	owner := a.openPage(a.profile, a.ben, "/")
-	owner.sees(".messages .by", "deploy bot")
+	owner := a.openPage(a.ben, "/")
+	owner.sees(".row .person", "deploy bot")
 
-	guest := person{a.profile.openTab(a.t, a.url), a.t, "guest"}
-	guest.sees("#guest", "")
-	guest.misses("button", "Create account")
-	guest.click("#guest", "")
+	guest := openURL(a.t, "guest", a.url, pageOptions{})
+	guest.sees("button", "Continue as guest")
+	guest.misses("button", "Create an account")
+	guest.click("button", "Continue as guest")
 	guest.submit("Continue as guest", "displayName", "Gil")
-	guest.sees("#account .tag", "guest")
-	guest.misses("[title='Add rooms']", "")
-	guest.setValue("#find", "lobby")
-	guest.click("#found button", "lobby")
-	guest.sees("#found", "need an invitation")
-	guest.misses("#found", "Create room")
-	owner.click("#title", "")
-	owner.click("#panel button", "Change rules")
+	guest.sees(".account .tag", "guest")
+	guest.write(".find input", "lobby")
+	guest.click(".result", "lobby")
+	guest.sees(".error", "need an invitation")
+	guest.misses("button", "Create room")
+	owner.click("button.title", "")
+	owner.click("button", "Change rules")
 	owner.click("[name=guestsAllowed]", "")
 	owner.submit("Change rules")
-	guest.click("#found button", "lobby")
-	guest.sees("#title", "lobby")
-	guest.say("my phone number")
-	owner.sees(".messages .by .tag", "guest")
+	guest.click(".result", "lobby")
+	guest.sees(".title", "lobby")
+	guest.fill("textarea", "my phone number")
+	owner.sees(".row .person .tag", "guest")
 
 	// The message becomes too old to edit, and then too old to delete.
 	guest.run(`globalThis.now = Date.now; navigator.clipboard.writeText = async (text) => (globalThis.copied = text)`)
-	guest.hasOnce("my phone number")
-	for minutes, want := range map[int]string{0: "Edit,Delete", 90: "Delete", 150: ""} {
-		waitFor(a.t, guest, fmt.Sprintf(`(() => {
-		  Date.now = () => now() + %d * 60_000;
-		  document.querySelector(".messages > .mine").focus();
-		  document.querySelector("[title=More]").click();
-		  Date.now = now;
-		  const menu = document.querySelector(".menu:popover-open");
-		  menu.hidePopover();
-		  return String(menu.textContent.match(/Edit|Delete/g) ?? "") === %q;
-		})()`, minutes, want))
-		waitFor(a.t, guest, `!document.querySelector(".menu")`)
+	openMenu := func() {
+		guest.hover(".row:not(.pending) .body", "my phone number")
+		guest.click(".row:hover .actions button", "More")
+		guest.sees(".menu button", "Copy ID")
 	}
-	guest.openMenu("my phone number", "Copy ID")
+	for minutes, want := range map[int]string{0: "Edit,Delete", 90: "Delete", 150: ""} {
+		guest.run(`Date.now = () => now() + %d * 60_000`, minutes)
+		openMenu()
+		guest.expect(`(Date.now = now, $(".menu").textContent.match(/Edit|Delete/g) ?? "")`, want)
+		guest.press("Escape")
+		guest.misses(".menu", "")
+	}
+	openMenu()
+	guest.click(".menu button", "Copy ID")
 	a.page.click("nav a", "Rooms")
 	a.page.click("button", "Delete message by ID")
 	a.page.submit("Delete message by ID", "id", eval[string](a.t, guest, "copied"))
 	a.page.click("dialog button", "Close")
-	guest.sees(".mine", "Message deleted")
+	guest.sees(".row", "Message deleted")
 
-	guest.choose("#account", "Log out")
+	guest.choose(".account", "Log out")
 	guest.sees("dialog", "cannot log in again")
 	guest.click("dialog button", "Cancel")
-	guest.choose("#account", "Delete account")
+	guest.choose(".account", "Delete account")
 	guest.submit("Delete account") // without a password
-	guest.sees("#login", "")
+	guest.sees("chat-login", "")
 }
 
 func (a adminTest) testRefusals() {
-	ben := a.openPage(a.profile, a.ben, "/admin/#accounts")
+	ben := a.openPage(a.ben, "/admin/#accounts")
 	ben.sees(".notice", "Only operators")
 	ben.misses("button", "Create")
 	ben.run(`const request = fetch; globalThis.fetch = (url, o) => request(url.replace("chat.admin.v1.", "chat.missing.v1."), o)`)
 	ben.click("nav a", "Cluster")
 	ben.sees(".notice", "does not offer")
-	ben.run(`sessionStorage.clear(); setTimeout(() => location.reload())`)
+	ben.run(`localStorage.clear(); setTimeout(() => location.reload())`)
 	ben.sees(".notice", "not logged in")
 }
 

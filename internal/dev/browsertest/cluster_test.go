@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // cluster is a cluster of three nodes for a test that would disturb the other
@@ -84,15 +82,10 @@ func (c cluster) register(t *testing.T, p profile, name string) person {
 	return a
 }
 
-// openPage opens a page in a new tab with the session of a registered user.
-func (c cluster) openPage(p profile, a person, path string) person {
+// openPage opens a page in a new profile with the login of a registered user.
+func (c cluster) openPage(a person, path string) person {
 	a.t.Helper()
-	tab := person{p.openTab(a.t, c.url+"/session.json"), a.t, a.name}
-	tab.run(`sessionStorage.setItem("chat session", JSON.stringify({ user: %q, token: %q }))`, a.name, eval[string](a.t, a, "chat.token"))
-	if err := chromedp.Do(tab, chromedp.Navigate(c.url+path)); err != nil {
-		a.t.Fatal(err)
-	}
-	return tab
+	return openLoggedIn(a.t, a.name, eval[string](a.t, a, "chat.token"), c.url+path)
 }
 
 func (c cluster) makeOperator(a person) {

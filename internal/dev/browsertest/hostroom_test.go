@@ -1,31 +1,25 @@
 package browsertest
 
 import (
-	"os/exec"
 	"testing"
+
+	"example.com/chat/rpc/client"
 )
 
 // TestHostRoom: the JavaScript client addresses a room by its key and cannot
-// forge a card, and the page shows a card without a sender as its text.
+// forge a card. A card without a sender and a renderer appears as its text.
 func TestHostRoom(t *testing.T) {
-	waits.enter(t)
-	p, c := newProfile(t), startCluster(t)
-	ann := c.register(t, p, "ann")
-	for _, args := range [][]string{
-		{"admin", "ensure-room", "order:1", "ann", "--title", "Order 1"},
-		{"admin", "post", "key=order:1", "Order placed", "--type", "order", "--data", "{}"},
-	} {
-		cmd := exec.Command(standalone(t), append(args, "--servers", c.addrs[0], "--secret-file", c.secretFile)...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", cmd, err, out)
-		}
-	}
-	ann.run(`const target = toKey("order:1");
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room := s.newKeyRoom("Order 1", ann)
+	room.post(client.Draft{Text: "Order placed", Type: "order", Data: "{}"})
+	tab := ann.open(room.tag())
+	tab.run(`const target = toKey(%[1]q);
 	  globalThis.refusal = await chat.messages.send({ target, type: "order", text: "paid" }).catch(reason);
 	  await chat.messages.send({ target, text: "thanks" });
-	  globalThis.room = (await chat.rooms.getRoom({ roomKey: "order:1" })).room`)
-	ann.expect(`[refusal, room.key, room.lastSeq]`, "NOT_ALLOWED,order:1,2")
-	page := c.openPage(p, ann, "/#"+eval[string](t, ann, "room.id"))
-	page.sees("#room", "Order placed")
-	page.sees("#room .tag", "system")
+	  globalThis.room = (await chat.rooms.getRoom({ roomKey: %[1]q })).room`, room.Key)
+	tab.expect(`[refusal, room.key, room.lastSeq]`, "NOT_ALLOWED,"+room.Key+",2")
+	tab.sees(".row", "Order placed")
+	tab.sees(".row .tag", "system")
 }

@@ -23,18 +23,20 @@ const pushScript = `{
   const request = fetch;
   globalThis.fetch = async (url, options) => {
     const response = await request(url, options);
-    if (/session\.json/.test(url)) return Response.json({ ...(await response.json()), pushKey: "key" });
+    if (/session\.json/.test(url)) return Response.json({ pushKey: "key" });
     if (/UpdateSession/.test(url) && response.ok) window.sessionUpdate = await new Response(options.body).text();
     return response;
   };
 }`
 
-// TestPage_Push: alice turns notifications on, receives one that is updated and
-// closed, and turns them off.
+// TestPage_Push: ann turns notifications on, receives one that is updated and
+// closed, and turns them off. They follow her session, and end with a logout.
 func TestPage_Push(t *testing.T) {
 	pages.enter(t)
-	newProfile(t) // skips the test without a browser; only the default profile has notifications
-	tab, cancel := context.WithTimeout(profile{browser}.openTab(t, "/me/?as=alice"), 2*evalLimit)
+	ann := sharedSite(t).newUser("ann")
+	tab := ann.openPage("", pageOptions{profile: profile{browser}}) // only the default profile has notifications
+	var cancel func()
+	tab.Context, cancel = context.WithTimeout(tab.Context, 2*evalLimit)
 	defer cancel()
 	check := func(_ any, err error) {
 		t.Helper()
@@ -46,14 +48,15 @@ func TestPage_Push(t *testing.T) {
 		Permission: &cdpbrowser.PermissionDescriptor{Name: "notifications"}, Setting: cdpbrowser.PermissionSettingGranted,
 	}))
 	check(chromedp.Call(tab, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: pushScript}))
-	check(nil, chromedp.Do(tab, chromedp.Reload()))
+	tab.reload()
 
-	alice := person{tab, t, "alice"}
-	alice.sees("#state.live", "connected")
-	alice.click("#account", "")
-	alice.click(".menu button", "Turn on notifications")
-	alice.click("dialog button", "Turn on")
-	alice.misses("dialog", "")
+	choose := func(item string) {
+		t.Helper()
+		tab.waitFor(`$(".account") && $("chat-app").menuItems()[0]`) // push.js is loaded
+		tab.click(".account", "")
+		tab.click(".menu button", item)
+	}
+	choose("Turn on notifications")
 	const subscribed = `sessionUpdate.includes("push.example") && subscribedKey === "key"`
 	waitFor(t, tab, subscribed)
 
@@ -74,7 +77,7 @@ func TestPage_Push(t *testing.T) {
 			} {
 				waitUntil(t, "the browser has handled "+step.message, func() bool {
 					check(chromedp.Call(tab, serviceworker.DeliverPushMessage, serviceworker.DeliverPushMessageParams{
-						Origin: demoURL(t), RegistrationID: e.Registrations[0].RegistrationID, Data: `{"badge":1,` + step.message + "}",
+						Origin: ann.site.url, RegistrationID: e.Registrations[0].RegistrationID, Data: `{"badge":1,` + step.message + "}",
 					}))
 					return eval[string](t, tab, listNotifications) == step.want
 				})
@@ -83,11 +86,22 @@ func TestPage_Push(t *testing.T) {
 		}
 	}
 
-	check(nil, chromedp.Do(tab, chromedp.Reload()))
+	tab.reload()
 	waitFor(t, tab, subscribed) // without a question
-	alice.click("#account", "")
-	alice.click(".menu button", "Turn off notifications")
-	waitFor(t, tab, `!sessionUpdate.includes("push.example") && subscribedKey === ""`)
+	const unsubscribed = `!sessionUpdate.includes("push.example") && subscribedKey === ""`
+	choose("Turn off notifications")
+	waitFor(t, tab, unsubscribed)
+	choose("Turn on notifications")
+	waitFor(t, tab, subscribed+` && localStorage.getItem("chat push") !== null`)
+
+	// A new password begins a new session, which needs the subscription.
+	tab.run(`sessionUpdate = ""`)
+	choose("Change password")
+	tab.write("[name=oldPassword]", password)
+	tab.fill("[name=newPassword]", "another horse")
+	waitFor(t, tab, subscribed)
+	choose("Log out")
+	waitFor(t, tab, unsubscribed)
 }
 
 const listNotifications = `(async () => {

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
+	"example.com/chat/examples/page"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -34,7 +35,7 @@ import (
 const password = "correct horse"
 
 // host is a host program inside of the test process. It serves the API under
-// /chat/, and the pages of [testSite.open].
+// /chat/, examples/page under /page/, and the pages of [testSite.open].
 type host struct {
 	url       string
 	mux       *http.ServeMux // a test may add routes of its own
@@ -117,6 +118,7 @@ func startHost(dir string, changes ...func(*chat.Options)) (*host, error) {
 	h.node, h.addrs, h.endpoints, h.hasUsers = node, []string{o.Advertise}, []string{"/chat"}, o.Authenticator != nil
 	api := web.NewHandler(node, web.Options{UI: ui.Handler(), RegisterAdmin: node.RegisterAdmin})
 	h.mux.Handle("/chat/", http.StripPrefix("/chat", api))
+	h.mux.Handle("/page/", http.StripPrefix("/page", page.Handler()))
 	stopPages := h.stop
 	h.stop = func() error {
 		defer server.Stop()

@@ -31,18 +31,19 @@ func (a person) waitForSocket(send func()) {
 // the page, whose content security policy names nodes on other origins.
 func TestSocket_Page(t *testing.T) {
 	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ann.loadPage(room)
-	ben.loadPage(room)
+	s := demoSite(t)
+	user := s.newUser("ann")
+	ann := openLoggedIn(t, user.name, user.token, demoURL(t)+"/me/#"+s.newRoom(user).ID)
 	n := 0
 	ann.waitForSocket(func() {
 		n++
-		ann.say(fmt.Sprint("message ", n))
-		ann.hasOnce(fmt.Sprint("message ", n))
+		ann.fill("textarea", fmt.Sprint("message ", n))
+		ann.sees(".row:not(.pending)", fmt.Sprint("message ", n))
 	})
-	ben.hasOnce(fmt.Sprint("message ", n))
-	ann.typeFor(ben, "#room")
-	ann.expect(`attempts.includes("socket SendSignal")`, "true")
+	waitUntil(t, "a signal uses the socket", func() bool {
+		ann.typeText("a")
+		return eval[bool](t, ann, `attempts.includes("socket SendSignal")`)
+	})
 	waitFor(t, ann, `sockets.filter((s) => s.readyState === WebSocket.OPEN).length === 1`)
 }
 
@@ -51,9 +52,8 @@ func TestSocket_Page(t *testing.T) {
 // checks the cookie each time.
 func TestSocket_Cookie(t *testing.T) {
 	waits.enter(t)
-	p := newProfile(t)
-	ann := person{p.openTab(t, startHostUsers(t)+"/session.json"), t, "Ann Lee"}
-	ann.run(`document.cookie = "user=Xk3Pa";
+	ann := person{newProfile(t).openTab(t, startSite(t, hostUsers(nil)).url+"/chat/ui/licenses.txt"), t, "ann"}
+	ann.run(`document.cookie = "user=Xk3Pa; path=/";
 	  Object.assign(globalThis, await import("/chat/client.js"), { texts: [] });
 	  globalThis.chat = new Client({ user: "Xk3Pa" });
 	  await new Promise(async (onLive) => {
