@@ -57,8 +57,8 @@ var lines = []line{
 	},
 	{
 		place: launch, sender: "bob",
-		text: "The shop announces the release with this call. What if a server fails just then?\n\n" +
-			"```go\ndraft := client.Draft{Text: \"2.0 is out!\"}\n_, err := shop.Send(ctx, everyone, draft)\n```",
+		text: "The shop announces it with this call. What if a server fails just then?\n\n" +
+			"```go\nnews := client.Draft{Text: \"2.0!\"}\nreturn shop.Send(ctx, all, news)\n```",
 	},
 	{
 		place: launch, sender: "alice", replyTo: 4, reactions: []reaction{{"👀", "bob"}},
