@@ -165,6 +165,7 @@ func TestComposer_Rules(t *testing.T) {
 	  $("chat-composer").reply(ui.session.mirror.get(%q).messages[0])`, room.ID)
 	tab.fill(composerField, "me")
 	tab.typeText("and my dog")
+	tab.waitFor(`attempts.some((call) => call.endsWith("SendSignal"))`)
 	must(t, ann.SetRole(t.Context(), room.ID, ben.name, client.RoleReader))
 	tab.sees("chat-composer:has(textarea:disabled) [role=alert]", "Your role in this room")
 	tab.run(`release()`)

@@ -14,11 +14,13 @@ import { displayName, hasID, isolate, listNames, senderName, shortName } from ".
 import { isDirect, maySend, parentRoom, shortTitle } from "./room.ts";
 import { cleanText, excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "./session.ts";
-import { Suggestions, type Suggestion } from "./suggestions.ts";
+import type { Suggestion, Suggestions } from "./suggestions.ts";
 import { renderUploads, toUploaded, Upload } from "./uploads.ts";
 
 /** This many characters fill the field at its largest height. */
 const maxMeasured = 4000;
+
+let composers = 0;
 
 /**
  * Composer is the field for the messages of a room or a thread. It also holds
@@ -34,7 +36,8 @@ export class Composer extends ChatElement {
 
   #opened?: Draft;
   #redraw = () => this.requestUpdate();
-  #suggestions = new Suggestions(this.#redraw);
+  #id = `composer-${++composers}`;
+  #suggestions?: Suggestions; // loaded for the first sign
   #error = ""; // until the next input
   #quoted?: Message; // the mirror may drop the message before the user replies
   #asText = new WeakMap<Upload, Typed>(); // returns if its file is removed
@@ -102,7 +105,7 @@ export class Composer extends ChatElement {
     this.#opened?.flush();
     this.#opened = undefined;
     this.#error = "";
-    this.#suggestions.reset();
+    this.#suggestions?.reset();
     clearTimeout(this.#timer);
   }
 
@@ -143,11 +146,12 @@ export class Composer extends ChatElement {
     const { text } = this.#typed;
     const refusal = this.#describeRefusal();
     const label = draft.edit ? t("editMessage") : refusal || this.#describeTarget();
-    const { id, index, selected } = this.#suggestions;
+    const { index, selected } = this.#suggestions ?? {};
+    const id = this.#id;
     const mayAttach = !refusal && !draft.edit && storesFiles();
     const waiting = draft.waiting.filter((c) => c.uploads.length);
     return html`
-      ${this.#suggestions.render((s) => this.#complete(s))}
+      ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="queue">${waiting.map((c) => this.#renderWaiting(c))}</div>
       <div class="notice" role="alert">${this.#renderNotice(refusal)}</div>
       <form part="composer" @submit=${(e: Event) => (e.preventDefault(), this.#submit())}>
@@ -228,9 +232,8 @@ export class Composer extends ChatElement {
     clearTimeout(this.#timer);
     if (count) this.#timer = setTimeout(this.#redraw, 1000);
     const who = typing.length ? t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) }) : "";
-    const id = `${this.#suggestions.id}-pause`;
     return html`<div class="status"><span class="typing ellipsis" part="typing">${who}</span>
-      <span class="pause ellipsis" id=${id}>${count ? describePause(count) : ""}</span></div>`;
+      <span class="pause ellipsis" id="${this.#id}-pause">${count ? describePause(count) : ""}</span></div>`;
   }
 
   // What the user does
@@ -246,7 +249,20 @@ export class Composer extends ChatElement {
     // A choice ends with its mention, so that the user can correct it.
     this.#setTyped({ text, chosen: this.#typed.chosen.filter((c) => text.includes(c.displayName)) });
     if (text.trim() && !this.#draft.edit) session.mirror.sendTyping(this.key);
-    this.#suggestions.update(this.key, text, field.selectionEnd);
+    if (this.#suggestions) this.#suggest();
+    else if (/[@＠:]/.test(text)) void this.#loadSuggestions();
+  }
+
+  /** If the module does not arrive, the user can still type a whole name. */
+  async #loadSuggestions() {
+    const module = await import("./suggestions.ts").catch(() => {});
+    if (!module || !this.#field.matches(":focus")) return;
+    this.#suggestions ??= new module.Suggestions(this, this.#id);
+    this.#suggest();
+  }
+
+  #suggest() {
+    this.#suggestions?.update(this.key, this.#field.value, this.#field.selectionEnd);
   }
 
   #setTyped(typed: Typed) {
@@ -256,11 +272,11 @@ export class Composer extends ChatElement {
   }
 
   #followCursor() {
-    if (this.#suggestions.selected) this.#suggestions.update(this.key, this.#field.value, this.#field.selectionEnd);
+    if (this.#suggestions?.selected) this.#suggest();
   }
 
   #onBlur() {
-    this.#suggestions.reset();
+    this.#suggestions?.reset();
     this.#opened?.flush();
   }
 
@@ -268,11 +284,11 @@ export class Composer extends ChatElement {
     if (isComposing(e)) return;
     const { edit, replyTo, typed, uploads } = this.#draft;
     this.#followCursor();
-    const { selected, isTypedOut } = this.#suggestions;
+    const { selected, isTypedOut } = this.#suggestions ?? {};
     const key = e.shiftKey || e.altKey ? "" : e.key;
-    if (selected && (key === "ArrowDown" || key === "ArrowUp")) this.#suggestions.move(key === "ArrowUp" ? -1 : 1);
+    if (selected && (key === "ArrowDown" || key === "ArrowUp")) this.#suggestions?.move(key === "ArrowUp" ? -1 : 1);
     else if (selected && (key === "Tab" || (key === "Enter" && !isTypedOut))) this.#complete(selected);
-    else if (selected && key === "Escape") this.#suggestions.close();
+    else if (selected && key === "Escape") this.#suggestions?.close();
     else if (key === "Enter" && (!isTouch() || e.ctrlKey || e.metaKey)) this.#submit();
     else if (key === "Escape" && (edit || replyTo)) this.#cancel();
     else if (key === "ArrowUp" && !(typed.text || edit || replyTo || uploads.length)) this.#editLast();
@@ -292,7 +308,7 @@ export class Composer extends ChatElement {
   #submit() {
     if (!this.#canSubmit) return;
     const draft = this.#draft;
-    this.#suggestions.reset();
+    this.#suggestions?.reset();
     this.#error = "";
     if (draft.edit) return void this.#save(draft);
     if (draft.uploads.some((u) => u.error)) return this.#fail(t("uploadFailed"));
@@ -344,7 +360,7 @@ export class Composer extends ChatElement {
   #complete({ text, chosen }: Suggestion) {
     const field = this.#field;
     const end = field.selectionEnd + (field.value[field.selectionEnd] === " " ? 1 : 0);
-    field.setSelectionRange(this.#suggestions.start, end);
+    field.setSelectionRange(this.#suggestions!.start, end);
     this.#insert(`${text} `);
     if (chosen) this.#setTyped({ text: field.value, chosen: [...this.#typed.chosen, chosen] });
   }

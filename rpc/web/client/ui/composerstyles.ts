@@ -1,6 +1,6 @@
 import { css } from "lit";
 
-/** composerStyles has the look of the composer, its files and suggestions. */
+/** composerStyles has the look of the composer and of its files. */
 export const composerStyles = css`
   /* Each part scrolls before the composer takes the place of the messages. */
   chat-composer {
@@ -78,21 +78,6 @@ export const composerStyles = css`
   chat-composer progress::-webkit-progress-bar { background: none; }
   chat-composer progress::-webkit-progress-value { background: var(--accent); }
   chat-composer progress::-moz-progress-bar { background: var(--accent); }
-
-  chat-composer .suggestions {
-    position: absolute; z-index: 5; bottom: calc(100% + 6px); inset-inline-start: var(--gutter);
-    width: min(380px, 100% - 2 * var(--gutter)); padding: 4px; border: 1px solid var(--line);
-    border-radius: calc(var(--radius) * 1.5); background: var(--raised); box-shadow: var(--shadow);
-  }
-  chat-composer .suggestions li {
-    --size: 24px; display: flex; align-items: center; gap: 8px; padding: 4px 8px; border-radius: var(--radius);
-    cursor: pointer;
-  }
-  chat-composer .suggestions li:hover { background: var(--hover); }
-  chat-composer .suggestions li[aria-selected="true"] { background: var(--tint); outline: 1px solid transparent; }
-  chat-composer .symbol {
-    display: grid; place-items: center; flex: none; width: 24px; font-size: 1.2em; line-height: 24px;
-  }
 
   /* The line keeps its height, so that typing moves no message. */
   chat-composer .status {

@@ -1,6 +1,7 @@
 import { findMentions, type Account } from "chat-client";
-import { html, nothing } from "lit";
+import { css, html, nothing } from "lit";
 import type { Typed } from "./drafts.ts";
+import { adopt, type ChatElement } from "./element.ts";
 import { searchEmoji } from "./emoji.ts";
 import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
@@ -28,14 +29,30 @@ export interface Suggestion {
   chosen?: Typed["chosen"][0];
 }
 
-let lists = 0;
+const styles = css`
+  chat-composer .suggestions {
+    position: absolute; z-index: 5; bottom: calc(100% + 6px); inset-inline-start: var(--gutter);
+    width: min(380px, 100% - 2 * var(--gutter)); padding: 4px; border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 1.5); background: var(--raised); box-shadow: var(--shadow);
+  }
+  chat-composer .suggestions li {
+    --size: 24px; display: flex; align-items: center; gap: 8px; padding: 4px 8px; border-radius: var(--radius);
+    cursor: pointer;
+  }
+  chat-composer .suggestions li:hover { background: var(--hover); }
+  chat-composer .suggestions li[aria-selected="true"] { background: var(--tint); outline: 1px solid transparent; }
+  chat-composer .symbol {
+    display: grid; place-items: center; flex: none; width: 24px; font-size: 1.2em; line-height: 24px;
+  }
+`;
 
 /**
  * Suggestions completes members after "@", and emoji after ":". The node
  * searches the members, so the list is current in a room of any size.
  */
 export class Suggestions {
-  readonly id = `suggestions-${++lists}`;
+  /** The ID of the list. That of an item also has "-" and its index. */
+  readonly id: string;
   items: Suggestion[] = [];
   index = 0;
 
@@ -46,8 +63,10 @@ export class Suggestions {
   #search?: AbortController;
   #onChange: () => void;
 
-  constructor(onChange: () => void) {
-    this.#onChange = onChange;
+  constructor(composer: ChatElement, id: string) {
+    this.id = id;
+    this.#onChange = () => composer.requestUpdate();
+    adopt(composer, styles);
   }
 
   get selected(): Suggestion | undefined {
