@@ -1,8 +1,13 @@
 package browsertest
 
 import (
+	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+
+	"example.com/chat/rpc/web"
+	"example.com/chat/rpc/web/ui"
 )
 
 // TestComponents_FirstLoad: a page with the whole chat and some Markdown loads
@@ -73,4 +78,24 @@ func TestComponents_HostileStyles(t *testing.T) {
 	a.press("Escape")
 	a.fill("[part=input]", "still usable")
 	a.sees("[part~=own-message]", "still usable")
+}
+
+// TestComponents_OtherOrigin: a page loads the components and their chunks from
+// a node of another origin, and calls that node, under the policy of the guide.
+func TestComponents_OtherOrigin(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	s, h := ann.site, newHost()
+	t.Cleanup(func() { must(t, h.stop()) })
+	options := web.Options{UI: ui.Handler(), AllowOrigin: func(origin string) bool { return origin == s.url }}
+	h.mux.Handle("/api/", http.StripPrefix("/api", web.NewHandler(s.node, options)))
+	policy := strings.TrimSpace(readExamples(t, "../../../rpc/web/ui/README.md", "text"))
+	policy = strings.ReplaceAll(policy, "'self'", "'self' "+h.url+" ws"+strings.TrimPrefix(h.url, "http")) + "; trusted-types lit-html"
+	script := fmt.Sprintf(`import { configure } from "%s/api/ui.js"; configure({ token: %q })`, h.url, ann.token)
+	document := fmt.Sprintf(`<!doctype html><script type="module" src=%q></script>%s`, s.serve("text/javascript", "", script), room.tag())
+	ben.send(room, "```go\nfunc main() {}\n```")
+	a := openURL(t, ann.name, s.url+s.serve("text/html", policy, document), pageOptions{})
+	a.sees("[part=code-block] [class*=keyword]", "func")
+	a.fill("[part=input]", "from afar")
+	a.sees("[part~=own-message]", "from afar")
 }
