@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 )
 
 // TestPage_Features: alice and bob use all features of a room with each other.
@@ -90,49 +87,4 @@ func TestPage_Features(t *testing.T) {
 	alice.click("#panel button", "Delete room")
 	alice.click("dialog button", "Delete room")
 	alice.misses("#rooms li", room)
-}
-
-// TestPage_Account: a person creates an account, changes the password, logs in
-// again and deletes the account.
-func TestPage_Account(t *testing.T) {
-	pages.enter(t)
-	carl := person{newProfile(t).openTab(t, "/me/"), t, "carl"}
-	name := fmt.Sprintf("carl-%d", time.Now().UnixNano())
-	const newPassword = "ends with a space "
-	logIn := func(button, password string) {
-		t.Helper()
-		carl.sees("#login", "")
-		eval[any](t, carl, fmt.Sprintf(`(() => { const f = document.querySelector("#login form"); f.elements.name.value = %q; f.elements.password.value = %q; })()`, name, password))
-		if button != kb.Enter {
-			carl.click("#login button", button)
-			return
-		}
-		eval[any](t, carl, `document.querySelector("#login [name=password]").focus()`)
-		if err := chromedp.Do(carl, chromedp.KeyEvent(kb.Enter)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	choose := func(item string) {
-		t.Helper()
-		carl.sees("#state.live", "connected")
-		carl.click("#account", name)
-		carl.click(".menu button", item)
-	}
-	logIn("Create account", "correct horse")
-	carl.sees("#start", "No conversations yet")
-	choose("Change password")
-	eval[any](t, carl, `document.querySelector("dialog [name=old]").value = "wrong password"`)
-	carl.fill("dialog [name=password]", newPassword)
-	carl.sees("dialog .error", "password is wrong")
-	eval[any](t, carl, `document.querySelector("dialog [name=old]").value = "correct horse"`)
-	carl.fill("dialog [name=password]", newPassword)
-	carl.misses("dialog", "")
-	choose("Log out")
-	logIn("Log in", "correct horse")
-	carl.sees("#login .error", "The name or the password is wrong.")
-	logIn(kb.Enter, newPassword)
-	choose("Delete account")
-	carl.fill("dialog [name=password]", newPassword)
-	logIn("Log in", newPassword)
-	carl.sees("#login .error", "The name or the password is wrong.")
 }

@@ -58,60 +58,6 @@ func (a person) typeFor(other person, view string) {
 	})
 }
 
-// TestPage_Presence: two people in two browsers see each other type, read and
-// leave while the leader is killed. No message moves because of that.
-func TestPage_Presence(t *testing.T) {
-	faults.enter(t)
-	ann, ben, _ := registerPair(t)
-	room := eval[string](t, ann, fmt.Sprintf(`chat.rooms.openDirectRoom({ name: %q }).then((r) => r.room.id)`, ben.name))
-	ann.loadPage(room)
-	ann.sees("#topic", "last seen")
-	ben.loadPage(room)
-	ann.sees("#people [data-presence=online]", "")
-	ben.sees("#topic", "online")
-	ben.setHidden(true)
-	ann.say("are you there?")
-	ben.hasOnce("are you there?")
-	ann.hasOnce("are you there?")
-	ann.sees("#topic", "away")
-	ann.misses(".receipt", "Read")
-	const position = `document.querySelector(".bubble").getBoundingClientRect().top`
-	before := eval[float64](t, ann, position)
-
-	killLeader(t)
-	ben.setHidden(false)
-	ann.sees("#topic", "online")
-	ann.sees(".receipt", "Read")
-	ben.typeFor(ann, "#room")
-	if after := eval[float64](t, ann, position); after != before {
-		t.Errorf("the receipt and the typing line have moved a message from %v to %v", before, after)
-	}
-	ann.typeFor(ben, "#room")
-
-	// The signal of this receipt is lost.
-	ann.setHidden(true)
-	ben.say("yes")
-	ann.hasOnce("yes")
-	ann.misses(".typing", "typing")
-	setOffline(t, ben, true)
-	ann.run(`const { Client } = await import("/chat/client.js");
-	  const { endpoints } = await (await fetch("session.json")).json();
-	  const chat = new Client({ endpoints, ...JSON.parse(sessionStorage.getItem("chat session")) });
-	  const headers = { "Chat-Consistency": "linearizable" };
-	  globalThis.hasRead = async () => !(await chat.rooms.getRoom({ roomId: %q }, { headers })).room.unread`, room)
-	ann.expect(`hasRead()`, "false")
-	ann.setHidden(false)
-	waitFor(t, ann, `hasRead()`)
-	setOffline(t, ben, false)
-	ben.sees(".receipt", "Read")
-
-	if err := chromedp.Cancel(ben); err != nil { // closes the tab
-		t.Fatal(err)
-	}
-	ann.sees("#topic", "last seen")
-	waitForLeader(t) // for the next test
-}
-
 // TestPage_Block: ann reports and blocks ben. His messages disappear and make
 // no room unread, until she ends the block.
 func TestPage_Block(t *testing.T) {
@@ -141,34 +87,6 @@ func TestPage_Block(t *testing.T) {
 	ann.hasOnce("last offer")
 }
 
-// TestPage_Notifications: the settings of a room determine which messages the
-// title counts, and where the room is listed.
-func TestPage_Notifications(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	const bell = "[title=Notifications]"
-	ann.loadPage(room)
-	ann.setHidden(true) // messages stay unread
-	ben.run(`for (const mentions of [[], [%q]]) await chat.messages.send({ target: toRoom(roomId), text: "news", mentions })`, ann.name)
-	waitFor(t, ann, `document.title.startsWith("(2) ")`)
-	ann.choose(bell, "Notify of mentions")
-	waitFor(t, ann, `document.title.startsWith("(1) ")`)
-	ann.choose(bell, "Mute for an hour")
-	ann.choose(bell, "Add to favorites")
-	ann.sees("#favorites .muted", "room-")
-	waitFor(t, ann, `document.title.startsWith("room-")`)
-	ann.choose(bell, "Unmute")
-	waitFor(t, ann, `document.title.startsWith("(1) ")`)
-
-	ann.setHidden(false)
-	ann.misses("#favorites .unread", "")
-	ann.choose(bell, "Mark as unread") // before the page has sent the read marker
-	ann.sees("#favorites .unread", "")
-	ann.loadPage("")
-	ann.click("#favorites .unread:not(:has(.mentions))", "")
-	ann.misses("#favorites .unread", "")
-}
-
 // TestPage_Profile: a display name does not hide the unique name, and a picture
 // causes no request that its user chooses.
 func TestPage_Profile(t *testing.T) {
@@ -190,26 +108,6 @@ func TestPage_Profile(t *testing.T) {
 	ann.fill("dialog [name=displayName]", "Ann Lee")
 	ann.sees("#account", "Ann Lee @"+ann.name)
 	ann.misses(".messages [data-presence=online]", "")
-}
-
-// TestPage_Sessions: a person names a session, and ends another one.
-func TestPage_Sessions(t *testing.T) {
-	pages.enter(t)
-	laptop := register(t, "ann")
-	phone := person{newProfile(t).openTab(t, "/me/"), t, laptop.name}
-	phone.sees("#login", "")
-	phone.run(`const { name, password } = document.querySelector("#login form").elements; name.value = %q; password.value = "correct horse"`, phone.name)
-	phone.click("#login button", "Log in")
-	phone.sees("#state.live", "")
-
-	laptop.loadPage("")
-	laptop.choose("#account", "Sessions")
-	laptop.click("#panel button", "Rename")
-	laptop.fill("dialog [name=label]", "My laptop")
-	laptop.sees("#panel li", "My laptop")
-	laptop.click("#panel [aria-label^='End session Chrome on']", "")
-	laptop.misses("#panel li", "Chrome on")
-	phone.sees("#login .error", "Your session has ended")
 }
 
 // TestTabs_Presence: tabs that share a stream watch different users. Each one

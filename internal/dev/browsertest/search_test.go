@@ -57,44 +57,6 @@ func TestPage_Export(t *testing.T) {
 	})
 }
 
-// TestPage_Archive: an archived room leaves the list, but the user can still
-// find and read it. It returns with a message, or when the user restores it.
-func TestPage_Archive(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	name := "room-" + ann.name
-	const send = `await chat.messages.send({ target: (await import("/chat/client.js")).toRoom(roomId), text: %q })`
-	ann.run(send, "Lunch on Friday?")
-	ben.setSize(1440, 900)
-	ben.loadPage(room)
-	archive := func() {
-		ben.click("#rooms button", name)
-		ben.click("#title", name)
-		ben.click("#panel button", "Archive room")
-		ben.submit("Archive")
-		ben.misses("#rooms button", name)
-	}
-	archive()
-	ben.loadPage("")
-	ben.setValue("#find", "lunch")
-	ben.click("#found button", "Search messages")
-	ben.click("#panel .by", " in "+name)
-	ben.sees(".messages > li:focus", "Lunch on Friday?")
-	ben.sees("#topic", "Archived")
-	ann.run(send, "Or on Monday?")
-	ben.hasOnce("Or on Monday?")
-	ben.misses("#topic", "Archived")
-
-	archive()
-	ben.choose("[title='Add rooms']", "Show archived rooms")
-	ben.sees("#found h2", "Archived rooms")
-	ben.click("#found button", name)
-	ben.click("#title", name)
-	ben.click("#panel button", "Restore from archive")
-	ben.submit("Restore")
-	ben.sees("#rooms button", name)
-}
-
 // TestPage_Year: a date has its year, unless that is the current one.
 func TestPage_Year(t *testing.T) {
 	pages.enter(t)

@@ -1,4 +1,4 @@
-// This program is a host with users of its own, for TestPage_HostUsers. Its
+// This program is a host with users of its own, for TestSocket_Cookie. Its
 // argument is its data directory. It prints its URL, and ends with its input.
 package main
 

@@ -1,4 +1,4 @@
-import type { Event as ChatEvent } from "chat-client";
+import { MemberRole, type Event as ChatEvent, type Message } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { announce } from "./announcer.ts";
 import { roomOf, type Conversation } from "./conversation.ts";
@@ -86,6 +86,8 @@ export class ChatApp extends PublicElement {
   #isNarrow = false;
   #isFinding = false; // whether Ctrl+K has put the list above the conversation
   #title = JSON.stringify({ title: "", unread: 0 });
+  #takesFocus = false; // whether the conversation gets the focus once it is loaded
+  #unannounced?: Message;
   #unsubscribe?: () => void;
   #login?: "loading" | "failed" | "ready";
 
@@ -110,11 +112,13 @@ export class ChatApp extends PublicElement {
 
   /** Ctrl+K belongs to the host's page while the focus is elsewhere in it. */
   #handleKey = async (e: KeyboardEvent) => {
-    if (isComposing(e) || e.defaultPrevented || e.key !== "k" || !(e.ctrlKey || e.metaKey) || e.altKey) return;
+    if (isComposing(e) || e.defaultPrevented || !(e.ctrlKey || e.metaKey) || e.altKey || e.shiftKey) return;
+    // A keyboard for another script has no k, but it has the key.
+    if (e.key > "~" ? e.code !== "KeyK" : e.key.toLowerCase() !== "k") return;
     const list = this.renderRoot.querySelector<RoomList>("chat-rooms");
     if (!list || !this.clientWidth || (e.target !== document.body && !e.composedPath().includes(this))) return;
     e.preventDefault();
-    this.#isFinding = true;
+    [this.#isFinding, this.#takesFocus] = [true, false];
     this.requestUpdate();
     await this.updateComplete;
     list.focus();
@@ -122,21 +126,25 @@ export class ChatApp extends PublicElement {
 
   /** #follow opens what the user has chosen, and takes the focus along. */
   async #follow({ detail: place, target }: CustomEvent<Place>) {
-    const [previous, isFromList] = [this.room ?? "", !!(target as Element).closest(".side")];
+    const previous = this.room ?? "";
     this.#open(place);
+    this.#takesFocus = !!place.key && !!(target as Element).closest(".side");
+    if (place.key) return;
     await this.updateComplete;
-    if (!place.key) this.renderRoot.querySelector<RoomList>("chat-rooms")?.focusEntry(previous);
-    else if (isFromList) void this.renderRoot.querySelector<Conversation>("chat-conversation")?.focus();
+    this.renderRoot.querySelector<RoomList>("chat-rooms")?.focusEntry(previous);
   }
 
-  /** The conversation announces its own messages, and the app all others. */
+  /**
+   * The conversation announces its own messages, and the app all others. The
+   * first message of a room has to wait until the mirror has loaded the room.
+   */
   #announce = (event?: ChatEvent) => {
-    if (event?.kind.case !== "message") return;
-    const m = event.kind.value;
-    const r = session.mirror.get(m.roomId);
-    const isShown = r && [this.room, roomOf(this.room ?? "")].includes(r.key);
-    const from = this.renderRoot.querySelector(".app");
-    if (r && from && !isShown && notifies(r.room, m)) void announce(from, m, title(parentRoom(r.key) ?? r.room));
+    const m = event?.kind.case === "message" ? event.kind.value : this.#unannounced;
+    const r = m && session.mirror.get(m.roomId);
+    this.#unannounced = r ? undefined : m;
+    const from = r && this.renderRoot.querySelector(".app");
+    if (!from || [this.room, roomOf(this.room ?? "")].includes(r.key) || !notifies(r.room, m)) return;
+    void announce(from, m, title(parentRoom(r.key) ?? r.room));
   };
 
   #open(place: Place, replace = false) {
@@ -147,7 +155,8 @@ export class ChatApp extends PublicElement {
   }
 
   protected willUpdate(changed: PropertyValues) {
-    if (changed.has("room") && this.room !== this.#placed) [this.#seq, this.#isFinding] = [undefined, false];
+    if (changed.has("room") && this.room !== this.#placed)
+      [this.#seq, this.#placed, this.#isFinding, this.#takesFocus] = [undefined, undefined, false, false];
     const { state, user, mirror, error } = session;
     // After an expired session, the same user continues in the same room.
     if (this.#user && (state === "open" ? user !== this.#user : state === "loggedOut" && !error)) {
@@ -167,6 +176,10 @@ export class ChatApp extends PublicElement {
     this.#unsubscribe?.();
     this.#unsubscribe = isOpen && this.isConnected ? session.mirror.subscribe(this.#announce) : undefined;
     const room = isOpen && parentRoom(this.room ?? "");
+    if (this.#takesFocus && room && room.role >= MemberRole.READER) {
+      this.#takesFocus = false;
+      void this.renderRoot.querySelector<Conversation>("chat-conversation")!.focus();
+    }
     const detail: TitleDetail = { title: room ? title(room) : "", unread: isOpen ? session.mirror.unread : 0 };
     if (JSON.stringify(detail) === this.#title) return;
     this.#title = JSON.stringify(detail);

@@ -11,7 +11,7 @@ import { icon, iconButton, type Icon } from "./icons.ts";
 import { t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { displayName, hasID, isolate, listNames, senderName, shortName } from "./person.ts";
-import { isDirect, maySend, parentRoom, shortTitle } from "./room.ts";
+import { isDirect, maySend, parentRoom, title } from "./room.ts";
 import { cleanText, excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "./session.ts";
 import type { Suggestion, Suggestions } from "./suggestions.ts";
@@ -176,7 +176,7 @@ export class Composer extends ChatElement {
   #describeTarget(): string {
     const room = parentRoom(this.key);
     if (!room) return t("loading");
-    return room.id === this.key ? t("sendTo", { name: isolate(shortTitle(room)) }) : t("sendToThread");
+    return room.id === this.key ? t("sendTo", { name: isolate(title(room)) }) : t("sendToThread");
   }
 
   /** #describeRefusal says why the user cannot write here, or returns "". */

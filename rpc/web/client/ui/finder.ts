@@ -6,7 +6,7 @@ import { explain } from "./errors.ts";
 import { icon, type Icon } from "./icons.ts";
 import { t } from "./locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "./person.ts";
-import { isDirect, parentRoom, renderSign, renderTitle, shortTitle, withRoomName } from "./room.ts";
+import { parentRoom, renderSign, renderTitle, shortTitle, uniqueName, withRoomName } from "./room.ts";
 import { mayStart } from "./roomlist.ts";
 import { session } from "./session.ts";
 
@@ -82,10 +82,15 @@ export class Finder extends ChatElement {
     const old = this.found;
     const request = { pattern: this.#pattern, pageSize: this.listing ? listingSize : searchSize };
     const isArchive = this.listing === "archived";
-    const roomPage = (pageToken?: string) =>
-      isArchive
-        ? rooms.listRooms({ archived: true, pageToken }, { signal })
-        : rooms.searchRooms({ ...request, pageToken }, { signal });
+    const roomPage = async (pageToken?: string) => {
+      if (isArchive) return rooms.listRooms({ archived: true, pageToken }, { signal });
+      const page = await rooms.searchRooms({ ...request, pageToken }, { signal }).catch(ignoreRefusal);
+      // Without a public directory, only the name of a room finds it. A user
+      // who sees the title "Summer party" does not see "summer-party".
+      const pattern = request.pattern.replace(/\s+/g, "-");
+      const isFinal = !page || pageToken || page.rooms.length || page.nextPageToken || pattern === request.pattern;
+      return isFinal ? page : rooms.searchRooms({ pattern }, { signal });
+    };
     try {
       const [r, a] = await Promise.all([
         old?.nextRooms === "" ? undefined : roomPage(old?.nextRooms),
@@ -119,8 +124,9 @@ export class Finder extends ChatElement {
 
   protected render() {
     const { text, listing, found, error } = this;
-    const results = listing === "archived" ? (found?.rooms.map((r) => this.#renderOwn(r)) ?? []) : this.#renderMatches();
-    const empty = listing === "archived" ? "noArchived" : isGuest() ? "guestHint" : "nothingFound";
+    const isArchive = listing === "archived";
+    const results = isArchive ? (found?.rooms.map((r) => this.#renderOwn(r)) ?? []) : this.#renderMatches();
+    const empty = isArchive ? "noArchived" : isGuest() ? "guestHint" : "nothingFound";
     const note = found ? (results.length ? "" : t(empty)) : error || results.length ? "" : t("loading");
     const values = { text: isolate(text) };
     const { mirror } = session;
@@ -129,9 +135,10 @@ export class Finder extends ChatElement {
       this.close();
       void onDemand(list, import("./search.ts"), (m) => m.showSearch(list, roomId, text));
     };
+    const create = () => createRoom(this.closest("chat-rooms")!, text, this.close);
     const loadRooms = () => mirror.loadRooms().catch((err) => (this.error = explain(err)));
     return html`<div class="heading" part="list-heading">
-        <h2>${t(listing === "archived" ? "archivedRooms" : "findResults")}</h2>
+        <h2>${t(isArchive ? "archivedRooms" : "findResults")}</h2>
         ${listing ? html`<button type="button" @click=${this.close}>${t("close")}</button>` : nothing}
       </div>
       <div role="status">
@@ -147,9 +154,7 @@ export class Finder extends ChatElement {
         ${error && !found ? renderOffer("down", t("retry"), () => this.#load()) : nothing}
         ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
         ${text && mirror.hasMoreRooms ? renderOffer("down", t("findOlderRooms"), loadRooms) : nothing}
-        ${text && mayStart()
-          ? renderOffer("plus", t("createNamedRoom", values), () => createRoom(this.closest("chat-rooms")!, text, this.close))
-          : nothing}
+        ${text && mayStart() ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
       </ul>`;
   }
 
@@ -159,12 +164,9 @@ export class Finder extends ChatElement {
     const matches = createMatcher(this.#pattern);
     const joined = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED);
     const own = joined.filter(
-      (r) =>
-        matches(`${shortTitle(r)} ${isDirect(r) ? displayName(r.peer ? mirror.profile(r.peer) : undefined) : r.key ? "" : r.name}`) ||
-        rooms.some(({ id }) => id === r.id) ||
-        accounts.some(({ name }) => name === r.peer),
+      (r) => matches(namesOf(r)) || rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer),
     );
-    const join = (room: Room) => () => client.rooms.joinRoom({ room: { case: "roomId", value: room.id } });
+    const join = (room: Room) => () => client.rooms.joinRoom({ room: { case: "name", value: room.name } });
     const joinTag = html`<span class="tag">${t("join")}</span>`;
     return [
       ...own.map((room) => this.#renderOwn(room)),
@@ -201,7 +203,7 @@ export class Finder extends ChatElement {
 }
 define("chat-finder", Finder);
 
-/** The host program may forbid to list users, and still allow to list rooms. */
+/** The host program may forbid the search for users, or for rooms. */
 function ignoreRefusal(err: unknown): undefined {
   if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;
 }
@@ -211,9 +213,14 @@ const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
     <span class="avatar sign">${icon(sign)}</span><span class="ellipsis">${label}</span>
   </button></li>`;
 
+/** namesOf returns the names of a room that the elements show. */
+const namesOf = (room: Room) =>
+  `${shortTitle(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
+
 /** This collator ignores case, accents, strokes, and the kind of kana. */
 const collator = new Intl.Collator("en", { sensitivity: "base" });
 
+/** fold keeps the marks of Indic scripts, Thai and kana, which make letters. */
 const fold = (text: string) =>
   text
     .normalize("NFKD")
@@ -242,8 +249,8 @@ function createMatcher(text: string): (name: string) => boolean {
 /** createRoom asks for the title of a new room, and opens the room. */
 export function createRoom(from: Element, title: string, onCreated?: () => void) {
   const fields = [
-    { name: "title", label: t("newRoomTitle"), value: title, required: true },
-    { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint") },
+    { name: "title", label: t("newRoomTitle"), value: title, required: true, maxLength: 64 },
+    { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint"), maxLength: 250 },
     { name: "isPrivate", type: "checkbox", label: t("newRoomPrivate") },
   ];
   ask(from, { title: t("createRoom"), fields, action: t("createRoom") }, async ({ title, topic, isPrivate }) => {

@@ -90,7 +90,7 @@ export class Login extends ChatElement {
   }
 
   #askGuest() {
-    const fields = [{ name: "displayName", label: t("guestName"), hint: t("guestNameHint") }];
+    const fields = [{ name: "displayName", label: t("guestName"), hint: t("guestNameHint"), maxLength: 64 }];
     const question = { title: t("continueAsGuest"), text: t("guestAbout"), fields, action: t("guestContinue") };
     ask(this, question, ({ displayName }) => logIn((client) => client.loginAsGuest(displayName)));
   }

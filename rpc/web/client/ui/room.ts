@@ -88,7 +88,7 @@ export async function withRoomName<T>(
   const plain = title.normalize("NFKC").toLowerCase().replace(/['’\p{Default_Ignorable_Code_Point}]/gu, "");
   const words = plain.match(/[\p{L}\p{Nd}][\p{L}\p{Nd}\p{Mn}\p{Mc}]*/gu) ?? [];
   // A name cannot mix directions, but a single word rarely does.
-  const stems = [...new Set([words.join("-"), words.find((word) => /^\p{L}/u.test(word)), "room"])].filter(Boolean);
+  const stems = [words.join("-"), words.find((word) => /^\p{L}/u.test(word)), "room"].filter(Boolean);
   for (let i = 0, taken = words.length ? 0 : 1; ; ) {
     // Random digits find a free name however many rooms have this title.
     const suffix = taken ? `-${Math.floor(10 ** (taken + 1) * (1 + 9 * Math.random()))}` : "";

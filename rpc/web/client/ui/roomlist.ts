@@ -1,6 +1,7 @@
 import { isFollowed, MemberRole, timestampDate, type MirroredRoom, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
+import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { onDemand, showError } from "./dialog.ts";
 import { ChatElement, define, isComposing, type Place } from "./element.ts";
@@ -63,7 +64,7 @@ export class RoomList extends ChatElement {
     chat-rooms .find { position: relative; display: flex; align-items: center; gap: 4px; padding: 0 10px 8px; }
     chat-rooms .find > svg { position: absolute; inset-inline-start: 20px; width: 16px; color: var(--soft); }
     chat-rooms .find input { padding-block: 6px; padding-inline-start: 33px; }
-    chat-rooms nav { position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; }
+    chat-rooms nav { position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; container: list / inline-size; }
     chat-rooms .heading {
       display: flex; justify-content: space-between; padding: 12px 8px 4px;
       color: var(--soft); font-size: 0.8em; font-weight: 600;
@@ -75,12 +76,13 @@ export class RoomList extends ChatElement {
     }
     chat-rooms button.entry:hover { --behind: var(--hover); background: var(--hover); }
     chat-rooms button.entry[aria-current] { --behind: var(--tint); background: var(--tint); }
-    chat-rooms .entry .sign { background: color-mix(in srgb, var(--ink) 7%, transparent); }
-    chat-rooms .entry[aria-current] .sign { color: var(--accent); }
+    chat-rooms .entry .sign { border-radius: var(--radius); background: color-mix(in srgb, var(--ink) 7%, transparent); }
+    chat-rooms .entry[aria-current] .sign { background: var(--paper); color: var(--accent); }
     chat-rooms .lines { display: grid; flex: 1; gap: 1px; min-width: 0; }
     chat-rooms .line { display: flex; align-items: center; gap: 6px; min-width: 0; }
     chat-rooms .line > :first-child { flex: 1; min-width: 0; }
     chat-rooms .line > svg { width: 14px; height: 14px; color: var(--soft); }
+    chat-rooms .person { flex: 1; }
     chat-rooms .person > .unique { max-width: 55%; }
     chat-rooms .label { display: flex; font-weight: 500; }
     chat-rooms .unread .label { font-weight: 700; }
@@ -88,6 +90,7 @@ export class RoomList extends ChatElement {
     chat-rooms .preview { color: var(--soft); font-size: 0.87em; }
     chat-rooms .unread .preview { color: var(--ink); }
     chat-rooms time { color: var(--soft); font-size: 0.75em; white-space: nowrap; }
+    @container list (width < 330px) { chat-rooms .line:has(.unique) time { display: none; } }
     chat-rooms .count {
       flex: none; min-width: 1.55em; padding: 0 0.45em; border-radius: 1em; font-size: 0.77em; font-weight: 650;
       line-height: 1.55; text-align: center; background: color-mix(in srgb, var(--ink) 13%, transparent);
@@ -121,7 +124,7 @@ export class RoomList extends ChatElement {
     return html`<div class="find" @keydown=${this.#handleKey}>
         ${icon("search")}
         <input class="field" part="search" type="search" autocomplete="off" spellcheck="false" maxlength="200"
-          placeholder=${t("find")} aria-label=${t("findLabel")} .value=${this.text ?? ""} @input=${this.#type} />
+          placeholder=${t("find")} aria-label=${t("findLabel")} .value=${live(this.text ?? "")} @input=${this.#type} />
         ${iconButton("plus", t("addRooms"), (button) => this.#openMenu(button))}
       </div>
       <nav part="list" aria-label=${t("conversations")} @keydown=${this.#handleKey}>
@@ -233,7 +236,7 @@ export class RoomList extends ChatElement {
         : renderTitle(room);
       const preview = previewText(r);
       return html`<li><button type="button" class="entry ${isUnread ? "unread" : ""} ${muted ? "muted" : ""}"
-        part="room ${isOpen ? "open-room" : ""}" aria-current=${isOpen ? "true" : nothing}
+        part="room-entry ${isOpen ? "open-room-entry" : ""}" aria-current=${isOpen ? "true" : nothing}
         data-key=${r.key} tabindex=${isTabStop ? 0 : -1} @click=${() => this.navigate({ key: r.key })}>
         ${renderSign(room)}
         <span class="lines">
@@ -306,7 +309,8 @@ function previewText({ room, last: m, typing }: MirroredRoom): string {
   if (typing.length) return t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) });
   if (!m) return room.topic ? isolate(room.topic) : t("previewEmpty");
   if (m.deleteTime) return t("messageDeleted");
-  const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, "")); // which could end the isolation
+  // A control character could end the isolation.
+  const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
   if (m.sender === session.user) return t("previewOwn", { text });
   return m.system || isDirect(room) ? text : t("preview", { name: isolate(shortName(m.sender)), text });
 }

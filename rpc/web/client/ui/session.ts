@@ -169,15 +169,10 @@ class Session {
   #start() {
     this.#isStarted = true;
     // The script that has imported the elements may be about to call configure.
-    setTimeout(() => this.#closed.signal.aborted || this.client || this.#connect());
+    setTimeout(() => this.client || this.#connect());
     document.addEventListener("visibilitychange", () => {
       this.#flush(); // a hidden page gets no frames
-      if (document.hidden || !this.client) return;
-      this.#followLogin(); // a frozen page gets no events
-      // The user may have logged in to the host program in another tab.
-      if (this.state === "loggedOut" && this.error && !this.needsLogin) this.reconnect();
-      // No event reports a change of the settings.
-      else void this.#loadSettings();
+      if (!document.hidden && this.client) this.#catchUp();
     });
     addEventListener("storage", ({ key }) => (key === loginKey || key === null) && this.#followLogin());
     this.#logouts = new BroadcastChannel(logoutChannel);
@@ -185,6 +180,19 @@ class Session {
       if (this.#token && readLogin()) this.#followLogin(); // which may be a newer login
       else if (!user || user === this.user) this.#forget(user);
     };
+  }
+
+  /** #catchUp looks for the changes that no event reports to a hidden page. */
+  #catchUp() {
+    this.#followLogin();
+    if (this.state === "loggedOut" && this.error && !this.needsLogin) return this.reconnect();
+    void this.#loadSettings();
+    if (this.state !== "open" || this.client.token) return;
+    // An open stream outlives the cookie with which it began.
+    const { signal } = this.#closed;
+    this.client.accounts.getOwnAccount({}, { signal }).catch((err) => {
+      if (reason(err) === "UNAUTHENTICATED" && !signal.aborted) this.reconnect();
+    });
   }
 
   async #connect() {
@@ -197,10 +205,15 @@ class Session {
     try {
       this.client = new Client(login ? { ...this.#configuration, token: login.token } : this.#configuration);
       void this.#loadSettings();
-      const user = login?.user || this.#configuration.user || (await this.#identify(signal));
+      const known = login?.user || this.#configuration.user;
+      if (known) return this.#open(known, signal);
+      const user = await this.#identify(signal);
       if (signal.aborted) return;
-      if (user) this.#open(user, signal);
-      else this.#close("loggedOut");
+      if (!user) return this.#close("loggedOut");
+      if (this.user && this.user !== user) takeTexts(this.user);
+      // Otherwise a new cookie would send this user's messages as another user.
+      this.client = new Client({ ...this.#configuration, user });
+      this.#open(user, signal);
     } catch (err) {
       if (!signal.aborted) this.#close("loggedOut", err);
     }
@@ -225,7 +238,8 @@ class Session {
   #open(user: string, signal: AbortSignal) {
     this.user = user;
     this.storage = localStore(user, signal);
-    if (this.#rescued?.user === user) for (const [key, text] of this.#rescued.texts) this.storage.setItem(key, text);
+    for (const [key, text] of this.#rescued?.user === user ? this.#rescued.texts : [])
+      this.storage.setItem(key, this.storage.getItem(key) ?? text);
     this.#rescued = undefined;
     const mirror = (this.mirror = new Mirror(this.client, { user, storage: this.storage }));
     mirror.subscribe(() => (mirror.state === "ended" && !signal.aborted ? this.#end(mirror.error) : this.notify()));
@@ -287,16 +301,21 @@ class Session {
   }
 
   async #loadSettings() {
-    const { client } = this;
-    const response = await client.cluster.getSettings({}).catch((err) => {
-      if (retryable(err) && !this.settings) setTimeout(() => client === this.client && this.#loadSettings(), 1000);
+    const closed = this.#closed;
+    const response = await this.client.cluster.getSettings({}).catch((err) => {
+      if (retryable(err) && !this.settings) setTimeout(() => closed === this.#closed && this.#loadSettings(), 1000);
     });
-    if (!response || client !== this.client) return;
+    if (!response || closed !== this.#closed) return;
     this.settings = response.settings;
     this.limits = response;
     this.hostStartsConversations = response.hostStartsConversations;
     this.#hasHostAccounts = response.hostAccounts;
     this.notify();
+    // The login is from another program that has had the same address.
+    if (response.hostAccounts && this.#token) {
+      writeLogin();
+      this.reconnect();
+    }
   }
 }
 

@@ -56,14 +56,15 @@ class Sessions extends ChatElement {
   #renderSession({ id, label, current, createTime }: Session) {
     const { accounts } = session.client;
     const name = label || t("unnamedSession");
-    const fields = [{ name: "label", label: t("sessionName"), value: label, required: true }];
+    const fields = [{ name: "label", label: t("sessionName"), value: label, required: true, maxLength: 64 }];
     const rename = () =>
       ask(this, { title: t("renameSession"), fields, action: t("save") }, async (values) => {
         await accounts.updateSession(values);
         await this.#load();
       });
     const end = () => this.#load(accounts.logout({ sessionId: id }));
-    const detail = current ? t("thisSession") : t("sessionSince", { time: formatDayAndTime(timestampDate(createTime!)) });
+    const time = formatDayAndTime(timestampDate(createTime!));
+    const detail = current ? t("thisSession") : t("sessionSince", { time });
     return html`<li>
       ${icon("device")}<span><bdi class="ellipsis">${name}</bdi><small>${detail}</small></span>
       <button type="button" class="button" @click=${current ? rename : end}

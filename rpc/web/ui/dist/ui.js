@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-WHLQAJ6V.js";
-export * from "./ui/index-67X7FMN3.js";
+import "./ui/chunk-JLWRRWV6.js";
+export * from "./ui/index-IWJZNHC4.js";

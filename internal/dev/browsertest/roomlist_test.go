@@ -1,0 +1,186 @@
+package browsertest
+
+import (
+	"fmt"
+	"testing"
+
+	"example.com/chat"
+	"example.com/chat/rpc/client"
+)
+
+// recordEvents keeps the details of the events of the components in the array
+// events, and the newest detail of each type in the object last.
+const recordEvents = `Object.assign(globalThis, { events: [], last: {} });
+  for (const type of ["chat-open", "chat-title", "chat-unread"])
+    addEventListener(type, (e) => events.push((last[type] = e.detail)));`
+
+// newTitledRoom creates a public room with a name and a display name.
+func (u testUser) newTitledRoom(name, title string) testRoom {
+	t := u.site.t
+	t.Helper()
+	room, err := u.CreateRoom(t.Context(), name)
+	must(t, err)
+	room, err = u.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{DisplayName: &title})
+	must(t, err)
+	return testRoom{room, u.site}
+}
+
+// TestRoomList_Find: users and rooms are found by the names that people know,
+// no room passes for another, and any title makes a room.
+func TestRoomList_Find(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, func(o *chat.Options) { o.PublicDirectory = true })
+	ann, marta := s.newUserNamed("ann"), s.newUserNamed("u48213")
+	marta.setDisplayName("Marta Lindqvist")
+	marta.newTitledRoom("qb", "Quarterly Budget")
+	marta.newTitledRoom("evil", "announcements")
+	marta.newTitledRoom("えいぎょう", "")
+	s.newKeyRoom("Łódź: café İzmir ｶﾀｶﾅ", ann)
+	tab := ann.open(appTag)
+	const field = "chat-rooms input"
+	for _, c := range [][2]string{
+		{"lindqvist", "Marta Lindqvist @u48213"}, {"BUDGET", "Quarterly Budget #qb"}, {"@u48", "Marta"},
+		{"lodz cafe", "Łódź"}, {"izmir", "Łódź"}, {"かたかな", "Łódź"},
+	} {
+		tab.write(field, c[0])
+		tab.sees(".result", c[1])
+	}
+
+	// These keys belong to an input method, in Chromium and in Safari.
+	tab.write(field, "えい")
+	tab.sees(".result", "えいぎょう")
+	tab.run(`for (const key of ["Enter", "Escape", "ArrowDown"]) for (const how of [{ isComposing: true }, { keyCode: 229 }])
+	  $(%q).dispatchEvent(new KeyboardEvent("keydown", { key, ...how, bubbles: true, composed: true }))`, field)
+	tab.expect(`[$focused().value, attempts.some((a) => a.endsWith("JoinRoom"))]`, "えい,false")
+
+	tab.write(field, "announce")
+	tab.sees(".result", "announcements #evil")
+	tab.press("Enter")
+	tab.sees(".rooms [aria-current]", "announcements #evil")
+	tab.waitFor(`$focused().localName === "textarea"`)
+
+	tab.press("Control+k")
+	tab.typeText("marta")
+	tab.sees(".result", "Marta")
+	tab.press("ArrowDown", "Enter")
+	tab.sees(".directRooms [aria-current]", "Marta Lindqvist @u48213")
+	tab.press("Control+k", "ArrowDown", "Enter")
+	tab.sees(".rooms [aria-current]", "announcements")
+
+	tab.click("chat-rooms .icon", "Add rooms")
+	tab.click(".menu button", "Show all rooms and users")
+	tab.sees(".result", "Quarterly Budget")
+	tab.press("Escape")
+	for _, c := range [][2]string{
+		{"Summer party 🎉", "summer-party"}, {"Summer party!", `summer-party-\d+`}, {"Nora’s team", "noras-team"},
+		{"צוות QA", `צוות-\d+`}, {"ห้องประชุมฝ่ายการตลาดและการขาย", "ห้องประชุม.*"}, {"🎉", `room-\d+`},
+		{"Admin", `admin-\d+`}, {"2027 ميزانية", `ميزانية-\d+`}, {"ITотдел", `room-\d+`}, {"lobby", "lobby"},
+	} {
+		tab.write(field, c[0])
+		tab.click("chat-finder button", "Create room")
+		tab.sees("dialog", "")
+		tab.press("Enter")
+		tab.sees(".rooms [aria-current]", c[0])
+		tab.waitFor(`/^%s$/.test(ui.session.mirror.get($("chat-app").room).room.name)`, c[1])
+	}
+}
+
+// TestRoomList_BesideRoom: the list leads a <chat-room>, also to an invitation,
+// a thread, a search result, and a room that is found without a directory.
+func TestRoomList_BesideRoom(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	order := ann.site.newKeyRoom("Order 1", ann)
+	root := ann.send(room, "Lunch on **Friday**?")
+	tab := ann.open(fmt.Sprintf(`<chat-room-list for="r"></chat-room-list><chat-room id="r" key=%q></chat-room>`, order.Key),
+		pageOptions{script: recordEvents})
+	tab.sees("[aria-current]", "Order 1")
+	tab.sees(".preview", "Lunch on Friday?")
+
+	secret, err := ben.CreatePrivateRoom(t.Context(), "secret")
+	must(t, err)
+	for _, answer := range []string{"Decline", "Join"} {
+		must(t, ben.Invite(t.Context(), secret.ID, ann.name))
+		tab.sees(".invitation", ben.name)
+		tab.click(".invitation button", answer)
+		tab.misses(".invitation", "")
+	}
+	tab.sees("chat-room >>> header", "secret")
+	tab.expect(`last["chat-open"].room`, secret.ID)
+
+	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "@" + ann.name, Mentions: []string{ann.name}})
+	tab.sees(".rooms .mentions", "1 mention")
+	ben.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: "at noon"})
+	tab.click(".threads .unread", "Lunch on Friday?")
+	tab.sees("chat-room >>> .thread", "at noon")
+	tab.misses(".threads .unread", "")
+	tab.click(".entry", "Order 1")
+	tab.expect(`last["chat-open"].key`, order.Key)
+
+	tab.write("chat-rooms input", "lunch")
+	tab.click("chat-finder button", "Search messages")
+	tab.click(".results .jump", "Lunch")
+	tab.waitFor(`$focused().closest("chat-timeline") && $focused().textContent.includes("Lunch")`)
+	tab.click("chat-room-list >>> chat-panel .icon", "Close")
+
+	name := randomName()
+	ben.newTitledRoom("team-"+name, "Team "+name)
+	tab.write("chat-rooms input", "Team "+name)
+	tab.click(".result", "Team "+name)
+	tab.sees("chat-room >>> header", "Team "+name)
+}
+
+// TestRoomList_Archive: an archived room leaves the list, but the user can
+// still find and read it. It returns with a message, or when it is restored.
+func TestRoomList_Archive(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ann.send(room, "Lunch on Friday?")
+	must(t, ben.Archive(t.Context(), room.ID))
+	tab := ben.open(appTag)
+	tab.sees("chat-rooms", "No conversations yet")
+	tab.write("chat-rooms input", "lunch")
+	tab.click("chat-finder button", "Search messages")
+	tab.click(".results .jump", room.Name)
+	tab.sees(".message", "Lunch on Friday?")
+	tab.sees(".topic", "Archived")
+	ann.send(room, "Or on Monday?")
+	tab.sees(".message", "Or on Monday?")
+	tab.sees(".rooms .entry", room.Name)
+	tab.misses(".topic", "Archived")
+
+	tab.click("button.title", room.Name)
+	tab.click("chat-panel button", "Archive room")
+	tab.click("dialog button", "Archive")
+	tab.misses(".rooms .entry", room.Name)
+	tab.click("chat-rooms .icon", "Add rooms")
+	tab.click(".menu button", "Show archived rooms")
+	tab.click(".result", room.Name)
+	tab.click("button.title", room.Name)
+	tab.click("chat-panel button", "Restore from archive")
+	tab.click("dialog button", "Restore")
+	tab.sees(".rooms .entry", room.Name)
+}
+
+// TestUnread: a badge counts all rooms or one, also if the mirror has not
+// loaded it. It reads neither messages nor profiles.
+func TestUnread(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	order := ann.site.newKeyRoom("Order 1", ann, ben)
+	ben.sendMany(order, 2)
+	for range 50 { // the number of rooms with which a mirror starts
+		ann.site.newKeyRoom("newer", ann)
+	}
+	tab := ann.open(fmt.Sprintf(`<chat-unread id="all"></chat-unread><chat-unread id="order" key=%q></chat-unread>
+	  <chat-unread id="none" key="order:none"></chat-unread>`, order.Key), pageOptions{script: recordEvents})
+	tab.sees("#order >>> .badge", "2 unread messages")
+	tab.sees("#all >>> .badge", "2 unread messages")
+	ben.send(room, "hello")
+	tab.sees("#all >>> .badge", "3 unread messages")
+	tab.expect(`[$("#order").count, $("#none").checkVisibility(), last["chat-unread"].count]`, "2,false,3")
+	must(t, ann.MarkRead(t.Context(), order.ID, 2))
+	tab.misses("#order", "")
+	tab.sees("#all >>> .badge", "1 unread message")
+	tab.expect(`attempts.filter((a) => /Messages|Members|BatchGet/.test(a))`, "")
+}
