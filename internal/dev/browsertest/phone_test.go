@@ -1,40 +1,41 @@
 package browsertest
 
-import "testing"
+import (
+	"strings"
+	"testing"
 
-// TestPhone_Actions: the buttons of a short message are on the screen, for the
-// sender and for the reader.
-func TestPhone_Actions(t *testing.T) {
+	"example.com/chat/rpc/client"
+)
+
+// TestRoom_Phone: in the smallest size, content stays inside of its message,
+// the actions are on the screen, and a thread covers the room.
+func TestRoom_Phone(t *testing.T) {
 	pages.enter(t)
-	alice, bob := openPair(t)
-	alice.say("?")
-	for _, a := range []person{alice, bob} {
-		a.usePhone()
-		a.hasOnce("?")
-		eval[any](t, a, `document.querySelector(".messages > li").focus()`)
-		a.sees(".actions", "")
-		box := eval[map[string]float64](t, a, `document.querySelector(".actions").getBoundingClientRect().toJSON()`)
-		if box["left"] < 0 || box["right"] > 390 {
-			t.Errorf("%s has the buttons from %.0f to %.0f, want 0 to 390", a.name, box["left"], box["right"])
-		}
-	}
-}
+	ann, ben, room := newPair(t)
+	ben.setDisplayName(strings.Repeat("W", 60))
+	long := strings.Repeat("long_", 29)
+	file := client.Attachment{URI: "https://example.com/1", Name: long}
+	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: long, Attachments: []client.Attachment{file}})
+	accents := ben.send(room, strings.Repeat("a"+strings.Repeat("\u0301", 40), 12))
+	_, err := ben.React(t.Context(), room.ID, accents, strings.Repeat("W", 30))
+	must(t, err)
+	root := ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "?", ReplyTo: 1})
+	tab := ann.openRoom(room, pageOptions{phone: true})
+	tab.setSize(320, 400)
+	tab.click(".body", "?")
+	tab.sees(".actions", "")
+	tab.expect(`$$(".message > *, .pane > header > *").filter((e) => e.getBoundingClientRect().right > 320).length`, "0")
+	tab.expect(`$(".scroll").scrollWidth - $(".scroll").clientWidth`, "0")
+	tab.expect(`$$(".body").every((e) => getComputedStyle(e).contain === "paint")`, "true")
 
-// TestPhone_Views: a phone shows either a room or the conversations. The room
-// reports a lost connection, and the conversations have their newest messages.
-func TestPhone_Views(t *testing.T) {
-	pages.enter(t)
-	alice, bob := openPair(t)
-	bob.usePhone()
-	setOffline(t, bob.Context, true)
-	bob.sees(".reconnecting", "")
-	setOffline(t, bob.Context, false)
-	bob.misses(".reconnecting", "")
-
-	bob.click("#back", "")
-	alice.say("lunch at noon?")
-	bob.sees("#rooms .preview", "alice: lunch at noon?")
-	alice.openMenu("lunch at noon?", "Delete for everybody")
-	alice.click("dialog button", "Delete")
-	bob.misses("#rooms .preview", "lunch at noon?")
+	tab.click(".actions button", "Reply in thread")
+	tab.sees(".pane.thread .root", "?")
+	tab.misses(".pane.room", "")
+	ann.waitForMarker(room, root)
+	covered := ben.send(room, "behind the thread")
+	tab.hasOnce("behind the thread")
+	tab.expectMarker(room, root)
+	tab.click("button", "Close thread")
+	tab.sees(".row:has(.unread)", "behind the thread")
+	ann.waitForMarker(room, covered)
 }

@@ -1,101 +1,100 @@
 package browsertest
 
-import "testing"
+import (
+	"fmt"
+	"testing"
 
-// TestPage_Thread: two people discuss a message in a thread, with and without
+	"example.com/chat/rpc/client"
+)
+
+// TestRoom_Thread: a user discusses a message in a thread, with and without
 // following it.
-func TestPage_Thread(t *testing.T) {
+func TestRoom_Thread(t *testing.T) {
 	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ann.setSize(1440, 900)
-	ann.loadPage(room)
-	ben.loadPage(room)
-	reply := func(a person, text string) {
-		t.Helper()
-		a.fill("#thread textarea", text)
-		a.sees("#thread .messages > li:not(.pending)", text)
-		a.hasOnce(text)
-	}
+	ann, ben, room := newPair(t)
+	thread := client.ToThread(room.ID, ann.send(room, "lunch?"))
+	tab := ben.openRoom(room)
 
 	// Ben opens the thread before it exists, and does not follow it.
-	ann.say("lunch?")
-	ben.openMenu("lunch?", "Reply in thread")
-	ben.sees("#thread .root", "lunch?")
-	ann.openMenu("lunch?", "Reply in thread")
-	reply(ann, "pizza")
-	ben.hasOnce("pizza")
-	ben.openMenu("pizza", "Save for me")
-	ann.typeFor(ben, "#thread")
-	reply(ann, "or soup")
-	ben.openMenu("or soup", "👍")
-	ben.sees("#thread .reactions", "👍 1")
-	ann.sees("#thread .reactions", "👍 1")
-	ann.sees("#room .replies", "2 replies")
-	ann.misses("#room .messages", "pizza")
-	ben.misses("#threads", "")
+	tab.openMenu("lunch?", "Reply in thread")
+	tab.sees(".pane.thread .root", "lunch?")
+	tab.waitFor(`$focused().matches(".pane.thread textarea")`)
+	ann.sendDraft(thread, client.Draft{Text: "pizza"})
+	tab.hasOnce("pizza")
+	tab.sees(".announcer", "pizza")
+	tab.openMenu("pizza", "👍")
+	tab.sees(".pane.thread .reactions", "👍 1")
+	ann.sendDraft(thread, client.Draft{Text: "or soup"})
+	tab.sees(".pane.room .replies", "2 replies")
+	tab.misses(".pane.room .row", "pizza")
 
-	// Saved messages and addresses lead to the thread.
-	ben.loadPage(room + "/1")
-	ben.hasOnce("pizza")
-	ben.click("[title='Back to the room']", "")
-	ben.choose("#account", "Saved messages")
-	ben.click("#panel .jump", "pizza")
-	ben.sees("#thread .messages", "pizza")
+	// The keys of an input method are no commands.
+	tab.focus(".pane.thread textarea", "")
+	tab.run(`for (const key of [{ keyCode: 229 }, { isComposing: true }])
+	  $focused().dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true, ...key }))`)
+	tab.settle()
+	tab.expect(`!!$(".pane.thread")`, "true")
+	tab.press("Escape")
+	tab.misses(".pane.thread", "")
+	tab.waitFor(`$focused().matches(".pane.room textarea")`)
+
+	// A search result names the thread by its ID.
+	tab.click("button", "Search messages")
+	tab.fill("chat-panel input", "soup")
+	tab.click("chat-panel .jump", "")
+	tab.sees(".pane.thread .row:focus", "or soup")
+	tab.misses("header button", "Back")
+	tab.expect(`$$(".announcer p").length`, "2")
 
 	// Followers have unread replies.
-	ben.click("#follow", "Follow")
-	ben.sees("#threads", "lunch?")
-	ben.click("[title='Back to the room']", "")
-	reply(ann, "at noon")
-	ben.sees("#room .replies", "3 replies 1 new")
-	ben.loadPage(room)
-	ben.click("#threads .unread", "lunch?")
-	ben.sees("#thread .new", "at noon")
-	ben.misses("#threads .unread", "")
-	ben.click("#follow", "Unfollow")
-	ben.misses("#threads", "")
+	tab.click(".follow", "Follow")
+	tab.sees(".follow", "Unfollow")
+	tab.click("button", "Close thread")
+	ann.sendDraft(thread, client.Draft{Text: "at noon"})
+	tab.click(".replies", "3 replies 1 new")
+	tab.sees(".pane.thread .row:has(.unread)", "at noon")
+	tab.misses(".replies .count", "")
+	tab.click(".follow", "Unfollow")
+	tab.sees(".follow", "Follow")
 
 	// Threads have the rule for messages, unless they have their own.
-	setRule := func(name, role string) {
+	setRules := func(r client.Rules) {
 		t.Helper()
-		ann.click("#panel button", "Change rules")
-		ann.fill("dialog [name="+name+"]", role)
-		ann.misses("dialog", "")
+		_, err := ann.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{Rules: &r})
+		must(t, err)
 	}
-	const member, nobody = "5", "8"
-	ann.click("#title", "")
-	setRule("send", nobody)
-	ben.sees("#thread textarea:disabled", "")
-	ann.sees("#room textarea:disabled", "")
-	setRule("threadReply", member)
-	ben.sees("#thread textarea:enabled", "")
-	reply(ben, "fine")
-	ben.sees("#follow", "Unfollow")
+	setRules(client.Rules{Send: client.RoleOwner})
+	tab.sees(".pane.thread textarea:disabled", "")
+	setRules(client.Rules{Send: client.RoleOwner, ThreadReply: client.RoleMember})
+	tab.fill(".pane.thread textarea:enabled", "fine")
+	tab.hasOnce("fine")
+	tab.sees(".follow", "Unfollow")
 
-	// The thread ends and continues with the membership.
-	ann.choose("[title='Actions for "+ben.name+"']", "Remove from the room")
-	ben.misses("#thread, #threads", "")
-	ann.click("#panel button", "Invite")
-	ann.fill("dialog [name=user]", ben.name)
-	ben.click("#invitations button", "Join")
-	ben.sees("#threads", "lunch?")
+	must(t, ann.Remove(t.Context(), room.ID, ben.name))
+	tab.misses(".pane.thread", "")
+	tab.sees(".vacant", "you are not a member")
 }
 
-// TestPage_ThreadWithoutRoot: a thread works for a user who cannot read its
+// TestRoom_ThreadWithoutRoot: a thread works for a user who cannot read its
 // root, with and without following it. The root is hidden, because an expiry
 // would take minutes.
-func TestPage_ThreadWithoutRoot(t *testing.T) {
+func TestRoom_ThreadWithoutRoot(t *testing.T) {
 	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ann.run(`await chat.messages.send({ target: toRoom(roomId), text: "lunch?" });
-	  const target = { to: { case: "threadRoot", value: { roomId, seq: 1n } } };
-	  for (const text of ["pizza", "soup"]) await chat.messages.send({ target, text })`)
-	ben.run(`await chat.messages.hideMessages({ roomId, seqs: [1n] })`)
-	for _, text := range []string{"salad", "rice"} {
-		ben.loadPage(room + "/1")
-		ben.hasOnce("pizza")
-		ben.hasOnce("soup")
-		ben.fill("#thread textarea", text)
-		ben.hasOnce(text)
+	ann, ben, room := newPair(t)
+	root := ann.send(room, "lunch?")
+	for _, text := range []string{"pizza", "soup"} {
+		ann.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: text})
+	}
+	must(t, ben.Hide(t.Context(), room.ID, root))
+	tab := ben.open(fmt.Sprintf(`<chat-room room="%s/%d"></chat-room>`, room.ID, root))
+	for i, text := range []string{"salad", "rice"} {
+		if i > 0 {
+			tab.reload()
+		}
+		tab.hasOnce("pizza")
+		tab.hasOnce("soup")
+		tab.sees(".pane.thread", "The message that began this thread is not available.")
+		tab.fill(".pane.thread textarea", text)
+		tab.hasOnce(text)
 	}
 }

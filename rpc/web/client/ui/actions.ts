@@ -17,8 +17,8 @@ export const actionStyles = css`
   }
   .message > .actions svg { width: 18px; height: 18px; }
   @media (pointer: coarse) { .message > .actions { top: -32px; } .message > .actions .icon { padding: 10px; } }
-  /* A button keeps the focus after a click, while the pointer moves on. */
-  @media (hover) { .row:not(:hover, :focus-visible, :has(:focus-visible)) .actions { opacity: 0; pointer-events: none; } }
+  /* A row keeps the focus after a click, while the pointer moves on. */
+  @media (hover) { .row:not(:hover, :focus-visible) .actions:not(:focus-within) { opacity: 0; pointer-events: none; } }
 `;
 
 /** composerOf returns the composer below the messages that contain from. */

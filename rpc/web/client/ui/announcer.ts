@@ -14,7 +14,8 @@ const maxLines = 20;
 export function prepareAnnouncer(from: Node): Element {
   const frame = frameOf(from);
   const properties = { className: "announcer spoken", role: "log", ariaLabel: t("newMessages") };
-  return frame.querySelector(".announcer") ?? frame.appendChild(Object.assign(document.createElement("div"), properties));
+  const create = () => Object.assign(document.createElement("div"), properties);
+  return frame.querySelector(".announcer") ?? frame.appendChild(create());
 }
 
 /**

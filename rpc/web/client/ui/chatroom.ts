@@ -71,7 +71,7 @@ export class ChatRoom extends PublicElement {
     if (!mirror) return renderClosed();
     const home = this.room || this.#lookup?.id;
     if (!this.key && !home) return renderNotice("thread", t("chooseConversation"));
-    if (this.#lookup?.error) return renderRefusal(this.#lookup.error, () => ((this.#lookup = undefined), this.requestUpdate()));
+    if (this.#lookup?.error) return renderRefusal(this.#lookup.error, () => this.#lookUp(mirror, this.key!));
     if (!home) return renderWaiting(mirror.error);
     // A search result or a member can lead to another room, with a way back.
     const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };

@@ -1,4 +1,4 @@
-import { MemberRole, type MirroredRoom, type Room } from "chat-client";
+import { MemberRole, threadKey, type MirroredRoom, type Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { composerOf } from "./actions.ts";
@@ -10,11 +10,11 @@ import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
 import { noticeStyles, renderInvitation, renderNotice, renderRefusal, renderWaiting } from "./notice.ts";
 import "./panel.ts";
+import type { Panel } from "./panel.ts";
 import { watchPeople } from "./person.ts";
 import { maySend, title } from "./room.ts";
 import { session } from "./session.ts";
 import "./timeline.ts";
-import type { Panel } from "./panel.ts";
 import type { Timeline } from "./timeline.ts";
 
 const styles = css`
@@ -49,7 +49,14 @@ const styles = css`
   .pane > .drop > * { pointer-events: none; }
 `;
 
-/** roomOf returns the key of a room for its own key and those of its threads. */
+/** Lookup is a call that asks why the mirror lacks a room, and its result. */
+interface Lookup {
+  key: string;
+  room?: Room;
+  error?: unknown;
+}
+
+/** roomOf returns the key of a room, also for the key of its thread. */
 export const roomOf = (key: string) => (session.mirror.get(key)?.key ?? key).split("/")[0];
 
 /**
@@ -73,6 +80,7 @@ export class Conversation extends ChatElement {
   #watched = new Map<string, () => void>();
   #roomKey = "";
   #threadKey = "";
+  #shown?: string; // #roomKey, once the mirror has the room
 
   /** The jump that waits until its conversation is shown. */
   #jump?: bigint;
@@ -80,8 +88,7 @@ export class Conversation extends ChatElement {
   /** Whether the user has opened or closed a thread in the last update. */
   #movesFocus = false;
 
-  /** The call that asks why the mirror lacks the room. */
-  #lookup?: { key: string; room?: Room; error?: unknown };
+  #lookup?: Lookup;
 
   constructor() {
     super();
@@ -124,7 +131,7 @@ export class Conversation extends ChatElement {
    */
   #follow({ key, seq }: Place) {
     if (roomOf(key) !== this.#roomKey) return;
-    this.#jump = seq;
+    this.#jump = this.seq = seq;
     this.#movesFocus = !seq;
     this.key = key;
     this.requestUpdate();
@@ -134,19 +141,19 @@ export class Conversation extends ChatElement {
     const { mirror } = session;
     const key = mirror.get(this.key)?.key ?? this.key ?? "";
     const roomKey = roomOf(key);
-    const threadKey = key === roomKey ? "" : key;
-    if (changed.has("key") || changed.has("seq")) this.#jump = changed.has("seq") ? this.seq : this.#jump;
-    if (roomKey !== this.#roomKey || (threadKey && threadKey !== this.#threadKey)) void this.#panel?.close();
-    const isOther = roomKey !== this.#roomKey;
-    [this.#roomKey, this.#threadKey] = [roomKey, threadKey];
-    if (this.isConnected && mirror.state !== "loading") this.#watch([roomKey, threadKey].filter(Boolean));
+    const thread = key === roomKey ? "" : key;
+    if (changed.has("key") || changed.has("seq")) this.#jump = this.seq;
+    if (roomKey !== this.#roomKey || (thread && thread !== this.#threadKey)) void this.#panel?.close();
+    [this.#roomKey, this.#threadKey] = [roomKey, thread];
+    if (this.isConnected && mirror.state !== "loading") this.#watch([roomKey, thread].filter(Boolean));
     const r = mirror.get(roomKey);
     if (r || !roomKey) this.#lookup = undefined;
     else if (mirror.state === "live" && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
     if (r) watchPeople([r.room.peer, ...r.readMarkers.keys()]);
     // If the call fails, the mark stays.
-    if (isOther && r?.room.notificationSettings?.markedUnread)
+    if (r?.key !== this.#shown && r?.room.notificationSettings?.markedUnread)
       mirror.updateSettings(roomKey, { markedUnread: false }).catch(() => {});
+    this.#shown = r?.key;
   }
 
   #watch(keys: string[]) {
@@ -155,9 +162,12 @@ export class Conversation extends ChatElement {
   }
 
   async #lookUp(key: string) {
-    const lookup = (this.#lookup = { key });
+    const lookup: Lookup = (this.#lookup = { key });
     const call = session.client.rooms.getRoom({ roomId: key });
     Object.assign(lookup, await call.catch((error) => ({ error })));
+    // The mirror does not know the ID of a thread that the user does not
+    // follow, but a search result or a saved message can name it.
+    if (lookup.room?.threadRoot && lookup === this.#lookup) this.key = threadKey(lookup.room.threadRoot);
     this.requestUpdate();
   }
 
@@ -174,25 +184,28 @@ export class Conversation extends ChatElement {
     const { key } = r;
     const isThread = key !== room.id;
     const kind = isThread ? "thread" : "room";
+    // One notice is enough, and the room may be covered by the thread.
+    const isLost = session.mirror.state === "lost" && key === (this.#threadKey || key);
     const drag = (e: DragEvent) => handleDrag(e, key);
     const sent = (e: Event) => (e.currentTarget as Element).querySelector<Timeline>("chat-timeline")!.showNewest(true);
     return html`<section class="pane ${kind}" part=${kind} aria-label=${isThread ? t("thread") : title(room)}
-      @dragover=${drag} @dragleave=${drag} @drop=${drag} @sent=${sent} @keydown=${isThread ? this.#closeThread : nothing}>
+      @dragover=${drag} @dragleave=${drag} @drop=${drag} @sent=${sent}
+      @keydown=${isThread ? this.#closeThread : nothing}>
       ${isThread ? renderThreadHeader(r, room) : renderRoomHeader(room, this.back)}
       <p class="connection" part="connection" role="status"
-        >${session.mirror.state === "lost" && key === (this.#threadKey || key) ? html`<span>${t("reconnectingNotice")}</span>` : nothing}</p>
+        >${isLost ? html`<span>${t("reconnectingNotice")}</span>` : nothing}</p>
       ${keyed(key, html`<chat-timeline .key=${key}></chat-timeline>`)}
       <chat-composer .key=${key}></chat-composer>
       <div class="drop vacant">${icon("attach")}<p>${t("dropFiles")}</p></div>
     </section>`;
   }
 
-  #renderVacant(room = this.#lookup?.room) {
+  #renderVacant(room?: Room) {
     const { error } = this.#lookup ?? {};
     let notice: unknown = renderWaiting(session.mirror.error);
     if (!this.#roomKey) notice = renderNotice("thread", t("chooseConversation"));
     else if (error) notice = renderRefusal(error, () => this.#lookUp(this.#roomKey));
-    else if (room && room.role < MemberRole.READER) notice = renderInvitation(room);
+    else if (room?.role === MemberRole.INVITED) notice = renderInvitation(room);
     return html`<section class="pane room" part="room">
       ${this.back ? html`<header part="header">${renderBack()}</header>` : nothing}${notice}
     </section>`;

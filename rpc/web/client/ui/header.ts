@@ -42,10 +42,11 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
   const search = (b: Element) => onDemand(b, import("./search.ts"), (m) => m.showSearch(b, room.id));
   const topic = isDirect(room) ? presenceText(room.peer) : room.topic || t("memberCount", { count: room.members });
   const about = [room.archived && t("archived"), uniqueName(room), topic].filter((text) => !!text) as string[];
+  const name = isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`;
   return html`<header part="header">
     ${hasBack ? renderBack() : nothing}
     <h2><button type="button" class="title" title=${t("showDetails")} @click=${details}>${renderSign(room)}<span
-      class="lines"><span class="name ellipsis">${isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`}</span>
+      class="lines"><span class="name ellipsis">${name}</span>
       <span class="topic ellipsis">${about.map(isolate).join(" · ")}</span></span>${icon("down")}</button></h2>
     ${iconButton("search", t("searchMessages"), search)}
     ${iconButton(isMuted(room) ? "muted" : "bell", t("notifications"), (b) => openMenu(b, notificationItems(b, room)))}

@@ -6,6 +6,7 @@ import "./attachments.ts";
 import "./cards.ts";
 import { navigate } from "./element.ts";
 import { explain } from "./errors.ts";
+import { attachmentName } from "./file.ts";
 import { icon } from "./icons.ts";
 import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
@@ -58,6 +59,7 @@ export const messageStyles = css`
   .message > .marks svg { width: 13px; height: 13px; color: var(--warn); }
   .message > .marks span + svg { margin-inline-start: 6px; }
   .message > .note { display: flex; flex-wrap: wrap; align-items: center; gap: 0 12px; font-size: 0.87em; }
+  .message > .note .error { width: 100%; font-size: inherit; }
   .message > .note button { padding: 3px 0; color: var(--accent); font-weight: 600; }
   .message > .note button:hover { text-decoration: underline; }
 
@@ -90,7 +92,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
   const inputs = [
     m,
     row.isLate,
-    row.startsDay && new Date().toDateString(),
+    (row.startsDay || m.threadReplies) && new Date().toDateString(),
     row.startsUnread,
     row.startsGroup,
     row.startsGroup && mirror.profile(m.sender),
@@ -127,12 +129,15 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
 }
 
 /** summarize returns the content of a message as one short text. */
-export const summarize = (m: Message): string =>
-  m.deleteTime ? t("messageDeleted") : (plainText(m) || m.attachments[0]?.name || "").slice(0, 300);
+export function summarize(m: Message): string {
+  if (m.deleteTime) return t("messageDeleted");
+  return (plainText(m) || m.attachments.map(attachmentName).join(", ")).slice(0, 300);
+}
 
 function renderDivider({ date, startsDay, startsUnread, isRoot }: Row) {
-  const day = startsDay && !isRoot ? html`<p class="divider" part="day">${formatDay(date)}</p>` : nothing;
-  return [day, startsUnread ? html`<p class="divider unread" part="unread-line">${t("newMessages")}</p>` : nothing];
+  const text = [startsDay && !isRoot && formatDay(date), startsUnread && t("newMessages")].filter(Boolean).join(" · ");
+  if (startsUnread) return html`<p class="divider unread" part="divider unread-divider">${text}</p>`;
+  return text ? html`<p class="divider" part="divider">${text}</p>` : nothing;
 }
 
 function formatDay(date: Date): string {
@@ -183,18 +188,23 @@ function renderReactions(m: Message) {
   )}</div>`;
 }
 
-const renderReplies = (m: Message, unread: bigint) =>
-  html`<button type="button" class="replies" part="replies"
+function renderReplies(m: Message, unread: bigint) {
+  const news = t("newReplies", { count: unread, number: formatUnread(unread) });
+  const date = timestampDate(m.threadReplyTime!);
+  const time = date.toDateString() === new Date().toDateString() ? formatTime(date) : formatDayAndTime(date);
+  return html`<button type="button" class="replies" part="replies"
     @click=${(e: Event) => navigate(e.target as Element, { key: threadKey(m) })}
     >${icon("thread")}${t("replyCount", { count: m.threadReplies })} ${
-      unread ? html`<span class="count">${t("newReplies", { count: unread, number: formatUnread(unread) })}</span> ` : nothing
-    }<span class="ellipsis">${t("lastReply", { time: formatDayAndTime(timestampDate(m.threadReplyTime!)) })}</span></button>`;
+      unread ? html`<span class="count">${news}</span> ` : nothing
+    }<span class="ellipsis">${t("lastReply", { time })}</span></button>`;
+}
 
 function renderNote({ outgoing, isLate }: Row) {
   if (isLate) return html`<p class="marks">${t("sending")}</p>`;
   if (!outgoing?.error) return nothing;
   const takeBack = (e: Event) => composerOf(e.target as Element)?.takeBack(outgoing);
-  return html`<p class="note"><span class="error" role="alert">${t("notSent", { reason: explain(outgoing.error) })}</span>
+  return html`<p class="note">
+    <span class="error" role="alert">${t("notSent", { reason: explain(outgoing.error) })}</span>
     <button type="button" @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
     <button type="button" @click=${takeBack}>${t("edit")}</button>
     <button type="button" @click=${() => session.mirror.discard(outgoing)}>${t("discard")}</button></p>`;

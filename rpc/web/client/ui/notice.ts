@@ -1,4 +1,4 @@
-import { MemberRole, reason, type Room } from "chat-client";
+import { reason, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { showError } from "./dialog.ts";
 import { explain } from "./errors.ts";
@@ -51,18 +51,19 @@ export function renderRefusal(error: unknown, retry: () => void) {
   return isClosed ? renderNotice("lock", t("noAccess")) : renderNotice("thread", explain(error), retry);
 }
 
-/** renderInvitation offers a room of which the user is not a member yet. */
+/** renderInvitation lets the user accept or decline an invitation. */
 export function renderInvitation(room: Room) {
   const { rooms } = session.client;
-  const isInvited = room.role === MemberRole.INVITED;
-  const answer = (call: "joinRoom" | "leaveRoom") => (e: Event) => {
+  const answer = (call: () => Promise<unknown>) => (e: Event) => {
     const root = (e.target as Element).getRootNode();
-    rooms[call]({ roomId: room.id }).catch((err) => showError(root, err));
+    call().catch((err) => showError(root, err));
   };
-  const text = !isInvited ? t("joinToRead") : room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
+  const join = answer(() => rooms.joinRoom({ room: { case: "roomId", value: room.id } }));
+  const decline = answer(() => rooms.leaveRoom({ roomId: room.id }));
+  const text = room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
   return html`<div class="vacant" part="notice">${icon("thread")}<b dir="auto">${title(room)}</b><p>${text}</p>
     <div>
-      <button type="button" class="button" ?hidden=${!isInvited} @click=${answer("leaveRoom")}>${t("decline")}</button>
-      <button type="button" class="button primary" @click=${answer("joinRoom")}>${t("join")}</button>
+      <button type="button" class="button" @click=${decline}>${t("decline")}</button>
+      <button type="button" class="button primary" @click=${join}>${t("join")}</button>
     </div></div>`;
 }

@@ -1,4 +1,4 @@
-/** The pixels above the end of a list at which the reader is still at its end. */
+/** A reader who is this many pixels above the end is still at the end. */
 const endDistance = 8;
 
 /**

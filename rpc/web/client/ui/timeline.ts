@@ -1,8 +1,10 @@
-import type { MirroredRoom } from "chat-client";
+import { isFollowed, type MirroredRoom } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { actionStyles, composerOf } from "./actions.ts";
 import { announce } from "./announcer.ts";
+import { Backlog } from "./backlog.ts";
+import { showError } from "./dialog.ts";
 import { ChatElement, define, isComposing } from "./element.ts";
 import { explain } from "./errors.ts";
 import { icon } from "./icons.ts";
@@ -15,7 +17,7 @@ import { Scroller } from "./scroller.ts";
 import { session } from "./session.ts";
 import { Sight } from "./sight.ts";
 
-/** The pixels before an end of the list at which further messages are loaded. */
+/** Further messages are loaded this many pixels before an end of the list. */
 const loadDistance = 800;
 
 /**
@@ -28,7 +30,7 @@ const styles = css`
   chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
   chat-timeline > .scroll {
     position: absolute; inset: 0; overflow: hidden auto; overflow-anchor: none; overscroll-behavior-y: contain;
-    outline-offset: -2px;
+    contain: strict; outline-offset: -2px;
   }
   chat-timeline > .scroll > div { display: flex; flex-direction: column; justify-content: flex-end; min-height: 100%; }
   .thread > chat-timeline > .scroll > div { justify-content: flex-start; }
@@ -44,7 +46,9 @@ const styles = css`
   chat-timeline .beginning .avatar svg { width: 26px; height: 26px; }
   chat-timeline .beginning b { font-size: 1.3em; }
   chat-timeline .beginning p { color: var(--soft); }
-  chat-timeline .receipt { height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.77em; text-align: end; }
+  chat-timeline .receipt {
+    height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.77em; text-align: end;
+  }
   chat-timeline > .newest {
     position: absolute; inset: auto 0 10px; z-index: 2; display: flex; align-items: center; gap: 4px;
     width: fit-content; margin: auto; padding: 5px 14px; padding-inline-start: 9px; border-radius: 20px;
@@ -66,6 +70,7 @@ export class Timeline extends ChatElement {
 
   #scroller!: Scroller;
   #sight = new Sight(this);
+  #backlog = new Backlog();
 
   /** The sequence number at which the line for new messages is, or 0. */
   #firstUnread = 0n;
@@ -82,7 +87,8 @@ export class Timeline extends ChatElement {
   /** Whether a jump has left out unread messages. */
   #hasSkipped = false;
   #isOpening = true;
-  #isFar = false; // from the end
+  #distance: "none" | "short" | "long" = "none"; // from the end
+  #hadFocus = false; // before the update
   #isLoading = false;
   #failure?: { error: unknown; retry: () => void };
   #hovered?: string; // Row.id
@@ -118,9 +124,10 @@ export class Timeline extends ChatElement {
     row.onanimationend = () => row.classList.remove("found");
   }
 
-  /** showNewest goes to the end. After a message of the user, nothing is new. */
+  /** showNewest goes to the end. hasSent removes the line for new messages. */
   showNewest(hasSent = false) {
     if (hasSent) this.#firstUnread = 0n;
+    this.#backlog.end();
     void this.#moveTo();
   }
 
@@ -134,12 +141,15 @@ export class Timeline extends ChatElement {
     const { messages = [], complete, current } = this.#room ?? {};
     const hasLater = current || (!!seq && messages.some((m) => m.seq >= seq));
     const isLoaded = hasLater && (!seq || complete || messages[0]?.seq <= seq);
-    this.#failure = undefined;
+    this.#clearFailure();
     try {
       // A call would wait for other calls, also if it has nothing to load.
       await (isLoaded || (seq ? mirror.loadAround(this.key, seq) : mirror.loadNewest(this.key)));
     } catch (error) {
-      if (move === this.#move) this.#failure = { error, retry: () => this.#moveTo(seq, isCentered) };
+      if (move !== this.#move) return;
+      // A room that has not found its place must not be marked as read.
+      if (this.#isOpening) this.#failure = { error, retry: () => this.#moveTo(seq, isCentered) };
+      else this.#move = void (this.isConnected && showError(this, error));
       return void this.requestUpdate();
     }
     if (move !== this.#move) return;
@@ -155,8 +165,10 @@ export class Timeline extends ChatElement {
   }
 
   protected willUpdate() {
+    this.#hadFocus = this.matches(":focus-within");
     const r = this.#room;
     const before = this.#before?.room;
+    const missed = this.#backlog.update(r);
     if (!r || r === this.#before) return;
     this.#before = r;
     this.#announceNews(r);
@@ -166,20 +178,23 @@ export class Timeline extends ChatElement {
     if (!before && r.current) session.mirror.loadNewest(this.key).catch(() => {});
     // A reader who is at the end and watches it needs no line.
     const isAtEnd = !before || this.#scroller?.isAtEnd;
-    if (before && isAtEnd && this.#sight.sees()) return void (r.current || this.#moveTo());
-    if (!before?.unread) this.#firstUnread = unread && readSeq < lastSeq ? readSeq + 1n : 0n;
+    if (before && isAtEnd && !missed && this.#sight.sees()) return void (r.current || this.#moveTo());
+    const first = missed || (unread && readSeq < lastSeq ? readSeq + 1n : 0n);
+    if (!before?.unread) this.#firstUnread = first;
     // The list follows messages that nobody watches only until the first of
     // them reaches the top. The reader continues there.
-    if (!before || (isAtEnd && !this.#move)) void this.#moveTo(unread ? readSeq + 1n : undefined);
+    if (!before || (isAtEnd && !this.#move)) void this.#moveTo(first);
   }
 
   /** #announceNews tells a screen reader of messages that have just arrived. */
   #announceNews({ room, messages, last, complete }: MirroredRoom) {
-    const known = this.#announced;
-    if (known === undefined && !complete && !last) return;
-    this.#announced = room.lastSeq;
-    if (known === undefined || room.lastSeq <= known) return;
-    for (const m of new Set([...messages, last])) if (m && m.seq > known) void announce(this, m);
+    if (!complete && !last) return;
+    const known = (this.#announced ??= last?.seq ?? 0n);
+    if (!last || last.seq <= known) return;
+    this.#announced = last.seq;
+    // Imported messages are read from the start.
+    const read = isFollowed(room) ? room.readSeq : 0n;
+    for (const m of new Set([...messages, last])) if (m.seq > known && m.seq > read) void announce(this, m);
   }
 
   protected render() {
@@ -187,7 +202,7 @@ export class Timeline extends ChatElement {
     if (!r) return nothing;
     const { threadRoot, unread } = r.room;
     const isActive = (id: string) => id === this.#hovered || id === this.#focused;
-    const hasNews = unread > 0n && !this.#isOpening && !this.#scroller.isAtEnd;
+    const hasNews = unread > 0n && this.#distance !== "none";
     return html`<div class="scroll ${this.#isOpening ? "opening" : ""}" part="messages"
         tabindex="0" role="group" aria-label=${t(threadRoot ? "replies" : "messages")} @keydown=${this.#handleKey}>
         <div>
@@ -202,7 +217,7 @@ export class Timeline extends ChatElement {
         </div>
       </div>
       <button type="button" class="newest button ${hasNews ? "primary" : ""}" part="newest"
-        ?hidden=${!hasNews && !this.#isFar} @click=${this.#clickNewest}>${icon("down")}${
+        ?hidden=${!hasNews && this.#distance !== "long"} @click=${this.#goToEnd}>${icon("down")}${
           hasNews ? t("unreadCount", { count: unread, number: formatUnread(unread) }) : t("newestMessages")
         }</button>`;
   }
@@ -222,6 +237,8 @@ export class Timeline extends ChatElement {
     this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, () => this.#look());
     this.#scroller.hasEnd = r.current;
     this.#scroller.check();
+    // A row or a button that disappears must not take the focus with it.
+    if (this.#hadFocus && !this.matches(":focus-within")) view.focus({ preventScroll: true });
     clearTimeout(this.#lateTimer);
     if (r.outgoing.some((o) => !o.error)) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
   }
@@ -232,9 +249,10 @@ export class Timeline extends ChatElement {
     const view = this.querySelector(".scroll");
     if (!r || !view || this.#move || !this.isConnected) return;
     const below = view.scrollHeight - view.clientHeight - view.scrollTop;
-    const isFar = !r.current || below > view.clientHeight;
-    if (isFar !== this.#isFar) session.notify();
-    this.#isFar = isFar;
+    const distance = this.#scroller.isAtEnd ? "none" : r.current && below < view.clientHeight ? "short" : "long";
+    // An update within the callback of an observer would be reported as a loop.
+    if (distance !== this.#distance) session.notify();
+    this.#distance = distance;
     this.#markRead(r);
     if (this.#failure) return;
     if (!r.complete && view.scrollTop < loadDistance) void this.#load("loadEarlier");
@@ -261,14 +279,19 @@ export class Timeline extends ChatElement {
   async #load(method: "loadEarlier" | "loadLater") {
     if (this.#isLoading) return;
     this.#isLoading = true;
-    this.#failure = undefined;
+    this.#clearFailure();
     try {
       await session.mirror[method](this.key);
     } catch (error) {
-      this.#failure = { error, retry: () => (this.#load(method), this.requestUpdate()) };
+      this.#failure = { error, retry: () => this.#load(method) };
     }
     this.#isLoading = false;
     session.notify();
+  }
+
+  #clearFailure() {
+    if (this.#failure) session.notify();
+    this.#failure = undefined;
   }
 
   /** #activate gives the buttons to the row with the pointer or the focus. */
@@ -296,13 +319,13 @@ export class Timeline extends ChatElement {
       Escape: maySend(this.key) && composerOf(this),
     }[e.key];
     if (next) (next as HTMLElement).focus();
+    else if (e.key === "End") this.#goToEnd();
     else if (e.key === "Enter" && target === row) row.querySelector<HTMLElement>(".actions > :last-child")?.click();
     else return;
     e.preventDefault();
   }
 
-  #clickNewest() {
-    // The button disappears, and must not take the focus with it.
+  #goToEnd() {
     this.querySelector<HTMLElement>(".scroll")!.focus({ preventScroll: true });
     this.showNewest();
   }

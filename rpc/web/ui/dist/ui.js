@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-JLWRRWV6.js";
-export * from "./ui/index-IWJZNHC4.js";
+import "./ui/chunk-F2WWJYUT.js";
+export * from "./ui/index-K4CIOBMD.js";

@@ -57,7 +57,6 @@ export const en = {
   hideMessage: "Hide for me",
   invitedBy: "{name} invites you to this room.",
   join: "Join",
-  joinToRead: "Join this room to read its messages.",
   lastReply: "Last reply: {time}",
   logInToChat: "Log in to use the chat.",
   memberCount: { one: "{count} member", other: "{count} members" },

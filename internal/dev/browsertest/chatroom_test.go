@@ -1,0 +1,164 @@
+package browsertest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/client"
+)
+
+// TestRoom_States: the element follows its attributes, and says why it cannot
+// show a room.
+func TestRoom_States(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann, ben := s.newUser("ann"), s.newUser("ben")
+	order := s.newKeyRoom("Order 1", ann)
+	order.post(client.Draft{Text: "Order placed", Type: "order", Data: "{}"})
+	tab := ann.open(fmt.Sprintf(`<chat-room key=%q></chat-room>`, order.Key))
+	set := func(name, value string) { tab.run(`$("chat-room").setAttribute(%q, %q)`, name, value) }
+	tab.sees("header", "Order 1")
+	tab.sees(".row:has(.tag)", "Order placed")
+
+	// The host program creates this room after the page has asked for it.
+	later := admin.Room{Key: "order:" + randomName(), Title: "Order 2", Members: []string{ann.name}}
+	set("key", later.Key)
+	tab.sees(".vacant", "does not exist, or you are not a member")
+	_, err := s.node.Admin().EnsureRoom(t.Context(), later)
+	must(t, err)
+	tab.sees(".beginning", "Order 2")
+
+	set("room", "nonsense")
+	tab.sees(".vacant", "does not exist, or you are not a member")
+
+	private, err := ben.CreatePrivateRoom(t.Context(), "plans", ann.name)
+	must(t, err)
+	set("room", private.ID)
+	tab.sees(".vacant", "invites you")
+	tab.click("button", "Join")
+	tab.say("thanks")
+	tab.hasOnce("thanks")
+	must(t, ben.Ban(t.Context(), private.ID, ann.name))
+	tab.sees(".vacant", "does not exist, or you are not a member")
+
+	// The title of a public room cannot hide its name.
+	public, title := s.newRoom(ben, ann), "announcements"
+	_, err = ben.UpdateRoom(t.Context(), public.ID, client.RoomUpdate{DisplayName: &title})
+	must(t, err)
+	ben.send(public, "welcome")
+	set("room", public.ID)
+	tab.sees("header", public.Name)
+	tab.hasOnce("welcome")
+
+	// A framework may move the element.
+	tab.run(`document.body.prepend($("chat-room"))`)
+	tab.waitFor(`ui.session.mirror.get(%q).room.readSeq === %dn`, public.ID, ben.send(public, "moved"))
+
+	must(t, ann.Logout(t.Context()))
+	tab.sees("chat-room", "Log in")
+	tab.misses(".row", "")
+}
+
+// TestRoom_Messages: a user does everything with the messages of a room.
+func TestRoom_Messages(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	old := time.Now().AddDate(-2, 0, 0)
+	room.importMessages(&adminpb.ImportedMessage{Id: "1", Sender: ben.name, Text: "long ago", CreateTime: timestamppb.New(old)})
+	ben.setDisplayName("@ann " + strings.Repeat("W", 50))
+	tab := ann.openRoom(room)
+	tab.sees(".divider", fmt.Sprint(old.Year()))
+	tab.sees(".head", "ann WWW")
+	tab.misses(".head", "@ann")
+
+	plan := ben.send(room, "the **plan**")
+	tab.sees(".announcer", ben.name+": the plan")
+	tab.hover(".body", "the plan")
+	tab.click(".row:hover .actions [title=Reply]", "")
+	tab.say("I like it")
+	tab.sees(".row:not(.pending) .quote", "the plan")
+	must(t, ben.MarkRead(t.Context(), room.ID, plan+1))
+	tab.sees(".receipt", "Read by")
+	tab.expect(`$$(".announcer p").length`, "1")
+
+	_, err := ben.React(t.Context(), room.ID, plan, "❤")
+	must(t, err)
+	tab.click(".reactions [aria-pressed=false]", "❤️ 1")
+	tab.sees(".reactions [aria-pressed=true]", "❤️ 2")
+	tab.waitFor(`$(".reactions button").title.includes(%q)`, ben.name)
+	tab.openMenu("the plan", "Show reactions")
+	tab.sees("dialog", ann.name)
+	tab.press("Escape")
+	tab.openMenu("the plan", "❤️")
+	tab.sees(".reactions [aria-pressed=false]", "❤️ 1")
+
+	tab.openMenu("I like it", "Edit")
+	tab.say("I love it")
+	tab.sees(".row:has(.edited)", "I love it")
+	tab.openMenu("I love it", "Pin for everybody")
+	tab.sees(".row:has(.pinned)", "I love it")
+	tab.openMenu("I love it", "Delete for everybody")
+	tab.click("dialog button", "Delete")
+	tab.sees(".row.deleted", "Message deleted")
+	tab.openMenu("long ago", "Hide for me")
+	tab.misses(".row", "long ago")
+
+	// The focus stays in the list, and the keys move it.
+	tab.waitFor(`$focused().matches(".scroll")`)
+	tab.press("ArrowUp", "ArrowUp")
+	tab.sees(".row:focus", "the plan")
+	tab.press("Escape")
+	tab.waitFor(`$focused().matches("textarea")`)
+
+	tab.click("header button", "Notifications")
+	tab.click(".menu button", "Mute for an hour")
+	tab.waitFor(`ui.session.mirror.get(%q).room.notificationSettings?.muteEndTime`, room.ID)
+
+	tab.run(`const dataTransfer = new DataTransfer();
+	  dataTransfer.items.add(new File(["hello"], "notes.txt"));
+	  globalThis.drag = (type) => $(".row").dispatchEvent(new DragEvent(type, { dataTransfer, bubbles: true, cancelable: true }));
+	  drag("dragover")`)
+	tab.sees(".drop", "Drop files")
+	tab.run(`drag("drop")`)
+	tab.sees("chat-composer", "notes.txt")
+	tab.misses(".drop", "")
+}
+
+// TestRoom_Failures: a refused message stays, with its reason and with ways to
+// go on. So does history that cannot be loaded.
+func TestRoom_Failures(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	room.fill(150, ann)
+	tab := ben.openRoom(room)
+	tab.sees(".row", "message 120")
+	setSenders := func(role client.Role) {
+		t.Helper()
+		_, err := ann.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{Rules: &client.Rules{Send: role}})
+		must(t, err)
+	}
+	setSenders(client.RoleOwner)
+	tab.sees("textarea:disabled", "")
+	tab.run(`for (const text of ["one", "two", "three"]) ui.session.mirror.send(%q, { text })`, room.ID)
+	tab.waitFor(`$$(".row.failed").length === 3`)
+	tab.sees(".row.failed [role=alert]", "Not sent. ")
+	setSenders(client.RoleMember)
+	tab.click(".failed button", "Try again")
+	tab.hasOnce("one")
+	tab.click(".failed button", "Discard")
+	tab.misses(".row", "two")
+	tab.click(".failed button", "Edit")
+	tab.waitFor(`$("textarea").value === "three" && !$(".failed")`)
+
+	tab.run(`ui.session.mirror.loadEarlier = () => Promise.reject(new Error("no history")); $(".scroll").scrollTop = 0`)
+	tab.sees(".edge", "No history")
+	tab.run(`delete ui.session.mirror.loadEarlier`)
+	tab.click(".edge button", "Try again")
+	tab.sees(".row", "message 60")
+}
