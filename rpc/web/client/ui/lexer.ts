@@ -6,6 +6,7 @@ const maxCells = 1000;
 // For each sign of emphasis, marked may search the rest of the paragraph. This
 // many characters take some milliseconds.
 const maxSearched = 200_000;
+const maxSigns = 3000;
 
 const skip = () => undefined;
 const never = /(?!)/g;
@@ -17,6 +18,7 @@ const never = /(?!)/g;
  */
 export class ChatLexer {
   readonly #lexer: Lexer;
+  #signs = 0;
 
   constructor() {
     const tokenizer = new ChatTokenizer();
@@ -34,7 +36,9 @@ export class ChatLexer {
 
   /** inlines returns the tokens of the text of a block. */
   inlines(text: string): Token[] {
-    return /[*_~]/.test(text) ? this.#lexer.inlineTokens(text) : [{ type: "text", raw: text, text }];
+    const signs = text.match(/[*_~]/g)?.length ?? 0;
+    if ((this.#signs += signs) > maxSigns) throw new RangeError("too many signs");
+    return signs ? this.#lexer.inlineTokens(text) : [{ type: "text", raw: text, text }];
   }
 }
 

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-F2WWJYUT.js";
-export * from "./ui/index-K4CIOBMD.js";
+import "./ui/chunk-U7OMYJI6.js";
+export * from "./ui/index-YJIZIW75.js";
