@@ -95,7 +95,6 @@ func (s *shop) logIn(w http.ResponseWriter, r *http.Request) {
 // logOut removes the cookie. Like any JWT, its token is valid until it expires.
 func logOut(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: true})
-	w.Header().Set("Clear-Site-Data", `"storage"`) // the drafts of the chat
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 

@@ -1,4 +1,4 @@
-import { registerCard } from "/chat/ui.js";
+import { logout, registerCard } from "/chat/ui.js";
 
 // The chat finds its user by the cookie of the shop, so it needs no setup.
 registerCard("order", ({ id, item }) => {
@@ -8,3 +8,6 @@ registerCard("order", ({ id, item }) => {
   Object.assign(card.querySelector("a"), { href: `/orders/${id}`, textContent: `Order ${id} is placed` });
   return card;
 });
+
+// The next user of this browser must not find the drafts of the last one.
+document.querySelector("[action='/logout']").addEventListener("submit", logout);
