@@ -95,8 +95,8 @@ checkclient: client
 	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/ui/dist rpc/web/client/gen rpc/web/client/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
-SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -wait 5s -after 2500ms \
-	-js 'document.querySelector("\#kill").click()'
+SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \
+	-js "$$(cat internal/dev/browsertest/shot/picture.js)"
 picture:
 	$(SHOT) -out ../../../.github/page-light.webp
 	$(SHOT) -out ../../../.github/page-dark.webp -dark

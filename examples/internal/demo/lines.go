@@ -58,11 +58,11 @@ var lines = []line{
 	{
 		place: launch, sender: "bob",
 		text: "The shop announces it with this call. What if a server fails just then?\n\n" +
-			"```go\nnews := client.Draft{Text: \"2.0!\"}\nreturn shop.Send(ctx, all, news)\n```",
+			"```go\nd := client.Draft{Text: \"2.0!\"}\nreturn shop.Send(ctx, all, d)\n```",
 	},
 	{
 		place: launch, sender: "alice", replyTo: 4, reactions: []reaction{{"👀", "bob"}},
-		text: "Another one takes over, and the message arrives **exactly once**. Kill the leader and see.",
+		text: "Another one takes over, and it arrives **exactly once**. Try the red button.",
 	},
 	{place: launch, threadOf: 5, sender: "carol", text: "How long does that take?"},
 	{place: launch, threadOf: 5, sender: "alice", text: "About half a second. `Send` waits until then."},
