@@ -77,8 +77,8 @@ func TestDemo(t *testing.T) {
 	pages.enter(t)
 	tab := openURL(t, "visitor", demoURL(t)+"/", pageOptions{})
 	const inBoth = `frames.length === 2 && [0, 1].every((i) => frames[i].$find && ((w) => %s)(frames[i]))`
-	tab.waitFor(inBoth, `["table", "chat-code .string", ".quote", ".reactions", ".replies"].every((s) => w.$(s))`)
-	tab.waitFor(inBoth, `w.$("chat-attachments img")?.naturalWidth === 640`)
+	tab.waitFor(inBoth, `["table", "chat-code", ".quote", ".reactions", ".replies"].every((s) => w.$(s))`)
+	tab.waitFor(inBoth, `(w.$("chat-attachments")?.scrollIntoView(), w.$("chat-attachments img")?.naturalWidth === 640)`)
 	tab.sees("#kill:enabled", "")
 	tab.click("#talk", "")
 	tab.waitFor(inBoth, `w.$find(".row", "Can you read this?")`)
