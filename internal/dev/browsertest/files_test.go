@@ -166,15 +166,14 @@ func TestFiles_Avatar(t *testing.T) {
 	pages.enter(t)
 	tab := sharedSite(t).newUser("ann").open(`<chat-app></chat-app>`)
 	tab.waitFor(`ui.session.limits && ui.session.mirror?.profile(%q)`, tab.name) // They decide what the menu offers.
+	tab.chooseInAccount("Profile and privacy")
 	choose := func(file string) {
 		t.Helper()
 		tab.willChoose(file)
-		tab.click("[part=account]", "")
-		tab.click(".menu button", "Change picture")
+		tab.click("dialog button", "Choose a picture")
 	}
 	choose(`new File(["text"], "cat.png", { type: "image/png" })`)
 	tab.sees("dialog", "not a picture")
-	tab.press("Escape")
 	choose(`new File([await new OffscreenCanvas(900, 300).getContext("2d").canvas.convertToBlob()], "cat.png")`)
 	tab.waitFor(`$(".avatar img")?.naturalWidth === 256 && $(".avatar img").naturalHeight === 256`)
 }

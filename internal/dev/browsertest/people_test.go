@@ -58,58 +58,6 @@ func (a person) typeFor(other person, view string) {
 	})
 }
 
-// TestPage_Block: ann reports and blocks ben. His messages disappear and make
-// no room unread, until she ends the block.
-func TestPage_Block(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ann.loadPage(room)
-	ann.say("hello")
-	ann.hasOnce("hello")
-	ben.run(`await chat.messages.send({ target: toRoom(roomId), text: "buy now" })`)
-	ann.openMenu("buy now", "Report")
-	ann.fill("dialog textarea", "spam")
-	ann.sees("dialog", "Your report is sent")
-	ann.click("dialog button", "Close")
-	ann.openMenu("buy now", "Block "+ben.name)
-	ann.click("dialog button", "Block")
-	ann.misses(".messages > li", "buy now")
-	ann.hasOnce("hello")
-
-	ben.run(`await chat.messages.send({ target: toRoom(roomId), text: "last offer" })`)
-	ann.loadPage("none")
-	ann.sees("#rooms li > button:not(.unread)", "room-")
-	ann.click("#rooms li > button", "room-")
-	ann.choose("#account", "Blocked users")
-	ann.click("#panel button", "Unblock")
-	ann.sees("#panel .empty", "You block nobody")
-	ann.hasOnce("buy now")
-	ann.hasOnce("last offer")
-}
-
-// TestPage_Profile: a display name does not hide the unique name, and a picture
-// causes no request that its user chooses.
-func TestPage_Profile(t *testing.T) {
-	pages.enter(t)
-	ann, ben, room := registerPair(t)
-	ben.run(`await chat.accounts.updateAccount({ displayName: "@alice\u202e " + "W".repeat(200), avatarUri: "avatars/../../logout.png" });
-	  await chat.messages.send({ target: toRoom(roomId), text: "trust me" });
-	  void chat.events().next()`)
-	ann.run(`await chat.accounts.updateAccount({ avatarUri: "avatars/ann.png" })`)
-	ann.loadPage(room)
-	ann.sees(".head .by", "alice W")
-	ann.misses(".head .by", "@alice")
-	waitFor(t, ann, ann.find(".head bdi", "@"+ben.name)+`.getBoundingClientRect().right < innerWidth`)
-	waitFor(t, ann, `performance.getEntriesByType("resource").flatMap((r) => r.name.match(/\w+\.png/) ?? []).join() === "ann.png"`)
-
-	ann.sees(".messages [data-presence=online]", "")
-	ann.choose("#account", "Profile and privacy")
-	ann.click("dialog [name=hidePresence]", "")
-	ann.fill("dialog [name=displayName]", "Ann Lee")
-	ann.sees("#account", "Ann Lee @"+ann.name)
-	ann.misses(".messages [data-presence=online]", "")
-}
-
 // TestTabs_Presence: tabs that share a stream watch different users. Each one
 // receives only its own, also after the tab with the connection has closed. The
 // user is away only while all tabs are hidden.

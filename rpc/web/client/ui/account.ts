@@ -1,6 +1,6 @@
 import { AccountKind } from "chat-client";
 import type { ChatApp } from "./chatapp.ts";
-import { ask, onDemand, showError, type Field } from "./dialog.ts";
+import { ask, onDemand, type Field } from "./dialog.ts";
 import { t } from "./locale.ts";
 import { openMenu, separator } from "./menu.ts";
 import { session } from "./session.ts";
@@ -17,16 +17,11 @@ export function openAccountMenu(from: HTMLElement, app: ChatApp) {
   const { mirror, user, hasOwnLogin } = session;
   const account = mirror.profile(user);
   const hasPassword = hasOwnLogin && !!account && account.kind !== AccountKind.GUEST;
-  const mayChangePicture = account && !account.avatarFromHost;
   const privacy = (name: "editProfile" | "showBlocked" | "downloadData") => () =>
     onDemand(from, import("./privacy.ts"), (m) => m[name](from));
-  const removePicture = () =>
-    session.client.accounts.updateAccount({ avatarUri: "" }).catch((err) => showError(from, err));
   openMenu(from, [
     { label: t("menuSaved"), run: () => onDemand(from, import("./collection.ts"), (m) => m.showSaved(from)) },
     account && { label: t("menuProfile"), run: privacy("editProfile") },
-    mayChangePicture && session.limits?.storesFiles && { label: t("changePicture"), run: () => choosePicture(from) },
-    mayChangePicture && account.avatarUri && { label: t("removePicture"), run: removePicture },
     { label: t("menuBlocked"), run: privacy("showBlocked") },
     { label: t("menuDownload"), run: privacy("downloadData") },
     ...(app.menuItems?.() ?? []),
@@ -37,21 +32,6 @@ export function openAccountMenu(from: HTMLElement, app: ChatApp) {
       account && { label: t("deleteAccountItem"), run: () => deleteAccount(from, app, hasPassword), danger: true },
     hasOwnLogin && { label: t(needsWarning() ? "logOutItem" : "logOut"), run: () => confirmLogout(from, app) },
   ]);
-}
-
-function choosePicture(from: Element) {
-  const input = Object.assign(document.createElement("input"), { type: "file", accept: "image/*", hidden: true });
-  input.oncancel = () => input.remove();
-  input.onchange = () => {
-    const { client } = session;
-    const [file] = input.files!;
-    input.remove();
-    void onDemand(from, import("./photo.ts"), async (m) =>
-      client.accounts.updateAccount({ avatarUri: (await m.uploadAvatar(file)).uri }),
-    );
-  };
-  from.after(input); // Safari forgets an input that is not in the page
-  input.click();
 }
 
 const passwordField = (name: string, label: string, autocomplete = "current-password"): Field => ({

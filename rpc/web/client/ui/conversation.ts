@@ -143,7 +143,9 @@ export class Conversation extends ChatElement {
     const roomKey = roomOf(key);
     const thread = key === roomKey ? "" : key;
     if (changed.has("key") || changed.has("seq")) this.#jump = this.seq;
-    if (roomKey !== this.#roomKey || (thread && thread !== this.#threadKey)) void this.#panel?.close();
+    // The results of a search stay while the user visits one after the other.
+    const outdatesPanel = roomKey !== this.#roomKey && (!this.#jump || this.#panel?.content?.roomId);
+    if (outdatesPanel || (thread && thread !== this.#threadKey)) void this.#panel?.close();
     [this.#roomKey, this.#threadKey] = [roomKey, thread];
     if (this.isConnected && mirror.state !== "loading") this.#watch([roomKey, thread].filter(Boolean));
     const r = mirror.get(roomKey);

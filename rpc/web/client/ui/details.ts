@@ -10,7 +10,7 @@ import type { MenuItem } from "./menu.ts";
 import { openPanel, panelOf } from "./panel.ts";
 import { isolate, presenceText, renderName } from "./person.ts";
 import { blockItem } from "./privacy.ts";
-import { hasRoomList, isDirect, may, renderSign, shortTitle, title } from "./room.ts";
+import { hasRoomList, isDirect, may, renderSign, shortTitle, title, withRoomName } from "./room.ts";
 import { changeRules } from "./rules.ts";
 import { session } from "./session.ts";
 
@@ -73,6 +73,7 @@ class Details extends ChatElement {
   /** #actions returns what the user may do with a room. */
   #actions(room: Room): MenuItem[] {
     const isOwner = room.role === MemberRole.OWNER;
+    const block = blockItem(this, room.peer);
     const all: (MenuItem | false | undefined)[] = [
       may(room, "update") && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
       isOwner && { icon: "rules", label: t("rulesItem"), run: () => changeRules(this, room) },
@@ -82,9 +83,10 @@ class Details extends ChatElement {
           label: t(room.archived ? "restoreItem" : "archiveItem"),
           run: () => this.#archive(room),
         },
-      blockItem(this, room.peer),
+      block && { ...block, icon: "block" },
       // Only the host program could bring the user back to one of its rooms.
-      !isDirect(room) && !room.key && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
+      !isDirect(room) &&
+        !room.key && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
       isOwner && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },
     ];
     return all.filter((item) => !!item);
@@ -97,9 +99,11 @@ class Details extends ChatElement {
       { name: "topic", label: t("renameTopic"), value: room.topic, maxLength: 250 },
     ];
     ask(this, { title: t("renameTitle"), fields, action: t("save") }, ({ name, topic }) => {
+      const update = (names: object) =>
+        session.client.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== room.topic && { topic }) });
+      if (name === old) return update({});
       // The name of a room of the host program is its key, which cannot change.
-      const names = name === old ? {} : { displayName: name };
-      return session.client.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== room.topic && { topic }) });
+      return room.key ? update({ displayName: name }) : withRoomName(name, update);
     });
   }
 
@@ -116,13 +120,15 @@ class Details extends ChatElement {
   #leave(room: Room) {
     const text = html`${room.role === MemberRole.OWNER ? html`<p>${t("leaveAsOwner")}</p>` : nothing}
       <p>${t(room.kind === RoomKind.PRIVATE ? "leavePrivate" : "leavePublic")}</p>`;
-    const question = { title: t("leaveTitle", { name: isolate(title(room)) }), text, action: t("leaveAction"), danger: true };
+    const name = isolate(title(room));
+    const question = { title: t("leaveTitle", { name }), text, action: t("leaveAction"), danger: true };
     ask(this, question, this.#thenClose(() => session.client.rooms.leaveRoom({ roomId: room.id })));
   }
 
   #delete(room: Room) {
     const name = isolate(title(room));
-    const question = { title: t("deleteRoomTitle", { name }), text: t("deleteRoomText"), action: t("deleteRoomAction"), danger: true };
+    const text = t("deleteRoomText");
+    const question = { title: t("deleteRoomTitle", { name }), text, action: t("deleteRoomAction"), danger: true };
     ask(this, question, this.#thenClose(() => session.client.rooms.deleteRoom({ roomId: room.id })));
   }
 

@@ -1,6 +1,7 @@
 import { css, html, nothing, render } from "lit";
 import { adopt, frameOf } from "./element.ts";
 import { explain, loaded } from "./errors.ts";
+import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
 
 /** Field is an input of a dialog. */
@@ -47,8 +48,12 @@ const styles = css`
   .dialog .error { width: 100%; }
   .dialog .error:empty { position: absolute; }
   .dialog .field[readonly] { background: var(--side); color: var(--soft); }
+  .dialog .field { font-weight: 400; }
+  .dialog select { padding-inline-end: 34px; appearance: none; text-overflow: ellipsis; }
+  .dialog .select :is(select, svg) { grid-area: 2 / 1; }
+  .dialog .select svg { place-self: center end; margin-inline-end: 8px; color: var(--soft); pointer-events: none; }
   .dialog textarea { resize: vertical; }
-  .dialog label { display: grid; gap: 4px; font-weight: 500; }
+  .dialog label { display: grid; grid-template-columns: minmax(0, 1fr); gap: 4px; font-weight: 500; }
   .dialog .checkbox { grid-template-columns: auto 1fr; align-items: center; gap: 0 9px; font-weight: 400; }
   .dialog .checkbox input { order: -1; width: 17px; height: 17px; margin: 0; accent-color: var(--accent); }
   .dialog .checkbox small { grid-column: 2; }
@@ -149,7 +154,7 @@ function renderInput(field: Field) {
     case "select":
       return html`<select class="field" name=${name}>
         ${options.map(([v, label]) => html`<option value=${v} ?selected=${v === value}>${label}</option>`)}
-      </select>`;
+      </select>${icon("down")}`;
     default:
       return html`<input class="field" dir="auto" type=${type} name=${name} autocomplete=${autocomplete}
         maxlength=${maxLength} ?required=${required} ?readonly=${readOnly} .value=${value} />`;

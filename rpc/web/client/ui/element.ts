@@ -72,7 +72,7 @@ export abstract class PublicElement extends ChatElement {
 
   connectedCallback() {
     super.connectedCallback();
-    this.#languages.observe(document, { subtree: true, attributeFilter: ["lang"] });
+    this.#languages.observe(document, { subtree: true, attributeFilter: ["lang", "dir"] });
     this.#readLanguage();
   }
 
@@ -83,6 +83,7 @@ export abstract class PublicElement extends ChatElement {
 
   #readLanguage() {
     setLanguage(this.closest("[lang]")?.getAttribute("lang") || navigator.language);
+    this.requestUpdate(); // for the direction
   }
 
   protected render() {

@@ -29,21 +29,27 @@ const maxUnfiltered = 8;
 
 const pageSize = 50;
 
+/** The values of ListMembersRequest.role that together list all users. */
+const lists = [UNSPECIFIED, INVITED, BANNED];
+
 /**
  * readMembers reads the members of a room whose names match a pattern, then the
  * invited users, and then the banned users. A token begins with its list.
  */
 function readMembers(roomId: string, pattern: string): ReadPage<Member> {
-  const lists = [UNSPECIFIED, INVITED, BANNED];
   return async (token, o) => {
-    const list = Number(token.charAt(0));
-    const request = { roomId, role: lists[list], pattern, pageSize, pageToken: token.slice(1) };
-    const { members, nextPageToken } = await session.client.rooms.listMembers(request, o);
-    return [members, nextPageToken ? list + nextPageToken : list + 1 < lists.length ? String(list + 1) : ""];
+    const found: Member[] = [];
+    for (let list = Number(token.charAt(0)); list < lists.length; list++, token = "") {
+      const request = { roomId, role: lists[list], pattern, pageSize, pageToken: token.slice(1) };
+      const { members, nextPageToken } = await session.client.rooms.listMembers(request, o);
+      found.push(...members);
+      if (nextPageToken) return [found, list + nextPageToken];
+    }
+    return [found, ""];
   };
 }
 
-/** Members lists the users of a room, with the changes that the user may make. */
+/** Members lists the users of a room, and offers the allowed changes. */
 class Members extends ChatElement {
   static properties = { roomId: {}, back: { attribute: false } };
   declare roomId: string;
@@ -85,8 +91,10 @@ class Members extends ChatElement {
     const mayInvite = may(room, "invite") && !session.hostStartsConversations && !isGuest();
     const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
     return html`<header>
-        <h3>${t("membersCount", { count: room.members })}</h3>
-        ${mayInvite ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>` : nothing}
+        <h3>${t("memberCount", { count: room.members })}</h3>
+        ${mayInvite
+          ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>`
+          : nothing}
       </header>
       ${this.#hasFilter ? renderFilter(t("membersFind"), "", find) : nothing}
       <ul class="users">${repeat(members, (m, i) => m.name || i, (m) => this.#renderMember(room, m))}</ul>
@@ -147,12 +155,14 @@ class Members extends ChatElement {
 
   #transfer(user: string) {
     const title = t("transferTitle", { name: isolate(shortName(user)) });
-    ask(this, { title, text: t("transferText"), action: t("transferAction"), danger: true }, () => this.#setRole(user, OWNER));
+    const question = { title, text: t("transferText"), action: t("transferAction"), danger: true };
+    ask(this, question, () => this.#setRole(user, OWNER));
   }
 
   #invite() {
     const { roomId, back } = this;
-    openPanel(this, { title: t("inviteTitle"), body: html`<chat-invitees .roomId=${roomId}></chat-invitees>`, back, roomId });
+    const body = html`<chat-invitees .roomId=${roomId}></chat-invitees>`;
+    openPanel(this, { title: t("inviteTitle"), body, back, roomId });
   }
 }
 define("chat-members", Members);
@@ -176,12 +186,12 @@ class Invitees extends ChatElement {
   #find(pattern: string) {
     const { accounts, rooms } = session.client;
     const read: ReadPage<string> = async (pageToken, o) => {
-      const readRole = (role: MemberRole) => rooms.listMembers({ roomId: this.roomId, role, pattern, pageSize: 500 }, o);
-      const [page, ...lists] = await Promise.all([
+      const readRole = (role: MemberRole) => rooms.listMembers({ roomId: this.roomId, role, pattern, pageSize }, o);
+      const [page, ...known] = await Promise.all([
         accounts.listAccounts({ pattern, pageSize, pageToken }, o),
-        ...[UNSPECIFIED, INVITED, BANNED].map(readRole),
+        ...lists.map(readRole),
       ]);
-      this.#roles = new Map(lists.flatMap((list) => list.members.map((m) => [m.name, m.role])));
+      this.#roles = new Map(known.flatMap((list) => list.members.map((m) => [m.name, m.role])));
       return [page.accounts.map((a) => a.name), page.nextPageToken];
     };
     this.#pages.startAfterPause(pattern ? read : undefined);

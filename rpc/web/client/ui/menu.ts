@@ -73,8 +73,8 @@ export function openMenu(anchor: HTMLElement, items: MenuItems, top: unknown = n
 function findButton(all: HTMLElement[], { key, target, ctrlKey, metaKey }: KeyboardEvent) {
   const at = all.indexOf(target as HTMLElement);
   const ahead = all[at]?.matches(":dir(rtl)") ? -1 : 1;
-  const index = { ArrowDown: at + 1, ArrowUp: at - 1, ArrowRight: at + ahead, ArrowLeft: at - ahead, Home: 0, End: -1 }[key];
-  if (index !== undefined) return all.at(index % all.length);
+  const step = { ArrowDown: 1, ArrowUp: -1, ArrowRight: ahead, ArrowLeft: -ahead, Home: -at, End: -at - 1 }[key];
+  if (step !== undefined) return all.at((at + step) % all.length);
   if (key.length > 1 || ctrlKey || metaKey) return undefined;
   return [...all.slice(at + 1), ...all].find((b) => b.innerText.trim().toLowerCase().startsWith(key.toLowerCase()));
 }

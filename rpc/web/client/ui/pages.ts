@@ -26,7 +26,7 @@ export class Pages<T> implements ReactiveController {
   #error: unknown;
   #nextToken = "";
   #read?: ReadPage<T>;
-  #running = new AbortController();
+  #running?: AbortController;
   #timer?: ReturnType<typeof setTimeout>;
   #unsubscribe?: () => void;
   readonly #host: ChatElement;
@@ -41,32 +41,37 @@ export class Pages<T> implements ReactiveController {
 
   hostConnected() {
     this.#unsubscribe = session.mirror.subscribe((event) => {
-      // Many events in a row cause one call.
-      if (event && this.#isOutdatedBy(event.kind)) this.#timer ??= setTimeout(() => this.refresh(), refreshPauseMs);
+      if (event && !this.#timer && this.#isOutdatedBy(event.kind)) this.#refreshSoon();
     });
+    void this.refresh(); // the page may have moved the element
   }
 
   hostDisconnected() {
     this.#unsubscribe?.();
-    this.#stop();
+    this.#running?.abort();
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
   }
 
+  /** Whether the last page has been read. */
   get isComplete() {
     return this.#state === "loaded" && !this.#nextToken;
   }
 
-  /** start replaces the list. Without read, the list stays empty. */
+  /**
+   * start replaces the list. The old items stay until the first page arrives,
+   * so that nothing flickers. Without read, the list becomes empty.
+   */
   start(read?: ReadPage<T>) {
-    this.#read = read;
-    this.#state = "idle";
-    this.#nextToken = "";
-    this.items = [];
+    clearTimeout(this.#timer);
+    [this.#timer, this.#read, this.#state, this.#nextToken] = [undefined, read, "idle", ""];
+    if (!read) this.items = [];
     void this.#load("", minItems);
   }
 
   /** startAfterPause is start for a field in which the user may still type. */
   startAfterPause(read?: ReadPage<T>) {
-    this.#stop();
+    clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.start(read), typingPauseMs);
   }
 
@@ -75,9 +80,18 @@ export class Pages<T> implements ReactiveController {
     return this.#load("", Math.max(this.items.length, minItems), this.#state === "loaded");
   }
 
+  /** Many events in a row cause one call, which interrupts no other call. */
+  #refreshSoon() {
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (this.#running) this.#refreshSoon();
+      else void this.refresh();
+    }, refreshPauseMs);
+  }
+
   async #loadMore() {
     if (this.#state === "loading") return;
-    const count = this.#nextToken ? this.items.length : 0;
+    const count = this.items.length;
     await this.#load(this.#nextToken, minItems);
     await this.#host.updateComplete;
     // The button is gone after the last page, so the focus needs a new place.
@@ -85,36 +99,41 @@ export class Pages<T> implements ReactiveController {
     added.flatMap((item) => item.querySelector("button") ?? [])[0]?.focus({ preventScroll: true });
   }
 
+  /**
+   * #load reads at least count items from a token on. A quiet load changes the
+   * list only once, and only if it succeeds.
+   */
   async #load(token: string, count: number, isQuiet = false) {
-    const [read, signal, kept] = [this.#read, this.#stop(), token ? this.items : []];
+    this.#running?.abort();
+    this.#running = undefined;
     this.#host.requestUpdate();
+    const [read, kept] = [this.#read, token ? this.items : []];
     if (!read) return;
+    const { signal } = (this.#running = new AbortController());
     if (!isQuiet) this.#state = "loading";
     const found: T[] = [];
+    const show = () => ([this.items, this.#nextToken] = [[...kept, ...found], token]);
     try {
       do {
         const [items, next] = await read(token, { signal });
         signal.throwIfAborted();
         found.push(...items);
         token = next;
-        // A search can take long, so its first results delay at once.
-        if (!isQuiet || !token || found.length >= count) [this.items, this.#nextToken] = [[...kept, ...found], token];
+        // A search can take long, so its first results appear at once.
+        if (!isQuiet) show();
         this.#host.requestUpdate();
       } while (token && found.length < count);
+      show();
       this.#state = "loaded";
     } catch (err) {
-      if (signal.aborted || isQuiet) return;
-      [this.#state, this.#error] = ["failed", err];
+      if (signal.aborted) return;
+      if (!isQuiet) {
+        show();
+        [this.#state, this.#error] = ["failed", err];
+      }
     }
+    this.#running = undefined;
     this.#host.requestUpdate();
-  }
-
-  /** #stop ends the work in progress, and returns the signal for the next. */
-  #stop() {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#running.abort();
-    return (this.#running = new AbortController()).signal;
   }
 
   /**
@@ -146,7 +165,9 @@ export const renderEmpty = (sign: Icon, text: string) => html`<p class="empty">$
 /** renderUser returns a row for a list with the class "users". */
 export const renderUser = (user: string, note: string, end: unknown) =>
   html`<li part="user">
-    ${renderAvatar(user)}<span class="who">${renderName(user)} ${note ? html`<small>${note}</small>` : nothing}</span>${end}
+    ${renderAvatar(user)}
+    <span class="who">${renderName(user)} ${note ? html`<small>${note}</small>` : nothing}</span>
+    ${end}
   </li>`;
 
 /**
@@ -158,7 +179,8 @@ export function renderFilter(label: string, value: string, find: (text: string, 
   const onEvent = (e: Event) => {
     const isFinal = e.type === "submit";
     if (isFinal) e.preventDefault();
-    if (!(e as InputEvent).isComposing) find((e.currentTarget as Element).querySelector("input")!.value.trim(), isFinal);
+    const input = (e.currentTarget as Element).querySelector("input")!;
+    if (!(e as InputEvent).isComposing) find(input.value.trim(), isFinal);
   };
   return html`<form class="filter" @submit=${onEvent} @input=${onEvent} @compositionend=${onEvent}>
     ${icon("search")}
@@ -170,17 +192,25 @@ export function renderFilter(label: string, value: string, find: (text: string, 
 /** listStyles has the styles that the lists in the panel share. */
 export const listStyles = css`
   chat-panel .filter { position: relative; margin: 12px 16px 8px; }
-  chat-panel .filter svg { position: absolute; inset-block: 0; inset-inline-start: 10px; margin: auto; color: var(--soft); }
+  chat-panel .filter svg {
+    position: absolute; inset-block: 0; inset-inline-start: 10px; margin: auto; color: var(--soft);
+  }
   chat-panel .filter input { padding-inline-start: 36px; text-overflow: ellipsis; }
+  chat-panel .filter input::-webkit-search-cancel-button { display: none; }
+  @media (pointer: coarse) { chat-panel .filter input { font-size: max(1em, 16px); } } /* iOS zooms into smaller ones */
 
   chat-panel .list-end { display: grid; justify-items: center; gap: 10px; padding: 8px 24px 16px; text-align: center; }
   chat-panel .progress { color: var(--soft); animation: delay 0.6s steps(1, end); }
   @keyframes delay { from { opacity: 0; } }
-  chat-panel .empty { display: grid; justify-items: center; gap: 12px; margin-block: 32px; color: var(--soft); text-wrap: balance; }
+  chat-panel .empty {
+    display: grid; justify-items: center; gap: 12px; margin-block: 32px; color: var(--soft); text-wrap: balance;
+  }
   chat-panel .empty svg { width: 48px; height: 48px; padding: 12px; border-radius: 50%; background: var(--hover); }
 
   chat-panel .users { padding: 0 8px; }
-  chat-panel .users li { --size: 32px; display: flex; align-items: center; gap: 10px; min-height: 46px; padding: 3px 8px; }
+  chat-panel .users li {
+    --size: 32px; display: flex; align-items: center; gap: 10px; min-height: 46px; padding: 3px 8px;
+  }
   chat-panel .users .who { display: grid; grid-template-columns: minmax(0, 1fr); flex: 1; line-height: 1.3; }
   chat-panel .users small { color: var(--soft); font-size: 0.85em; }
   chat-panel .users .button { flex: none; padding: 4px 10px; font-size: 0.9em; }

@@ -33,7 +33,8 @@ export class Panel extends ChatElement {
       display: flex; align-items: center; gap: 4px; flex: none; height: 52px; padding: 0 10px;
       border-bottom: 1px solid var(--line);
     }
-    chat-panel > header h2 { flex: 1; padding: 0 6px; font-weight: 650; outline: none; }
+    chat-panel > header h2 { flex: 1; padding: 0 6px; font-weight: 650; }
+    chat-panel > header h2:focus { outline: none; }
     chat-panel > .body { position: relative; flex: 1; overflow: hidden auto; overscroll-behavior: contain; }
   `;
 

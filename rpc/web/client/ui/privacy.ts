@@ -1,4 +1,4 @@
-import { reason, type Message } from "chat-client";
+import { reason, type Message, type Privacy } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ask, showError, type Field } from "./dialog.ts";
@@ -20,7 +20,7 @@ export async function editProfile(from: Element) {
   const root = from.getRootNode();
   const { accounts } = session.client;
   const account = session.mirror.profile(session.user) ?? (await accounts.getOwnAccount({})).account!;
-  const checkbox = (name: "hidePresence" | "hideReadMarkers" | "refuseNewContacts", key: keyof Strings, hint: keyof Strings) => ({
+  const checkbox = (name: keyof Privacy, key: keyof Strings, hint: keyof Strings) => ({
     name,
     label: t(key),
     hint: t(hint),
@@ -40,7 +40,7 @@ export async function editProfile(from: Element) {
     checkbox("hideReadMarkers", "profileMarkers", "profileMarkersHint"),
     checkbox("refuseNewContacts", "profileContacts", "profileContactsHint"),
   ];
-  const text = account.avatarFromHost ? "" : html`<chat-own-avatar></chat-own-avatar>`;
+  const text = account.avatarFromHost || !session.limits?.storesFiles ? "" : html`<chat-own-avatar></chat-own-avatar>`;
   ask(root, { title: t("profileTitle"), text, fields, action: t("save") }, (values) => {
     // Another session may have changed the other fields in the meantime.
     const changed = fields.filter(({ name, value }) => values[name] !== value);
@@ -132,7 +132,8 @@ export function toggleBlock(from: Element, user: string) {
   if (session.mirror.blocked.includes(user))
     return void accounts.blockAccount({ user, remove: true }).catch((err) => showError(root, err));
   const name = isolate(shortName(user));
-  const question = { title: t("blockTitle", { name }), text: t("blockText", { name }), action: t("blockAction"), danger: true };
+  const text = t("blockText", { name });
+  const question = { title: t("blockTitle", { name }), text, action: t("blockAction"), danger: true };
   ask(root, question, () => accounts.blockAccount({ user }));
 }
 
@@ -141,7 +142,7 @@ export function blockItem(from: Element, user: string): MenuItem | undefined {
   if (!user || user === session.user) return undefined;
   const isBlocked = session.mirror.blocked.includes(user);
   const label = t(isBlocked ? "unblockItem" : "blockItem", { name: isolate(shortName(user)) });
-  return { icon: "block", label, danger: !isBlocked, run: () => toggleBlock(from, user) };
+  return { label, danger: !isBlocked, run: () => toggleBlock(from, user) };
 }
 
 /** showBlocked lists the blocked users in the panel. */

@@ -1,4 +1,4 @@
-import { timestampDate, type Event as ChatEvent, type Message, type Room, type TextRange } from "chat-client";
+import { threadKey, timestampDate, type Event as ChatEvent, type Message, type Room, type TextRange } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import "./attachments.ts";
@@ -8,7 +8,7 @@ import { formatDayAndTime, t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { listStyles, Pages } from "./pages.ts";
 import { isolate, renderAvatar, renderName, senderName } from "./person.ts";
-import { shortTitle } from "./room.ts";
+import { isDirect, renderTitle, shortTitle } from "./room.ts";
 import { session } from "./session.ts";
 
 /** Result is a message in a list, with the parts of its text to mark. */
@@ -20,8 +20,8 @@ export interface Result {
 /** An excerpt has this many characters, and this many before its first mark. */
 const [maxExcerpt, maxLead] = [240, 40];
 
-/** Unicode reserves these characters for the internal use of programs. */
-const [markStart, markEnd, markBounds] = ["\ufdd0", "\ufdd1", /[\ufdd0\ufdd1]/g];
+/** These characters are for private use, so no ordinary text has them. */
+const [markStart, markEnd, markBounds] = ["\u{10fffc}", "\u{10fffd}", /[\u{10fffc}\u{10fffd}]/gu];
 
 /** ResultList is a list of messages, each of which leads to its place. */
 export abstract class ResultList extends ChatElement {
@@ -43,13 +43,16 @@ export abstract class ResultList extends ChatElement {
       chat-panel .jump .by { display: flex; font-weight: 600; }
       chat-panel .jump small { display: flex; align-items: center; gap: 4px; color: var(--soft); font-size: 0.83em; }
       chat-panel .jump small svg { width: 14px; height: 14px; }
+      chat-panel .jump small .unique { font-size: inherit; }
       chat-panel .jump time { flex: none; }
       chat-panel .jump .ellipsis + time::before { content: "·" / ""; margin-inline-end: 4px; }
       chat-panel .excerpt {
         display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 4; overflow: hidden;
-        overflow-wrap: anywhere;
+        justify-self: start; max-width: 100%; overflow-wrap: anywhere; text-align: start;
       }
-      chat-panel .excerpt mark { border-radius: 3px; background: light-dark(#ffe58a, #6b5410); color: light-dark(#1d1e21, #fff); }
+      chat-panel .excerpt mark {
+        border-radius: 3px; background: light-dark(#ffe58a, #6b5410); color: light-dark(#1d1e21, #fff);
+      }
     `,
   ];
 
@@ -74,7 +77,7 @@ export abstract class ResultList extends ChatElement {
       const time = timestampDate(m.createTime!);
       return html`<li part="result">
         ${m.system ? html`<span class="avatar sign">${icon("bell")}</span>` : renderAvatar(m.sender)}
-        <button type="button" class="jump" @click=${() => this.navigate({ key: m.roomId, seq: m.seq })}>
+        <button type="button" class="jump" @click=${() => this.#jump(m)}>
           <span class="by">${m.system ? senderName(m) : renderName(m.sender)}</span>
           <small>
             ${m.roomId === here ? nothing : this.#renderPlace(m.roomId)}
@@ -90,13 +93,19 @@ export abstract class ResultList extends ChatElement {
     return html`<ul class="results">${repeat(this.pages.items, keyOf, renderResult)}</ul>`;
   }
 
+  /** With the key of a thread, the conversation needs no call to find it. */
+  #jump({ roomId, seq }: Message) {
+    const root = this.#findRoom(roomId)?.threadRoot;
+    this.navigate({ key: root ? threadKey(root) : roomId, seq });
+  }
+
   #renderPlace(roomId: string) {
     const place = this.#findRoom(roomId);
     const room = place?.threadRoot ? this.#findRoom(place.threadRoot.roomId) : place;
     if (!room) return nothing;
-    const name = isolate(shortTitle(room));
-    const text = place!.threadRoot ? t("placeThread", { name }) : room.peer ? t("placeDirect", { name }) : name;
-    return html`<span class="ellipsis">${text}</span>`;
+    const sign = place!.threadRoot ? html`${icon("thread")}<span class="spoken">${t("thread")}</span>` : nothing;
+    const name = isDirect(room) ? t("placeDirect", { name: isolate(shortTitle(room)) }) : renderTitle(room);
+    return html`${sign} <span class="ellipsis">${name}</span>`;
   }
 
   #findRoom(roomId: string): Room | undefined {
@@ -129,7 +138,8 @@ function excerpt(message: Message, ranges: TextRange[]): unknown[] {
   const all = [...plainText({ ...message, text: source.join("") })];
   const first = all.indexOf(markStart);
   const start = first > 2 * maxLead ? first - maxLead : 0;
-  const text = (start ? "…" : "") + all.slice(start, start + maxExcerpt).join("") + (all[start + maxExcerpt] ? "…" : "");
+  const end = start + maxExcerpt;
+  const text = (start ? "…" : "") + all.slice(start, end).join("") + (end < all.length ? "…" : "");
   const parts = text.split(markEnd).map((part) => {
     const [before, ...marked] = part.split(markStart);
     return marked.length ? html`${before}<mark>${marked.join("")}</mark>` : before;

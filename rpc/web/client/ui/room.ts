@@ -44,7 +44,7 @@ export function parentRoom(key: string): Room | undefined {
 
 /**
  * hasRoomList reports whether the user can move between rooms in the page of an
- * element. A lone chat-room offers nothing that leads to another room.
+ * element. A lone chat-room offers nothing that concerns other rooms.
  */
 export const hasRoomList = (e: Node) =>
   (e.getRootNode() as ShadowRoot).host?.localName === "chat-app" || !!document.querySelector("chat-room-list");

@@ -28,7 +28,8 @@ export function changeRules(from: Node, room: Room) {
     // in the fields.
     const save = async () =>
       rooms.updateRoom({ roomId: room.id, rules: { ...(await readRules()), ...changes, $typeName: undefined } });
-    const text = "retention" in changes && (await describeLoss((await readRules())?.retention, changes.retention as Duration));
+    const wanted = changes.retention as Duration;
+    const text = "retention" in changes && (await describeLoss((await readRules())?.retention, wanted));
     if (!text) return save();
     // The next dialog opens after this dialog has closed.
     setTimeout(() => ask(root, { title: t("rulesLossTitle"), text, action: t("rulesLossAction"), danger: true }, save));
@@ -46,7 +47,7 @@ function createFields(room: Room): Field[] {
     option(NOBODY, "rulesNobody"),
   ];
   const pauses = [option(0, "rulesOff"), ...[10, 30, minute, 5 * minute, hour].map(durationOption)];
-  const retentions = [option("", "rulesDefault"), option(0, "rulesForever"), ...[day, 7 * day, 30 * day].map(durationOption)];
+  const ages = [option("", "rulesDefault"), option(0, "rulesForever"), ...[day, 7 * day, 30 * day].map(durationOption)];
   const checkbox = (name: "hideHistory" | "guestsAllowed", key: keyof Strings) => ({
     name,
     label: t(key),
@@ -58,7 +59,7 @@ function createFields(room: Room): Field[] {
     select("threadReply", "rulesThreadReply", [option(0, "rulesSenders"), ...roles], rules.threadReply ?? 0),
     select("invite", "rulesInvite", roles, rules.invite || MEMBER),
     { ...select("slowMode", "rulesSlowMode", pauses, rules.slowMode?.seconds ?? 0), hint: t("rulesSlowModeHint") },
-    { ...select("retention", "rulesRetention", retentions, rules.retention?.seconds ?? ""), hint: t("rulesRetentionHint") },
+    { ...select("retention", "rulesRetention", ages, rules.retention?.seconds ?? ""), hint: t("rulesRetentionHint") },
     checkbox("hideHistory", "rulesHideHistory"),
     ...(room.kind === RoomKind.PUBLIC ? [checkbox("guestsAllowed", "rulesGuests")] : []),
   ];

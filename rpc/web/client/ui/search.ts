@@ -20,7 +20,8 @@ const lastWords = new WeakMap<object, string>(); // by mirror
  * room, or "". Without words, it repeats the last search.
  */
 export function showSearch(from: Element, roomId: string, words = lastWords.get(session.mirror) ?? "") {
-  openPanel(from, { title: t("searchTitle"), body: html`<chat-search .roomId=${roomId} .words=${words}></chat-search>` });
+  const body = html`<chat-search .roomId=${roomId} .words=${words}></chat-search>`;
+  openPanel(from, { title: t("searchMessages"), body });
 }
 
 /** Search finds messages while the user types. */
@@ -48,7 +49,7 @@ class Search extends ResultList {
 
   #find(words: string, isFinal: boolean) {
     lastWords.set(session.mirror, words);
-    // An element without a list of rooms could not show the other results.
+    // A lone room is about one matter, such as an order.
     const target = this.roomId && (this.#isOnlyHere || !hasRoomList(this)) ? toRoom(this.roomId) : undefined;
     const read: ReadPage<Result> = async (pageToken, o) => {
       const page = await session.client.messages.searchMessages({ words, target, pageSize, pageToken }, o);
@@ -66,13 +67,14 @@ class Search extends ResultList {
   protected render() {
     const room = hasRoomList(this) ? session.mirror.get(this.roomId)?.room : undefined;
     const { isComplete, items } = this.pages;
+    const empty = t(isComplete ? "searchEmpty" : "searchHint");
     return html`${renderFilter(t("searchWords"), this.words, (words, isFinal) => this.#find(words, isFinal))}
       ${room
         ? html`<label class="scope"><input type="checkbox" @change=${this.#setScope} />
             <span class="ellipsis">${t("searchOnlyIn", { name: isolate(shortTitle(room)) })}</span></label>`
         : nothing}
       ${this.renderResults(room && !this.#isOnlyHere ? "" : this.roomId)}
-      ${this.pages.renderEnd("search", t(isComplete ? "searchEmpty" : "searchHint"), t("searchCount", { count: items.length }))}`;
+      ${this.pages.renderEnd("search", empty, t("searchCount", { count: items.length }))}`;
   }
 }
 define("chat-search", Search);

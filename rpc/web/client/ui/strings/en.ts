@@ -243,7 +243,6 @@ export const en = {
   changePassword: "Change password",
   changePasswordAbout: "All your other sessions end.",
   changePasswordItem: "Change password…",
-  changePicture: "Change picture…",
   currentPassword: "Current password",
   deleteAccount: "Delete account",
   deleteAccountAbout:
@@ -261,7 +260,6 @@ export const en = {
   menuProfile: "Profile and privacy…",
   menuSaved: "Saved messages",
   newPassword: "New password",
-  removePicture: "Remove picture",
   renameSession: "Rename this session",
   renameSessionItem: "Rename…",
   sessionName: "Name",
@@ -274,8 +272,6 @@ export const en = {
 
   // Panels
   placeDirect: "Direct room with {name}",
-  placeThread: "Thread in {name}",
-  searchTitle: "Search messages",
   searchWords: "Words in a message",
   searchOnlyIn: "Only in {name}",
   searchHint: "The beginning of a word is enough. Quotes find a phrase.",
@@ -320,7 +316,6 @@ export const en = {
   deleteRoomAction: "Delete room",
 
   // Panels: members
-  membersCount: { one: "{count} member", other: "{count} members" },
   membersFind: "Find a member",
   membersEmpty: "No member has this name.",
   membersYou: "You",
