@@ -1,122 +1,227 @@
 package browsertest
 
 import (
+	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"strconv"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
+
+	"example.com/chat/rpc/client"
 )
 
-// axeVersion is the version of the npm package axe-core, which has the rules
-// for accessible pages.
-const axeVersion = "4.11.0"
+const richText = "# Plan\n**Bold**, _slanted_, ~~struck~~, `code` and [a link](https://example.com)\n\n> a quotation\n\n" +
+	"1. first\n2. second\n\n- [x] done\n- [ ] open\n\n| a | b |\n|---|---|\n| 1 | 2 |\n\n" +
+	"```go\n// a comment that is longer than the screen of a phone is wide\nfunc main() { println(\"hi\", 1) }\n```"
 
-// TestPage_Accessible: the page follows the rules of axe-core in all states and
-// in both color schemes.
-func TestPage_Accessible(t *testing.T) {
+// TestAccessible_Components: axe-core finds nothing in any state of the
+// components.
+func TestAccessible_Components(t *testing.T) {
 	pages.enter(t)
-	axe := installAxe(t)
-	alice, bob := openPair(t)
-	check := func(a person, state string) {
-		t.Helper()
-		a.checkAccessible(axe, state)
-	}
-	alice.say("@bob see https://example.com")
-	alice.openMenu("@bob see", "👍")
-	alice.sees(".messages .reactions", "👍 1")
-	alice.sees("#rooms [aria-current=true]", "room-")
-	check(alice, "messages")
-	alice.openMenu("@bob see", "Reply")
-	eval[any](t, alice, `(() => { const e = document.querySelector(".composer textarea"); e.value = "@"; e.dispatchEvent(new Event("input")); })()`)
-	alice.sees(".names li", "bob")
-	check(alice, "reply with names")
-	alice.click("[title='Search messages']", "")
-	alice.fill("#panel input", "see")
-	alice.sees("#panel mark", "see")
-	check(alice, "search")
-	alice.click("#title", "")
-	alice.sees("#panel li", "bob")
-	check(alice, "details")
-	alice.click("#account", "")
-	check(alice, "menu")
-	alice.click("#panel button", "Change rules")
-	check(alice, "dialog")
-	alice.click("dialog button", "Cancel")
+	ann, ben, room := newRichRoom(t)
+	for _, o := range []pageOptions{{}, {phone: true, dir: "rtl"}} {
+		// Landmarks and the first heading are the task of the host's page.
+		o.css = "main { flex: 1; min-width: 0 } main > chat-app { height: 100% } h1 { position: absolute; margin: 0; clip-path: inset(50%) }"
+		page := ann.open("<main><h1>Shop</h1>"+room.appTag()+"</main>", o)
+		// axe-core checks only the colors of what is in view.
+		page.setSize(eval[int64](t, page, `innerWidth`), 1500)
+		// Each run takes time, so it covers only the part that has changed.
+		check := func(part, content string) {
+			t.Helper()
+			page.sees(content, "")
+			page.checkPart(fmt.Sprintf("%s, phone %t", part, o.phone), part)
+		}
+		page.sees("chat-timeline .reactions", "")
+		page.sees("chat-timeline pre span", "func")
+		check("html", "chat-timeline .photo")
+		page.chooseForMessage("photo of", "Reply")
+		page.write("chat-composer textarea", "@"+ben.name[:2])
+		check("chat-composer", ".suggestions li")
+		page.press("Escape", "Escape", "Backspace", "Backspace", "Backspace")
+		page.focus("chat-timeline .row", "photo of")
+		page.press("Enter")
+		check(".menu", ".menu")
+		page.click(".menu [title='Other reaction']", "")
+		check("chat-emoji-picker", "chat-emoji-picker [role=option]")
+		page.press("Escape")
+		page.click("chat-timeline .photo", "")
+		check("chat-viewer", "chat-viewer .original")
+		page.press("Escape")
+		page.click("chat-timeline .replies", "")
+		check(".pane.thread", ".thread .row + .row")
+		page.click("[aria-label='Close thread']", "")
 
-	alice.setSize(1440, 900)
-	bob.openMenu("@bob see", "Reply in thread")
-	bob.fill("#thread textarea", "seen")
-	alice.sees(".replies", "1 new")
-	alice.choose("[title=Notifications]", "Mute for an hour")
-	alice.sees("#rooms .muted", "")
-	alice.click("[title=Notifications]", "")
-	check(alice, "unread thread and notification settings")
-	alice.click(".menu button", "Unmute")
-	alice.click(".replies", "")
-	alice.sees(".receipt", "Read by bob")
-	bob.typeFor(alice, "#thread")
-	check(alice, "thread, receipt and typing")
-	alice.usePhone()
-	check(alice, "thread on a phone")
-
-	ann := register(t, "ann")
-	ann.run(`await chat.accounts.updateAccount({ displayName: "Ann" })`)
-	ann.loadPage(eval[string](t, ann, `chat.rooms.openDirectRoom({ name: "bob" }).then((r) => r.room.id)`))
-	for _, item := range []string{"Sessions", "Profile and privacy"} {
-		ann.choose("#account", item)
-		ann.sees("#panel li", "")
-		check(ann, item)
+		page.click("[aria-label='Search messages']", "")
+		page.fill("chat-search .filter input", "photo")
+		check("chat-panel", "chat-search mark")
+		page.press("Escape")
+		page.click("button.title", "")
+		check("chat-panel", "chat-members li")
+		page.click("chat-details button", "Change rules")
+		check("dialog", "dialog")
+		page.press("Escape", "Escape")
+		if o.phone {
+			page.click("chat-conversation [aria-label=Back]", "")
+			check("html", "chat-rooms .count")
+		}
 	}
 
-	p := newProfile(t)
-	visitor := person{p.openTab(t, "/me/"), t, "visitor"}
-	visitor.sees("#login", "Log in")
-	check(visitor, "log in")
-	demo := person{p.openTab(t, "/"), t, "demo"}
-	demo.sees("#nodes li", "")
-	check(demo, "demo")
+	visitor := room.site.open("<main><h1>Shop</h1><chat-app></chat-app></main>")
+	visitor.sees("chat-login", "")
+	visitor.checkAccessible("login")
 }
 
-// checkAccessible runs the script of installAxe in both color schemes. state
-// names the state of the page in errors.
-func (a person) checkAccessible(axe, state string) {
+// newRichRoom returns a room with each kind of content. ann also has an unread
+// room and an invitation.
+func newRichRoom(t *testing.T) (ann, ben testUser, room testRoom) {
+	t.Helper()
+	ann, ben, room = newPair(t)
+	ben.setDisplayName("Ben Okafor")
+	to := client.ToRoom(room.ID)
+	first := ann.send(room, richText)
+	room.post(client.Draft{Type: "order", Text: "Order placed", Data: "{}"})
+	root := ben.sendDraft(to, client.Draft{
+		Text: "A photo of it, @" + ann.name, Mentions: []string{ann.name}, ReplyTo: first,
+		Attachments: []client.Attachment{
+			ben.upload("it.png", "image/png", noisePNG(t, 60, 40)), ben.upload("plan.pdf", "application/pdf", []byte("%PDF")),
+		},
+	})
+	ben.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: "And a reply"})
+	ben.sendDraft(client.ToUser(ann.name), client.Draft{Text: "Are you there?"})
+	_, err := ann.React(t.Context(), room.ID, root, "👍")
+	must(t, err)
+	must(t, ben.Invite(t.Context(), room.site.newRoom(ben).ID, ann.name))
+	return ann, ben, room
+}
+
+// TestAccessible_Demo: axe-core finds nothing in the pages of the demo.
+func TestAccessible_Demo(t *testing.T) {
+	pages.enter(t)
+	page := openURL(t, "alice", demoURL(t)+"/me/?as=alice", pageOptions{})
+	page.sees("chat-composer textarea", "")
+	page.checkAccessible("page")
+	page.navigate(demoURL(t) + "/")
+	page.sees("#nodes li", "")
+	page.checkAccessible("demo")
+}
+
+// TestAccessible_Keyboard: a user without a mouse opens a room, sends, reacts,
+// replies in a thread, searches and changes the topic. The focus is always
+// visible, and returns after each menu, dialog and panel.
+func TestAccessible_Keyboard(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.send(room, "Lunch on Friday?")
+	other := room.site.newRoom(ann)
+	page := ann.open(other.appTag())
+	isAt := func(selector, text string) string {
+		return fmt.Sprintf(`$focused() === %s`, page.find(selector, text))
+	}
+	expectFocus := func(selector, text string) { t.Helper(); waitFor(t, page, isAt(selector, text)) }
+	// reach presses a key until the focus is on an element.
+	reach := func(key, selector, text string) {
+		t.Helper()
+		page.sees(selector, text)
+		for n := 0; !eval[bool](t, page, isAt(selector, text)); n++ {
+			if n == 30 {
+				t.Fatalf("%s does not lead to %s with %q", key, selector, text)
+			}
+			page.press(key)
+			page.waitFor(`$focused().checkVisibility({ opacityProperty: true, visibilityProperty: true })`)
+		}
+	}
+	page.sees("button.title", other.Name)
+	reach("Tab", "chat-rooms input", "")
+	reach("ArrowDown", "chat-rooms .entry", room.Name)
+	page.press("Enter")
+	page.sees("chat-timeline .row", "Lunch")
+	reach("Tab", "chat-composer textarea", "")
+	page.typeText("Yes\n")
+	page.sees("chat-timeline .row", "Yes")
+	ben.send(room, "Good")
+	page.sees("[role=log]", "Good")
+
+	reach("Shift+Tab", "chat-timeline .scroll", "")
+	reach("ArrowUp", "chat-timeline .row", "Lunch")
+	page.press("Enter")
+	expectFocus(".menu button", "👍")
+	page.press("Enter")
+	page.sees("chat-timeline .reactions", "👍")
+	expectFocus(".row:focus-within [aria-label=More]", "")
+	page.press("Enter")
+	expectFocus(".menu button", "👍")
+	reach("r", ".menu button", "Reply in thread")
+	page.press("Enter")
+	expectFocus(".thread textarea", "")
+	page.typeText("Pizza\n")
+	page.sees(".thread .row", "Pizza")
+	page.press("Escape")
+	expectFocus(".room textarea", "")
+
+	reach("Shift+Tab", "[aria-label=Notifications]", "")
+	page.press("Enter")
+	page.sees(".menu", "")
+	page.press("End", "Escape")
+	expectFocus("[aria-label=Notifications]", "")
+	page.press("Shift+Tab", "Enter")
+	expectFocus("chat-search input", "")
+	page.typeText("lunch\n")
+	reach("Tab", "chat-search .jump", "Lunch")
+	page.press("Enter")
+	expectFocus("chat-timeline .row", "Lunch")
+
+	reach("Shift+Tab", "button.title", "")
+	page.press("Enter")
+	expectFocus("chat-panel h2", "Details")
+	reach("Tab", "chat-details button", "Change name and topic")
+	page.press("Enter")
+	expectFocus("dialog [name=name]", "")
+	page.press("Tab")
+	page.typeText("Food\n")
+	page.sees("chat-details .topic", "Food")
+	expectFocus("chat-details button", "Change name and topic")
+	page.press("Escape")
+	expectFocus("button.title", "")
+}
+
+// checkAccessible runs axe-core in both color schemes. state names the state of
+// the page in errors.
+func (a person) checkAccessible(state string) {
+	a.t.Helper()
+	a.checkPart(state, "html")
+}
+
+// checkPart is checkAccessible for the first element that matches a selector.
+func (a person) checkPart(state, selector string) {
 	t := a.t
 	t.Helper()
 	if !eval[bool](t, a, `"axe" in window`) {
-		eval[any](t, a, axe+"; 0")
-	}
-	for _, scheme := range []string{"light", "dark"} {
-		media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}
-		if _, err := chromedp.Call(a, emulation.SetEmulatedMedia, media); err != nil {
-			t.Fatal(err)
+		script, err := os.ReadFile("../../../rpc/web/client/node_modules/axe-core/axe.min.js")
+		if err != nil && os.Getenv("CHAT_BROWSER") != "required" {
+			t.Skip("no axe-core; install it with: make client")
 		}
+		must(t, err)
+		eval[any](t, a, string(script)+"; 0")
+	}
+	for _, run := range []struct{ scheme, options string }{
+		// The scheme changes only colors, so the other rules need only one run.
+		{"dark", `runOnly: ["color-contrast", "link-in-text-block"]`},
 		// Frames are focusable, but axe-core does not know that a region with
-		// frames is.
-		for _, violation := range eval[[]string](t, a, `axe.run({ iframes: false, rules: { "scrollable-region-focusable": { enabled: `+strconv.FormatBool(state != "demo")+` } } })
-			  .then((r) => r.violations.flatMap((v) => v.nodes.map((n) => v.id + ": " + n.target + ": " + (n.any[0]?.message ?? v.help))))`) {
-			t.Errorf("%s, %s: %s", state, scheme, violation)
+		// frames is. The rule for the size of targets is off by default.
+		{"light", `rules: { "scrollable-region-focusable": { enabled: !$("iframe") }, "target-size": { enabled: true } }`},
+	} {
+		call(a, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
+			{Name: "prefers-color-scheme", Value: run.scheme},
+			{Name: "prefers-reduced-motion", Value: "reduce"}, // no color is in transition
+		}})
+		// Without ignorePseudo, axe-core skips the text beside a decoration.
+		js := fmt.Sprintf(`axe.run($(%q), {
+		    iframes: false, preload: false, resultTypes: ["violations"],
+		    checks: { "color-contrast": { options: { ignorePseudo: true } } }, %s,
+		  }).then((r) => r.violations.flatMap((v) => v.nodes.map((n) => v.id + ": " + n.target + ": " + n.failureSummary)))`,
+			selector, run.options)
+		for _, violation := range eval[[]string](t, a, js) {
+			t.Errorf("%s, %s: %s", state, run.scheme, violation)
 		}
 	}
-}
-
-// installAxe returns the script of axe-core.
-func installAxe(t *testing.T) string {
-	t.Helper()
-	npm, err := exec.LookPath("npm")
-	if err != nil && os.Getenv("CHAT_BROWSER") != "required" {
-		t.Skip("no npm, which installs axe-core")
-	}
-	dir := t.TempDir()
-	if out, err := exec.Command(npm, "install", "--prefix", dir, "--ignore-scripts", "--no-audit", "--no-fund", "axe-core@"+axeVersion).CombinedOutput(); err != nil {
-		t.Fatalf("install axe-core: %v\n%s", err, out)
-	}
-	script, err := os.ReadFile(filepath.Join(dir, "node_modules", "axe-core", "axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(script)
 }

@@ -12,7 +12,6 @@ import (
 type adminTest struct {
 	cluster
 	t         *testing.T
-	axe       string
 	olga, ben person
 	page      person // the page for operators, with the session of olga
 }
@@ -23,7 +22,7 @@ func TestAdmin(t *testing.T) {
 	waits.enter(t)
 	p := newProfile(t)
 	c := startCluster(t)
-	a := adminTest{cluster: c, t: t, axe: installAxe(t), olga: c.register(t, p, "olga"), ben: c.register(t, p, "ben")}
+	a := adminTest{cluster: c, t: t, olga: c.register(t, p, "olga"), ben: c.register(t, p, "ben")}
 	c.makeOperator(a.olga)
 	a.ben.run(`globalThis.roomId = (await chat.rooms.createRoom({ name: "lobby", topic: "Questions and news" })).room.id`)
 	a.olga.run(`globalThis.roomId = (await chat.rooms.joinRoom({ room: { case: "name", value: "lobby" } })).room.id`)
@@ -54,7 +53,7 @@ func (a adminTest) testReports() {
 	a.olga.run(`await chat.messages.reportMessage({ roomId, seq: 2n, reason: %q })`, hostile)
 	a.page.click("nav a", "Reports")
 	a.page.sees(".reported", "<img src=x onerror=alert(1)> https://evil.example [U+202E]gnp.exe")
-	a.page.checkAccessible(a.axe, "reports")
+	a.page.checkAccessible("reports")
 	a.page.click("summary", "")
 	a.page.sees("details blockquote", "hello")
 	a.page.usePhone()
@@ -104,7 +103,7 @@ func (a adminTest) testAccounts() {
 	a.act("carl", "Disable account")
 	a.page.click("nav a", "Accounts")
 	a.page.sees(".tag", "disabled")
-	a.page.checkAccessible(a.axe, "accounts")
+	a.page.checkAccessible("accounts")
 	const login = `new Client().login("carl", "second password").then((account) => account.name, reason)`
 	a.olga.expect(login, "ACCOUNT_DISABLED")
 	a.act("carl", "Enable account")
@@ -140,7 +139,7 @@ func (a adminTest) testRetention() {
 	a.page.sees(".value", "60 days")
 	a.changeSetting("Largest file", "unit", "1048576", "amount", "2048")
 	a.page.sees(".value", "2 GiB")
-	a.page.checkAccessible(a.axe, "settings")
+	a.page.checkAccessible("settings")
 }
 
 func (a adminTest) testGuest() {
@@ -253,7 +252,7 @@ func (a adminTest) testCluster() {
 		return eval[bool](a.t, a.page, a.page.find(".health", "no leader")+" !== undefined")
 	})
 	a.page.sees(".tag", "critical")
-	a.page.checkAccessible(a.axe, "cluster")
+	a.page.checkAccessible("cluster")
 }
 
 // act selects an item in the menu of a row, and submits its dialog.

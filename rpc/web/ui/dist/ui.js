@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-U7OMYJI6.js";
-export * from "./ui/index-YJIZIW75.js";
+import "./ui/chunk-EZMR2PPV.js";
+export * from "./ui/index-FHRPZ4FW.js";

@@ -1,1 +1,0 @@
-import{L as f,g as a,h as b,i as c,j as d,k as e,sa as g,ta as h,ua as i,va as j}from"./chunk-U7OMYJI6.js";export{g as ChatApp,h as ChatRoom,i as ChatRoomList,j as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
