@@ -150,9 +150,9 @@ export class Finder extends ChatElement {
       ${error ? html`<p class="error" role="alert">${error}</p>` : nothing}
       <ul>
         ${results}
+        ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
         ${text ? renderOffer("search", t("findMessages", values), searchMessages) : nothing}
         ${error && !found ? renderOffer("down", t("retry"), () => this.#load()) : nothing}
-        ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
         ${text && mirror.hasMoreRooms ? renderOffer("down", t("findOlderRooms"), loadRooms) : nothing}
         ${text && mayStart() ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
       </ul>`;

@@ -66,7 +66,8 @@ export class Login extends ChatElement {
         : nothing}
       ${registrationClosed
         ? html`<small class="other">${t("registrationClosed")}</small>`
-        : html`<button type="button" class="other" @click=${toggle}>${t(isNew ? "toLogin" : "toRegistration")}</button>`}
+        : html`<button type="button" class="other" @click=${toggle}
+            >${t(isNew ? "toLogin" : "toRegistration")}</button>`}
     </form>`;
   }
 

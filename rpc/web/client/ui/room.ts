@@ -65,7 +65,8 @@ const defaultRoles = {
  */
 export function may(room: Room, action: keyof typeof defaultRoles | "threadReply"): boolean {
   if (isDirect(room)) return room.peer !== "" && ["send", "threadReply", "react", "pin"].includes(action);
-  if (action === "threadReply") return room.rules?.threadReply ? room.role >= room.rules.threadReply : may(room, "send");
+  if (action === "threadReply")
+    return room.rules?.threadReply ? room.role >= room.rules.threadReply : may(room, "send");
   return room.role >= (room.rules?.[action] || defaultRoles[action]);
 }
 

@@ -64,7 +64,9 @@ export class RoomList extends ChatElement {
     chat-rooms .find { position: relative; display: flex; align-items: center; gap: 4px; padding: 0 10px 8px; }
     chat-rooms .find > svg { position: absolute; inset-inline-start: 20px; width: 16px; color: var(--soft); }
     chat-rooms .find input { padding-block: 6px; padding-inline-start: 33px; }
-    chat-rooms nav { position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; container: list / inline-size; }
+    chat-rooms nav {
+      position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; container: list / inline-size;
+    }
     chat-rooms .heading {
       display: flex; justify-content: space-between; padding: 12px 8px 4px;
       color: var(--soft); font-size: 0.8em; font-weight: 600;
@@ -76,7 +78,9 @@ export class RoomList extends ChatElement {
     }
     chat-rooms button.entry:hover { --behind: var(--hover); background: var(--hover); }
     chat-rooms button.entry[aria-current] { --behind: var(--tint); background: var(--tint); }
-    chat-rooms .entry .sign { border-radius: var(--radius); background: color-mix(in srgb, var(--ink) 7%, transparent); }
+    chat-rooms .entry .sign {
+      border-radius: var(--radius); background: color-mix(in srgb, var(--ink) 7%, transparent);
+    }
     chat-rooms .entry[aria-current] .sign { background: var(--paper); color: var(--accent); }
     chat-rooms .lines { display: grid; flex: 1; gap: 1px; min-width: 0; }
     chat-rooms .line { display: flex; align-items: center; gap: 6px; min-width: 0; }
@@ -90,7 +94,7 @@ export class RoomList extends ChatElement {
     chat-rooms .preview { color: var(--soft); font-size: 0.87em; }
     chat-rooms .unread .preview { color: var(--ink); }
     chat-rooms time { color: var(--soft); font-size: 0.75em; white-space: nowrap; }
-    @container list (width < 330px) { chat-rooms .line:has(.unique) time { display: none; } }
+    @container list (width < 330px) { chat-rooms time { display: none; } }
     chat-rooms .count {
       flex: none; min-width: 1.55em; padding: 0 0.45em; border-radius: 1em; font-size: 0.77em; font-weight: 650;
       line-height: 1.55; text-align: center; background: color-mix(in srgb, var(--ink) 13%, transparent);
@@ -257,7 +261,10 @@ export class RoomList extends ChatElement {
   #renderInvitation(room: Room) {
     const { rooms } = session.client;
     const fail = (err: unknown) => showError(this, err);
-    const decline = () => rooms.leaveRoom({ roomId: room.id }).catch(fail);
+    const decline = () => {
+      this.focusEntry(this.key); // the button is about to disappear
+      rooms.leaveRoom({ roomId: room.id }).catch(fail);
+    };
     const join = () =>
       rooms.joinRoom({ room: { case: "roomId", value: room.id } }).then(() => this.navigate({ key: room.id }), fail);
     const inviter = room.inviter ? t("invitesYou", { name: isolate(shortName(room.inviter)) }) : t("invitedByNobody");

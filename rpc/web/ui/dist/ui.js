@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-EZMR2PPV.js";
-export * from "./ui/index-FHRPZ4FW.js";
+import "./ui/chunk-EAB6PXKU.js";
+export * from "./ui/index-FQM7ZWN7.js";
