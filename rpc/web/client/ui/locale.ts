@@ -12,7 +12,11 @@ export type Text = string | (Partial<Record<Intl.LDMLPluralRule, string>> & { ot
 export type Strings = Record<keyof typeof en, Text>;
 
 /** The tables that come with the elements, by language. */
-const builtIn: Record<string, () => Promise<{ default: Strings }>> = {};
+const builtIn: Record<string, () => Promise<{ default: Partial<Strings> }>> = {
+  ar: () => import("./strings/ar.ts"),
+  de: () => import("./strings/de.ts"),
+  ja: () => import("./strings/ja.ts"),
+};
 
 const added = new Map<string, Partial<Strings>>();
 const rightToLeft = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/;

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-EAB6PXKU.js";
-export * from "./ui/index-FQM7ZWN7.js";
+import "./ui/chunk-35TZRCPD.js";
+export * from "./ui/index-5KQWFJH5.js";
