@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-35TZRCPD.js";
-export * from "./ui/index-5KQWFJH5.js";
+import "./ui/chunk-4PK5QHEC.js";
+export * from "./ui/index-WUAKAHHO.js";

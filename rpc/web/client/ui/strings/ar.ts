@@ -305,7 +305,6 @@ export default {
   changePassword: "تغيير كلمة المرور",
   changePasswordAbout: "ستنتهي كل جلساتك الأخرى.",
   changePasswordItem: "تغيير كلمة المرور…",
-  changePicture: "تغيير الصورة…",
   currentPassword: "كلمة المرور الحالية",
   deleteAccount: "حذف الحساب",
   deleteAccountAbout: "يمكن للآخرين استخدام اسمك بعد 30 يومًا. تبقى رسائلك دون اسمك. لا يمكن التراجع عن ذلك.",
@@ -322,7 +321,6 @@ export default {
   menuProfile: "الملف الشخصي والخصوصية…",
   menuSaved: "الرسائل المحفوظة",
   newPassword: "كلمة المرور الجديدة",
-  removePicture: "إزالة الصورة",
   renameSession: "إعادة تسمية هذه الجلسة",
   renameSessionItem: "إعادة تسمية…",
   sessionName: "الاسم",
@@ -335,8 +333,6 @@ export default {
 
   // Panels
   placeDirect: "محادثة مباشرة مع {name}",
-  placeThread: "سلسلة ردود في {name}",
-  searchTitle: "البحث في الرسائل",
   searchWords: "كلمات في رسالة",
   searchOnlyIn: "في {name} فقط",
   searchHint: "تكفي بداية الكلمة. استخدم علامتي الاقتباس للبحث عن عبارة.",
@@ -388,14 +384,6 @@ export default {
   deleteRoomAction: "حذف الغرفة",
 
   // Panels: members
-  membersCount: {
-    zero: "لا أعضاء",
-    one: "عضو واحد",
-    two: "عضوان",
-    few: "{count} أعضاء",
-    many: "{count} عضوًا",
-    other: "{count} عضو",
-  },
   membersFind: "البحث عن عضو",
   membersEmpty: "لا يوجد عضو بهذا الاسم.",
   membersYou: "أنت",

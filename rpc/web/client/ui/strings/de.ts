@@ -245,7 +245,6 @@ export default {
   changePassword: "Passwort ändern",
   changePasswordAbout: "Alle Ihre anderen Sitzungen werden beendet.",
   changePasswordItem: "Passwort ändern…",
-  changePicture: "Bild ändern…",
   currentPassword: "Aktuelles Passwort",
   deleteAccount: "Konto löschen",
   deleteAccountAbout:
@@ -264,7 +263,6 @@ export default {
   menuProfile: "Profil und Privatsphäre…",
   menuSaved: "Gespeicherte Nachrichten",
   newPassword: "Neues Passwort",
-  removePicture: "Bild entfernen",
   renameSession: "Diese Sitzung umbenennen",
   renameSessionItem: "Umbenennen…",
   sessionName: "Name",
@@ -277,8 +275,6 @@ export default {
 
   // Panels
   placeDirect: "Direktnachrichten mit {name}",
-  placeThread: "Thread in {name}",
-  searchTitle: "Nachrichten durchsuchen",
   searchWords: "Wörter in einer Nachricht",
   searchOnlyIn: "Nur in {name}",
   searchHint: "Der Anfang eines Worts genügt. Anführungszeichen finden eine Wortfolge.",
@@ -323,7 +319,6 @@ export default {
   deleteRoomAction: "Raum löschen",
 
   // Panels: members
-  membersCount: { one: "{count} Mitglied", other: "{count} Mitglieder" },
   membersFind: "Mitglied suchen",
   membersEmpty: "Kein Mitglied hat diesen Namen.",
   membersYou: "Sie",

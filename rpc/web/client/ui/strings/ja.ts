@@ -241,7 +241,6 @@ export default {
   changePassword: "パスワードを変更",
   changePasswordAbout: "他のセッションはすべて終了します。",
   changePasswordItem: "パスワードを変更…",
-  changePicture: "画像を変更…",
   currentPassword: "現在のパスワード",
   deleteAccount: "アカウントを削除",
   deleteAccountAbout: "30日後には他の人があなたのユーザー名を使えるようになります。メッセージは名前なしで残ります。この操作は取り消せません。",
@@ -258,7 +257,6 @@ export default {
   menuProfile: "プロフィールとプライバシー…",
   menuSaved: "保存したメッセージ",
   newPassword: "新しいパスワード",
-  removePicture: "画像を削除",
   renameSession: "このセッションの名前を変更",
   renameSessionItem: "名前を変更…",
   sessionName: "名前",
@@ -271,8 +269,6 @@ export default {
 
   // Panels
   placeDirect: "{name}さんとのダイレクトメッセージ",
-  placeThread: "{name}のスレッド",
-  searchTitle: "メッセージを検索",
   searchWords: "メッセージに含まれる語句",
   searchOnlyIn: "{name}内のみ",
   searchHint: "単語の先頭だけでも検索できます。引用符で囲むとフレーズを検索します。",
@@ -317,7 +313,6 @@ export default {
   deleteRoomAction: "ルームを削除",
 
   // Panels: members
-  membersCount: "メンバー{count}人",
   membersFind: "メンバーを検索",
   membersEmpty: "この名前のメンバーはいません。",
   membersYou: "あなた",

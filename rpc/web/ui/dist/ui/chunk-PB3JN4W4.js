@@ -1,4 +1,4 @@
-import{g as l}from"./chunk-35TZRCPD.js";var u=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{g as l}from"./chunk-4PK5QHEC.js";var u=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
