@@ -34,7 +34,7 @@ func TestAccessible_Components(t *testing.T) {
 		page.sees("chat-timeline .reactions", "")
 		page.sees("chat-timeline pre span", "func")
 		check("html", "chat-timeline .photo")
-		page.chooseForMessage("photo of", "Reply")
+		page.openMenu("photo of", "Reply")
 		page.write("chat-composer textarea", "@"+ben.name[:2])
 		check("chat-composer", ".suggestions li")
 		page.press("Escape", "Escape", "Backspace", "Backspace", "Backspace")

@@ -16,14 +16,6 @@ import (
 // appTag returns the HTML that shows the room in the complete application.
 func (r testRoom) appTag() string { return fmt.Sprintf(`<chat-app room=%q></chat-app>`, r.ID) }
 
-// chooseForMessage selects an item in the menu of the message with a text.
-func (a person) chooseForMessage(message, item string) {
-	a.t.Helper()
-	a.focus("chat-timeline .row", message)
-	a.press("Enter")
-	a.click(".menu button", item)
-}
-
 // chooseForMember selects an item in the menu of a member in the panel.
 func (a person) chooseForMember(member testUser, item string) {
 	a.t.Helper()
@@ -150,6 +142,11 @@ func TestPanel_HostRoom(t *testing.T) {
 	}
 	page.click("button.title", "")
 	page.sees("chat-members li", "Ben Okafor")
+	// A second click on a button closes its menu.
+	page.click("chat-members button", "Actions for")
+	page.sees(".menu", "Block")
+	page.click("chat-members button", "Actions for")
+	page.misses(".menu", "")
 	check("Pinned messages,Attachments,Mentions of you,Actions for Ben Okafor")
 	page.waitFor(`$focused().matches("button.title")`)
 	page.click("[aria-label='Search messages']", "")
@@ -167,7 +164,7 @@ func TestPanel_Collections(t *testing.T) {
 		Attachments: []client.Attachment{{URI: "https://example.com/1", Name: "plan.pdf"}},
 	})
 	page := ann.open(room.appTag())
-	page.chooseForMessage("the plan", "Save for me")
+	page.openMenu("the plan", "Save for me")
 	page.click("button.title", "")
 	for _, list := range []string{"Attachments", "Mentions of you"} {
 		page.click("chat-details button", list)
@@ -176,7 +173,7 @@ func TestPanel_Collections(t *testing.T) {
 	}
 	page.click("chat-details button", "Pinned messages")
 	page.sees("chat-collection .empty", "Nothing is pinned")
-	page.chooseForMessage("the plan", "Pin for everybody")
+	page.openMenu("the plan", "Pin for everybody")
 	page.sees("chat-collection li", "the plan")
 
 	page.chooseInAccount("Saved messages")
@@ -239,12 +236,12 @@ func TestPrivacy_Block(t *testing.T) {
 	ann.send(room, "my words")
 	ben.send(room, "buy now")
 	page := ann.open(room.appTag())
-	page.chooseForMessage("buy now", "Report")
+	page.openMenu("buy now", "Report")
 	page.write("dialog textarea", "spam")
 	page.click("dialog button", "Report")
 	page.sees("dialog", "Your report is sent")
 	page.click("dialog button", "Close")
-	page.chooseForMessage("buy now", "Block")
+	page.openMenu("buy now", "Block")
 	page.click("dialog button", "Block")
 	page.misses("chat-timeline .row", "buy now")
 	page.sees("chat-timeline .row", "my words")
