@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
 	"example.com/chat/rpc/web/ui"
 )
@@ -26,6 +28,8 @@ func TestComponents_FirstLoad(t *testing.T) {
 	}
 	ben.send(room, "```go\nfunc main() {}\n```")
 	a.waitFor(`hasLoaded("highlight")`)
+	a.hover("[part~=message]", "Hello")
+	a.waitFor(`hasLoaded("extras")`) // while the node that has served the page lives
 	a.expect(`hasLoaded("emoji")`, "false")
 	a.click("[part=composer] button", "emoji")
 	a.waitFor(`hasLoaded("emojipicker")`)
@@ -82,12 +86,20 @@ func TestComponents_HostileStyles(t *testing.T) {
 
 // TestComponents_OtherOrigin: a page loads the components and their chunks from
 // a node of another origin, and calls that node, under the policy of the guide.
+// While chunks do not arrive it still sends, and later it asks for them again.
 func TestComponents_OtherOrigin(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	s, h := ann.site, newHost()
 	t.Cleanup(func() { must(t, h.stop()) })
-	options := web.Options{UI: ui.Handler(), AllowOrigin: func(origin string) bool { return origin == s.url }}
+	var isDown atomic.Bool
+	components := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isDown.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		ui.Handler().ServeHTTP(w, r)
+	})
+	options := web.Options{UI: components, AllowOrigin: func(origin string) bool { return origin == s.url }}
 	h.mux.Handle("/api/", http.StripPrefix("/api", web.NewHandler(s.node, options)))
 	policy := strings.TrimSpace(readExamples(t, "../../../rpc/web/ui/README.md", "text"))
 	policy = strings.ReplaceAll(policy, "'self'", "'self' "+h.url+" ws"+strings.TrimPrefix(h.url, "http")) + "; trusted-types lit-html"
@@ -96,6 +108,17 @@ func TestComponents_OtherOrigin(t *testing.T) {
 	ben.send(room, "```go\nfunc main() {}\n```")
 	a := openURL(t, ann.name, s.url+s.serve("text/html", policy, document), pageOptions{})
 	a.sees("[part=code-block] [class*=keyword]", "func")
-	a.fill("[part=input]", "from afar")
-	a.sees("[part~=own-message]", "from afar")
+
+	isDown.Store(true)
+	a.paste(`[new File([await new OffscreenCanvas(4, 3).getContext("2d").canvas.convertToBlob()], "a.png")]`)
+	a.fill("[part=input]", "from afar :tada:")
+	if m := ben.receives(client.ToRoom(room.ID), "from afar :tada:"); len(m.Attachments) != 1 {
+		t.Errorf("the message has the files %+v, want one", m.Attachments)
+	}
+	a.click("[part=header] button", "Search")
+	a.sees("dialog", "could not be loaded")
+	a.press("Escape")
+	isDown.Store(false)
+	a.click("[part=header] button", "Search")
+	a.sees("chat-panel input", "")
 }

@@ -1,8 +1,10 @@
 import { AccountKind } from "chat-client";
 import type { ChatApp } from "./chatapp.ts";
-import { ask, onDemand, type Field } from "./dialog.ts";
+import { showSaved } from "./collection.ts";
+import { ask, type Field } from "./dialog.ts";
 import { t } from "./locale.ts";
 import { openMenu, separator } from "./menu.ts";
+import { downloadData, editProfile, showBlocked } from "./privacy.ts";
 import { session } from "./session.ts";
 import { showSessions } from "./sessions.ts";
 
@@ -17,13 +19,11 @@ export function openAccountMenu(from: HTMLElement, app: ChatApp) {
   const { mirror, user, hasOwnLogin } = session;
   const account = mirror.profile(user);
   const hasPassword = hasOwnLogin && !!account && account.kind !== AccountKind.GUEST;
-  const privacy = (name: "editProfile" | "showBlocked" | "downloadData") => () =>
-    onDemand(from, import("./privacy.ts"), (m) => m[name](from));
   openMenu(from, [
-    { label: t("menuSaved"), run: () => onDemand(from, import("./collection.ts"), (m) => m.showSaved(from)) },
-    account && { label: t("menuProfile"), run: privacy("editProfile") },
-    { label: t("menuBlocked"), run: privacy("showBlocked") },
-    { label: t("menuDownload"), run: privacy("downloadData") },
+    { label: t("menuSaved"), run: () => showSaved(from) },
+    account && { label: t("menuProfile"), run: () => editProfile(from) },
+    { label: t("menuBlocked"), run: () => showBlocked(from) },
+    { label: t("menuDownload"), run: () => downloadData(from) },
     ...(app.menuItems?.() ?? []),
     hasOwnLogin && separator,
     hasPassword && { label: t("sessions"), run: () => showSessions(from) },

@@ -28,9 +28,8 @@ export const composerOf = (from: Element) => from.closest(".pane")?.querySelecto
 export function renderActions(m: Message, key: string) {
   const room = parentRoom(key);
   if (!room) return nothing;
-  const menus = () => import("./messagemenu.ts");
-  const react = (b: HTMLElement) => onDemand(b, menus(), (menu) => menu.openReactions(b, m));
-  const more = (b: HTMLElement) => onDemand(b, menus(), (menu) => menu.openMessageMenu(b, m, key));
+  const react = (b: HTMLElement) => onDemand(b, (menu) => menu.openReactions(b, m));
+  const more = (b: HTMLElement) => onDemand(b, (menu) => menu.openMessageMenu(b, m, key));
   const hasThread = room.id === key && may(room, "threadReply");
   return html`<div class="actions" part="actions">${[
     may(room, "react") ? iconButton("smile", t("react"), react) : nothing,

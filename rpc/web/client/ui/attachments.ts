@@ -139,7 +139,7 @@ export class Attachments extends ChatElement {
   #view(photos: Attachment[], index: number) {
     this.#failed.clear();
     this.requestUpdate();
-    void onDemand(this, import("./viewer.ts"), (m) => this.isConnected && m.showViewer(this, photos, index));
+    void onDemand(this, (m) => this.isConnected && m.showViewer(this, photos, index));
   }
 
   #renderOther(a: Attachment) {

@@ -5,6 +5,7 @@ import { roomOf, type Conversation } from "./conversation.ts";
 import { onDemand } from "./dialog.ts";
 import { define, isComposing, PublicElement, type Place } from "./element.ts";
 import { icon } from "./icons.ts";
+import { retry } from "./lazy.ts";
 import { t } from "./locale.ts";
 import type { MenuItems } from "./menu.ts";
 import { noticeStyles, renderClosed, renderNotice, renderWaiting } from "./notice.ts";
@@ -203,7 +204,7 @@ export class ChatApp extends PublicElement {
   #renderAccount() {
     const { state } = session.mirror;
     const open = ({ currentTarget }: Event) =>
-      onDemand(this.renderRoot, import("./account.ts"), (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
+      onDemand(this.renderRoot, (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
     return html`<button type="button" class="account" part="account" aria-haspopup="menu" @click=${open}>
       ${renderAvatar(session.user)}
       <span class="who">${renderName(session.user)}
@@ -223,7 +224,7 @@ export class ChatApp extends PublicElement {
 
   async #loadLogin() {
     this.#login = "loading";
-    this.#login = await import("./login.ts").then(
+    this.#login = await retry(import("./login.ts")).then(
       () => "ready" as const,
       () => "failed" as const,
     );

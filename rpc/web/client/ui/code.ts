@@ -2,6 +2,7 @@ import { css, html, nothing, type PropertyValues } from "lit";
 import { ChatElement, define } from "./element.ts";
 import type { Run } from "./highlight.ts";
 import { iconButton } from "./icons.ts";
+import { retry } from "./lazy.ts";
 import { t } from "./locale.ts";
 
 const copiedMs = 2000;
@@ -82,7 +83,7 @@ export class Code extends ChatElement {
   // Code is readable without colors. If their module does not arrive, the block
   // asks for it again when it next becomes visible.
   async #highlight() {
-    const module = await import("./highlight.ts").catch(() => undefined);
+    const module = await retry(import("./highlight.ts")).catch(() => undefined);
     if (!module) return;
     this.#visibility.disconnect();
     const { code, label } = this;

@@ -8,6 +8,7 @@ import { ChatElement, define, isComposing, isTouch } from "./element.ts";
 import { pickEmoji } from "./emoji.ts";
 import { explain } from "./errors.ts";
 import { icon, iconButton, type Icon } from "./icons.ts";
+import { loadExtras } from "./lazy.ts";
 import { t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { displayName, hasID, isolate, listNames, senderName, shortName } from "./person.ts";
@@ -255,7 +256,7 @@ export class Composer extends ChatElement {
 
   /** If the module does not arrive, the user can still type a whole name. */
   async #loadSuggestions() {
-    const module = await import("./suggestions.ts").catch(() => {});
+    const module = await loadExtras().catch(() => {});
     if (!module || !this.#field.matches(":focus")) return;
     this.#suggestions ??= new module.Suggestions(this, this.#id);
     this.#suggest();

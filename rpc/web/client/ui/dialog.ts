@@ -2,6 +2,7 @@ import { css, html, nothing, render } from "lit";
 import { adopt, frameOf } from "./element.ts";
 import { explain, loaded } from "./errors.ts";
 import { icon } from "./icons.ts";
+import { loadExtras, type Extras } from "./lazy.ts";
 import { t } from "./locale.ts";
 
 /** Field is an input of a dialog. */
@@ -118,15 +119,15 @@ export function ask(from: Node, question: Question, run?: (values: Record<string
 export const showError = (from: Node, err: unknown) => void ask(from, { title: t("failed"), text: explain(err) });
 
 /**
- * onDemand runs a function of a module that is loaded on demand, and shows an
- * error if the module does not arrive or the function fails:
+ * onDemand runs a function of extras.ts, and shows an error if that module does
+ * not arrive or the function fails:
  *
- *     onDemand(this, import("./search.ts"), (m) => m.showSearch(this, roomId));
+ *     onDemand(this, (m) => m.showSearch(this, roomId));
  */
-export async function onDemand<M>(from: Node, module: Promise<M>, run: (module: M) => unknown) {
+export async function onDemand(from: Node, run: (extras: Extras) => unknown) {
   const root = from.getRootNode();
   try {
-    await run(await loaded(module));
+    await run(await loaded(loadExtras()));
   } catch (err) {
     showError(root, err);
   }

@@ -1,5 +1,6 @@
 import { html, LitElement, nothing, type CSSResult, type CSSResultGroup, type CSSResultOrNative } from "lit";
 import { keyed } from "lit/directives/keyed.js";
+import { loadExtras } from "./lazy.ts";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
 import { theme } from "./theme.ts";
@@ -62,6 +63,13 @@ export class ChatElement extends LitElement {
  */
 export abstract class PublicElement extends ChatElement {
   static styles: CSSResultGroup = theme;
+
+  constructor() {
+    super();
+    // The node that has served the page may be gone at the first click.
+    for (const type of ["pointerenter", "focusin", "dragenter"])
+      this.addEventListener(type, () => loadExtras().catch(() => {}));
+  }
 
   protected createRenderRoot() {
     return this.attachShadow({ mode: "open" });

@@ -1,16 +1,17 @@
 // The table of emoji is larger than all other code of the elements, so these
 // functions load it when they first need it.
 import { findLiterals } from "chat-client";
-import { onDemand } from "./dialog.ts";
+import { showError } from "./dialog.ts";
+import { loaded } from "./errors.ts";
+import { optional, retry } from "./lazy.ts";
 
 /**
  * pickEmoji opens the picker beside an element. It returns an emoji, a short
  * text that the user has typed, or undefined if the user chooses nothing.
  */
 export async function pickEmoji(anchor: HTMLElement): Promise<string | undefined> {
-  let chosen;
-  await onDemand(anchor, import("./emojipicker.ts"), async (m) => (chosen = await m.showPicker(anchor)));
-  return chosen;
+  const root = anchor.getRootNode();
+  return (await loaded(loadPicker()).catch((err) => showError(root, err)))?.showPicker(anchor);
 }
 
 /**
@@ -18,7 +19,7 @@ export async function pickEmoji(anchor: HTMLElement): Promise<string | undefined
  * first. A shortcode has no colons. Without the table, the result is empty.
  */
 export async function searchEmoji(prefix: string): Promise<{ emoji: string; shortcode: string }[]> {
-  return (await loadTable())?.search(prefix).slice(0, 20) ?? [];
+  return (await loadPicker().catch(() => undefined))?.search(prefix).slice(0, 20) ?? [];
 }
 
 /**
@@ -32,7 +33,7 @@ const shortcodes = /(?<![\w:\\/])(?::[\w+-]+:)+(?![\w:])/g;
  * code and links. Without the table, the text stays as it is.
  */
 export async function replaceShortcodes(text: string): Promise<string> {
-  const table = text.search(shortcodes) >= 0 && (await loadTable());
+  const table = text.search(shortcodes) >= 0 && (await optional(loadPicker()));
   if (!table) return text;
   const kept = findLiterals(text);
   return text.replace(shortcodes, (run, at) => {
@@ -42,4 +43,4 @@ export async function replaceShortcodes(text: string): Promise<string> {
   });
 }
 
-const loadTable = () => import("./emojitable.ts").catch(() => undefined);
+const loadPicker = () => retry(import("./emojipicker.ts"));

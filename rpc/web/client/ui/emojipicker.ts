@@ -4,6 +4,8 @@ import { addRecent, listGroup, listRecent, lookUp, search, setSkinTone, skinTone
 import { t, type Strings } from "./locale.ts";
 import { openPopover } from "./menu.ts";
 
+export { lookUp, search }; // Two lazy modules must not share the table.
+
 const columns = 8;
 const maxResults = 160;
 const maxTextBytes = 32; // the limit of a reaction

@@ -1,6 +1,6 @@
 import { MemberRole, reason, RoomKind, type Account, type Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
-import { ask, onDemand } from "./dialog.ts";
+import { ask } from "./dialog.ts";
 import { ChatElement, define, navigate } from "./element.ts";
 import { explain } from "./errors.ts";
 import { icon, type Icon } from "./icons.ts";
@@ -8,6 +8,7 @@ import { t } from "./locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "./person.ts";
 import { parentRoom, renderSign, renderTitle, shortTitle, uniqueName, withRoomName } from "./room.ts";
 import { mayStart } from "./roomlist.ts";
+import { showSearch } from "./search.ts";
 import { session } from "./session.ts";
 
 /** The milliseconds without a key after which the finder asks the cluster. */
@@ -133,7 +134,7 @@ export class Finder extends ChatElement {
     const searchMessages = () => {
       const [list, roomId] = [this.closest("chat-rooms")!, parentRoom(this.roomKey)?.id ?? ""];
       this.close();
-      void onDemand(list, import("./search.ts"), (m) => m.showSearch(list, roomId, text));
+      showSearch(list, roomId, text);
     };
     const create = () => createRoom(this.closest("chat-rooms")!, text, this.close);
     const loadRooms = () => mirror.loadRooms().catch((err) => (this.error = explain(err)));

@@ -37,9 +37,9 @@ export const renderBack = () => iconButton("back", t("back"), (b) => navigate(b,
 export function renderRoomHeader(room: Room, hasBack: boolean) {
   const details = ({ currentTarget }: Event) => {
     const b = currentTarget as Element;
-    void onDemand(b, import("./details.ts"), (m) => m.showDetails(b, room.id));
+    void onDemand(b, (m) => m.showDetails(b, room.id));
   };
-  const search = (b: Element) => onDemand(b, import("./search.ts"), (m) => m.showSearch(b, room.id));
+  const search = (b: Element) => onDemand(b, (m) => m.showSearch(b, room.id));
   const topic = isDirect(room) ? presenceText(room.peer) : room.topic || t("memberCount", { count: room.members });
   const about = [room.archived && t("archived"), uniqueName(room), topic].filter((text) => !!text) as string[];
   const name = isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`;

@@ -1,3 +1,4 @@
+import { retry } from "./lazy.ts";
 import { session } from "./session.ts";
 import { en } from "./strings/en.ts";
 
@@ -13,9 +14,9 @@ export type Strings = Record<keyof typeof en, Text>;
 
 /** The tables that come with the elements, by language. */
 const builtIn: Record<string, () => Promise<{ default: Partial<Strings> }>> = {
-  ar: () => import("./strings/ar.ts"),
-  de: () => import("./strings/de.ts"),
-  ja: () => import("./strings/ja.ts"),
+  ar: () => retry(import("./strings/ar.ts")),
+  de: () => retry(import("./strings/de.ts")),
+  ja: () => retry(import("./strings/ja.ts")),
 };
 
 const added = new Map<string, Partial<Strings>>();

@@ -1,7 +1,7 @@
 import { MemberRole, threadKey, timestampDate, type Message, type Settings } from "chat-client";
 import { css, html, nothing } from "lit";
 import { change, composerOf, loadReactors, toggleReaction } from "./actions.ts";
-import { ask, onDemand, showError } from "./dialog.ts";
+import { ask, showError } from "./dialog.ts";
 import { adopt, navigate } from "./element.ts";
 import { pickEmoji } from "./emoji.ts";
 import { icon } from "./icons.ts";
@@ -9,6 +9,7 @@ import { formatList, t } from "./locale.ts";
 import { openMenu, separator } from "./menu.ts";
 import { summarize } from "./message.ts";
 import { isolate, nameText, shortName } from "./person.ts";
+import { reportMessage, toggleBlock } from "./privacy.ts";
 import { may, maySend, parentRoom } from "./room.ts";
 import { session } from "./session.ts";
 
@@ -45,7 +46,6 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const mayDelete = (isOwn && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
   const isOther = !isOwn && !!m.sender;
   const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
-  const privacy = () => import("./privacy.ts");
   const items = [
     maySend(key) && { label: t("reply"), run: () => composerOf(row)?.reply(m) },
     !isThread &&
@@ -62,13 +62,13 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
     (!isOwn || mayDelete) && separator,
     !isOwn && {
       label: t("reportItem"),
-      run: () => onDemand(row, privacy(), (p) => p.reportMessage(row, m)),
+      run: () => reportMessage(row, m),
       danger: true,
     },
     isOther &&
       !mirror.blocked.includes(m.sender) && {
         label: t("blockItem", { name: isolate(shortName(m.sender)) }),
-        run: () => onDemand(row, privacy(), (p) => p.toggleBlock(row, m.sender)),
+        run: () => toggleBlock(row, m.sender),
         danger: true,
       },
     mayDelete && { label: t("deleteItem"), run: () => confirmDelete(row, m), danger: true },

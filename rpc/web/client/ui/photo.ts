@@ -1,6 +1,8 @@
 import type { Attachment, UploadOptions } from "chat-client";
 import { loaded } from "./errors.ts";
+import { loadExtras, optional } from "./lazy.ts";
 import { t } from "./locale.ts";
+import { removeMetadata } from "./metadata.ts";
 import { session } from "./session.ts";
 
 /** A smaller image is its own thumbnail. */
@@ -12,14 +14,14 @@ const maxSmallBytes = 100_000;
  */
 export async function uploadFile(file: File, o: UploadOptions = {}): Promise<Attachment> {
   const { files } = session.client;
-  const { removeMetadata, drawThumbnail, drawPoster } = await loaded(import("./thumbnail.ts"));
   const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileDamaged"))));
   const a = await files.upload(content, { ...o, name: o.name ?? file.name });
   const isLarge = content.size > maxSmallBytes || /^image\/(hei|gif)/.test(a.mediaType);
   try {
+    const extras = () => optional(loadExtras());
     let drawn;
-    if (a.mediaType.startsWith("image/") && isLarge) drawn = await drawThumbnail(content, a.mediaType);
-    if (a.mediaType.startsWith("video/")) drawn = await drawPoster(await files.url(a.uri), o.signal);
+    if (a.mediaType.startsWith("image/") && isLarge) drawn = await (await extras())?.drawThumbnail(content, a.mediaType);
+    if (a.mediaType.startsWith("video/")) drawn = await (await extras())?.drawPoster(await files.url(a.uri), o.signal);
     if (drawn) {
       Object.assign(a, { width: drawn.width, height: drawn.height });
       // The rules of the host program may look at the name.
@@ -36,7 +38,7 @@ export async function uploadFile(file: File, o: UploadOptions = {}): Promise<Att
 /** uploadAvatar uploads the middle of an image as a small square. */
 export async function uploadAvatar(file: File): Promise<Attachment> {
   const { files } = session.client;
-  const { drawAvatar } = await loaded(import("./thumbnail.ts"));
+  const { drawAvatar } = await loaded(loadExtras());
   const image = await drawAvatar(file).catch(() => Promise.reject(new Error(t("notAnImage"))));
   return files.upload(image, { name: `avatar.${image.type.slice("image/".length)}` });
 }

@@ -159,7 +159,7 @@ export class RoomList extends ChatElement {
 
   #find(listing: Finder["listing"]) {
     this.listing = listing;
-    void onDemand(this, import("./finder.ts"), () => {});
+    void onDemand(this, () => {});
   }
 
   #clear() {
@@ -182,7 +182,7 @@ export class RoomList extends ChatElement {
 
   #openMenu(button: HTMLElement) {
     const list = (listing: Finder["listing"]) => () => ((this.text = ""), this.#find(listing), this.focus());
-    const create = () => onDemand(this, import("./finder.ts"), (m) => m.createRoom(this, ""));
+    const create = () => onDemand(this, (m) => m.createRoom(this, ""));
     openMenu(button, [
       mayStart() && { label: t("createRoomItem"), run: create },
       !isGuest() && { label: t("showDirectory"), run: list("all") },

@@ -2,8 +2,6 @@
 // Nothing here uses a blob: URL, which a content security policy would have to
 // allow.
 
-export { removeMetadata } from "./metadata.ts"; // An upload needs one import.
-
 /** These sizes in pixels are sharp on a screen with twice the density. */
 const thumbnailArea = 800 * 600;
 const avatarSide = 256;

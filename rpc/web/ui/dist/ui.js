@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-4PK5QHEC.js";
-export * from "./ui/index-WUAKAHHO.js";
+import "./ui/chunk-MUKKGES7.js";
+export * from "./ui/index-VNFR7B6U.js";

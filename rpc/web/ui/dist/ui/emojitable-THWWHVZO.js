@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m,d as p,e as t,f as e,g as f}from"./chunk-PB3JN4W4.js";import"./chunk-4PK5QHEC.js";export{e as addRecent,p as listGroup,t as listRecent,m as lookUp,f as search,r as setSkinTone,o as skinTone};

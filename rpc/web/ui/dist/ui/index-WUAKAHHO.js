@@ -1,1 +1,0 @@
-import{L as f,g as a,h as b,i as c,j as d,k as e,ra as g,sa as h,ta as i,ua as j}from"./chunk-4PK5QHEC.js";export{g as ChatApp,h as ChatRoom,i as ChatRoomList,j as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as m,d as p,e as t,f as e}from"./chunk-4KMGWXBE.js";import"./chunk-4JDG5NNL.js";import"./chunk-4PK5QHEC.js";export{t as blockItem,r as downloadData,o as editProfile,m as reportMessage,e as showBlocked,p as toggleBlock};
