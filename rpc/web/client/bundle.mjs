@@ -58,7 +58,7 @@ for (const file of client.outputFiles) {
 }
 
 // ui.js is the only module of the components whose name has no hash. It names
-// all files of the first load, so that a browser requests them at the same time.
+// all files of the first load, so that a browser requests them together.
 const [index, ...chunks] = listFirstLoad(ui);
 const imports = ["client.js", ...chunks].map((name) => `import "./${name}";\n`).join("");
 files.set("ui.js", `${summarizeLicenses(ui)}${imports}export * from "./${index}";\n`);
@@ -150,10 +150,14 @@ function compress(text, committed) {
 
 /** listPackages returns the packages that builds contain, sorted by name. */
 function listPackages(...builds) {
-  const inputs = builds.flatMap((b) => Object.keys(b.metafile.inputs));
-  const dirs = new Set(inputs.flatMap((name) => name.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
-  if (inputs.includes("ui/emojidata.ts")) dirs.add("node_modules/emoji-picker-element-data"); // its source
+  const dirs = new Set(listInputs(builds).flatMap((name) => name.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
+  // emojidata.ts is generated from this package.
+  if (listInputs(builds).includes("ui/emojidata.ts")) dirs.add("node_modules/emoji-picker-element-data");
   return [...dirs].sort().map((dir) => ({ ...JSON.parse(readFileSync(`${dir}/package.json`, "utf8")), dir }));
+}
+
+function listInputs(builds) {
+  return builds.flatMap((b) => Object.keys(b.metafile.inputs)).sort();
 }
 
 function summarizeLicenses(result) {
@@ -166,9 +170,11 @@ function summarizeLicenses(result) {
  * for it, and state their copyright at the beginning of each source instead.
  */
 function licenseNotice({ name, version, license, dir }) {
-  const files = readdirSync(dir).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-  const sources = [client, ui].flatMap((b) => Object.keys(b.metafile.inputs)).filter((s) => s.startsWith(`${dir}/`));
-  const header = (source) => readFileSync(source, "utf8").match(/^\/\/ Copyright.*\n(\/\/.*\n)*/)?.[0] ?? [];
-  const texts = files.length ? files.sort().map((f) => readFileSync(`${dir}/${f}`, "utf8")) : sources.sort().flatMap(header);
+  const read = (file) => readFileSync(file, "utf8");
+  const notices = readdirSync(dir).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+  const sources = listInputs([client, ui]).filter((source) => source.startsWith(`${dir}/`));
+  const texts = notices.length
+    ? notices.sort().map((file) => read(`${dir}/${file}`))
+    : sources.flatMap((source) => read(source).match(/^\/\/ Copyright.*\n(\/\/.*\n)*/)?.[0] ?? []);
   return `==== ${name} ${version}: ${license} ====\n\n${[...new Set(texts)].join("\n").replaceAll("\r", "").trim()}\n`;
 }

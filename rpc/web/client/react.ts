@@ -61,7 +61,7 @@ interface Props {
 }
 
 /** ChatRoom shows one complete conversation. */
-export const ChatRoom = component<"chat-room", "roomKey" | "cards" | "onOpen">("chat-room");
+export const ChatRoom = component<"chat-room", "roomKey" | "cards">("chat-room");
 
 /** ChatRoomList shows and finds the conversations of the user. */
 export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-room-list");
@@ -154,7 +154,7 @@ function CardPortals({ element, cards }: { element: React.RefObject<HTMLElement 
     });
 }
 
-/** CardBoundary keeps a card that throws or waits from hiding the whole page. */
+/** CardBoundary keeps a card that throws or waits from hiding the page. */
 class CardBoundary extends React.PureComponent<{ store: CardStore; shown: ShownCard; type: Cards[string] }> {
   state = { hasFailed: false };
 
