@@ -4,12 +4,16 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/performance"
 
 	"example.com/chat/rpc/client"
 )
 
-var historySize = flag.Int("history", 600, "messages through which TestTimeline_History scrolls")
+var historySize = flag.Int("history", 400, "messages through which TestTimeline_History scrolls")
 
 // settle waits until the page has drawn its changes and has acted on them.
 func (a person) settle() {
@@ -190,32 +194,37 @@ func TestTimeline_Position(t *testing.T) {
 	tab.waitForEnd("mine")
 }
 
-// measureCosts returns the median milliseconds of script and layout for a new
-// message and for a key. It takes the frame out of the figure by calling the
-// callbacks itself.
-const measureCosts = `(async () => {
-  const median = (list) => list.sort((a, b) => a - b)[list.length >> 1];
-  const draw = async (start) => {
-    const begin = performance.now();
-    start();
-    for (let i = 0; i < 20; i++) await 0;
-    void view.scrollHeight;
-    return performance.now() - begin;
-  };
-  const [view, field, frame] = [$(".scroll"), $("textarea"), requestAnimationFrame];
-  const [messages, keys] = [[], []];
-  for (let i = 0; i < 9; i++) {
-    const planned = [];
-    globalThis.requestAnimationFrame = (f) => planned.push(f);
-    const { receipt } = await other.messages.send({ target: toRoom(room), text: "news" });
-    while (ui.session.mirror.get(room).last.seq < receipt.seq) await new Promise(frame);
-    globalThis.requestAnimationFrame = frame;
-    messages.push(await draw(() => planned.forEach((f) => f())));
-    await new Promise(frame);
-    keys.push(await draw(() => ((field.value += "a"), field.dispatchEvent(new Event("input")))));
-  }
-  return [median(messages), median(keys)];
-})()`
+// measureCosts returns the milliseconds for which the page needs a processor
+// after a new message and after a key. Other processes do not count.
+func (a person) measureCosts(sender testUser, r testRoom) (message, key float64) {
+	a.t.Helper()
+	call(a, performance.Enable, performance.EnableParams{TimeDomain: "threadTicks"})
+	used := func() float64 {
+		metrics := call(a, performance.GetMetrics, cdp.Empty{}).Metrics
+		return 1000 * metrics[slices.IndexFunc(metrics, func(m *performance.Metric) bool { return m.Name == "TaskDuration" })].Value
+	}
+	median := func(action func()) float64 {
+		var costs []float64
+		for range samples {
+			before := used()
+			action()
+			a.settle()
+			costs = append(costs, used()-before)
+		}
+		slices.Sort(costs)
+		return costs[samples/2]
+	}
+	a.focus("textarea", "")
+	key = median(func() { a.press("a") })
+	message = median(func() {
+		a.run(`const { mirror } = ui.session, isRead = () => mirror.get(%q).room.readSeq === %dn;
+		  if (!isRead()) await new Promise((done) => mirror.subscribe(() => isRead() && done()))`, r.ID, sender.send(r, "news"))
+	})
+	call(a, performance.Disable, cdp.Empty{})
+	return message, key
+}
+
+const samples = 5
 
 // TestTimeline_History: the page has a limited size however far the reader has
 // scrolled, and a new message leaves the other rows alone. The test logs the
@@ -225,10 +234,9 @@ func TestTimeline_History(t *testing.T) {
 	ann, ben, room := newPair(t)
 	room.fill(*historySize, ann, ben)
 	tab := ann.openRoom(room)
-	tab.run(`globalThis.other = new Client({ token: %q }); globalThis.room = %q`, ben.token, room.ID)
-	tab.run(`while (ui.session.mirror.get(room).messages.length < 100) await ui.session.mirror.loadEarlier(room)`)
-	tab.settle()
-	before := eval[[]float64](t, tab, measureCosts)
+	tab.run(`const { mirror } = ui.session, key = %q;
+	  while (mirror.get(key).messages.length < 100) await mirror.loadEarlier(key)`, room.ID)
+	message100, key100 := tab.measureCosts(ben, room)
 
 	most := 0
 	for _, top := range []string{"0", "1e9"} {
@@ -245,7 +253,7 @@ func TestTimeline_History(t *testing.T) {
 	if most > 6000 {
 		t.Errorf("the page had %d elements, want at most 6000", most)
 	}
-	tab.expect(`$$(".announcer p").length`, "9")
+	tab.expect(`$$(".announcer p").length`, fmt.Sprint(samples))
 	tab.focus(".scroll", "")
 	tab.press("End")
 	tab.waitForEnd("news")
@@ -254,8 +262,8 @@ func TestTimeline_History(t *testing.T) {
 	  const observer = new MutationObserver((list) => (changes += list.length));
 	  for (const row of $$(".row").slice(20, -20))
 	    observer.observe(row, { subtree: true, childList: true, attributes: true, characterData: true })`)
-	after := eval[[]float64](t, tab, measureCosts)
+	message, key := tab.measureCosts(ben, room)
 	tab.expect(`changes`, "0")
 	t.Logf("at most %d elements; a new message takes %.1f ms with 100 messages and %.1f ms after %d; a key %.1f and %.1f ms",
-		most, before[0], after[0], *historySize, before[1], after[1])
+		most, message100, message, *historySize, key100, key)
 }

@@ -15,7 +15,9 @@ import type { Row } from "./rows.ts";
 import { session } from "./session.ts";
 
 export const messageStyles = css`
-  .row { outline: none; }
+  .row { display: flow-root; outline: none; }
+  /* When the oldest row is dropped, the others move without a new paint. */
+  .row:not(.active) { contain: content; }
   .divider {
     display: flex; align-items: center; gap: 12px; padding: 14px var(--gutter) 2px;
     color: var(--soft); font-size: 0.8em; font-weight: 600;
@@ -106,6 +108,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
     const isMentioned = m.sender !== session.user && (m.mentionsEveryone || m.mentions.includes(session.user));
     const classes = Object.entries({
       row: true,
+      active: isActive,
       starts: row.startsGroup,
       root: row.isRoot,
       mentioned: isMentioned,
