@@ -37,10 +37,11 @@ func (a person) keepsPlace(what string, change func()) {
 }
 
 // waitForEnd waits until the page shows the end of the room, with a message.
+// The three sizes are rounded, so they can differ by a pixel.
 func (a person) waitForEnd(text string) {
 	a.t.Helper()
 	a.sees(".row:last-child", text)
-	a.waitFor(`((s) => s.scrollHeight - s.clientHeight - s.scrollTop < 1)($(".scroll"))`)
+	a.waitFor(`((s) => s.scrollHeight - s.clientHeight - s.scrollTop < 2)($(".scroll"))`)
 }
 
 // expectMarker checks the read marker in the page, which moves before that of
@@ -177,7 +178,9 @@ func TestTimeline_Position(t *testing.T) {
 	tab.sees(".row.found", "message 100")
 	tab.misses(".row", "about that")
 	tab.settle()
+	// Any script can force a layout while the new rows are still empty.
 	tab.run(`const s = $(".scroll"), rows = $(".rows").children;
+	  $("chat-timeline").addController({ hostUpdated: () => s.scrollHeight });
 	  const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
 	  for (const step of [1, 1, 1, 1, -1, -1, -1]) {
 	    const edge = () => rows[step > 0 ? rows.length - 1 : 0], old = edge();

@@ -20,6 +20,13 @@ export class Scroller {
   #view: HTMLElement;
   #list: HTMLElement;
   #onChange: () => void;
+
+  /**
+   * A list can be too short for a moment, while its new rows are still empty. A
+   * layout in that moment would move the view up. The strut prevents that: it
+   * keeps the old height until the next correction.
+   */
+  #strut = Object.assign(document.createElement("span"), { className: "strut" });
   #observer = new ResizeObserver(() => this.#correct());
 
   // The state after the last correction. An anchor is the text of a visible row
@@ -33,13 +40,14 @@ export class Scroller {
   #goal?: () => number;
 
   /**
-   * view is the element that scrolls. It has one child, which contains list.
+   * view is the element that scrolls. Its first child contains list.
    * onChange is called after each movement and each change of the layout.
    */
   constructor(view: HTMLElement, list: HTMLElement, onChange: () => void) {
     this.#view = view;
     this.#list = list;
     this.#onChange = onChange;
+    view.append(this.#strut);
     view.addEventListener("scroll", () => this.#goal || this.#correct(), { passive: true });
   }
 
@@ -76,8 +84,12 @@ export class Scroller {
       this.#goal ??= () => top;
       return;
     }
+    // If the view has become higher, the browser has moved it, not the reader.
+    const limit = view.scrollHeight - view.clientHeight;
+    const from = this.#top > limit && view.scrollTop >= limit - 1 ? this.#top : view.scrollTop;
+    this.#strut.style.height = `${(view.firstElementChild as HTMLElement).offsetHeight - 1}px`;
     const max = view.scrollHeight - view.clientHeight;
-    const top = Math.min(max, this.#goal?.() ?? this.#findTop(max));
+    const top = Math.min(max, this.#goal?.() ?? this.#findTop(from, max));
     if (Math.abs(top - view.scrollTop) >= 0.5) view.scrollTop = top;
     this.#goal = undefined;
     this.#top = view.scrollTop;
@@ -87,11 +99,8 @@ export class Scroller {
     this.#onChange();
   }
 
-  /** #findTop adds the changes of the layout to the movement of the reader. */
-  #findTop(max: number): number {
-    const { scrollTop } = this.#view;
-    // If the list has become shorter, the browser has moved, not the reader.
-    const top = this.#top > max && scrollTop >= max - 1 ? this.#top : scrollTop;
+  /** #findTop adds the changes of the layout to the position of the reader. */
+  #findTop(top: number, max: number): number {
     if (this.isAtEnd && this.hasEnd && top >= this.#max - endDistance) return max === this.#max ? top : max;
     const anchor = this.#anchors.find(([e]) => e.isConnected);
     return anchor ? top + this.#offset(anchor[0]) - anchor[1] : top;

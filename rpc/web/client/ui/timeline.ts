@@ -30,10 +30,11 @@ const styles = css`
   chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
   chat-timeline > .scroll {
     position: absolute; inset: 0; overflow: hidden auto; overflow-anchor: none; overscroll-behavior-y: contain;
-    contain: strict; outline-offset: -2px;
+    contain: strict; scrollbar-gutter: stable; outline-offset: -2px;
   }
   chat-timeline > .scroll > div { display: flex; flex-direction: column; justify-content: flex-end; min-height: 100%; }
   .thread > chat-timeline > .scroll > div { justify-content: flex-start; }
+  chat-timeline > .scroll > .strut { position: absolute; top: 0; width: 1px; }
   chat-timeline > .scroll.opening .rows { visibility: hidden; }
   chat-timeline .edge {
     display: flex; align-items: center; justify-content: center; gap: 12px; height: 64px; padding: 0 var(--gutter);
@@ -180,7 +181,7 @@ export class Timeline extends ChatElement {
     const isAtEnd = !before || this.#scroller?.isAtEnd;
     if (before && isAtEnd && !missed && this.#sight.sees()) return void (r.current || this.#moveTo());
     const first = missed || (unread && readSeq < lastSeq ? readSeq + 1n : 0n);
-    if (!before?.unread) this.#firstUnread = first;
+    if (!before?.unread || readSeq >= before.lastSeq) this.#firstUnread = first;
     // The list follows messages that nobody watches only until the first of
     // them reaches the top. The reader continues there.
     if (!before || (isAtEnd && !this.#move)) void this.#moveTo(first);

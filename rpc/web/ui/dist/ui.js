@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-MUKKGES7.js";
-export * from "./ui/index-VNFR7B6U.js";
+import "./ui/chunk-RF76P5ZG.js";
+export * from "./ui/index-SCMQM735.js";
