@@ -236,6 +236,7 @@ export class Timeline extends ChatElement {
     const view = this.querySelector<HTMLElement>(".scroll");
     if (!r || !view || !this.isConnected) return;
     this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, () => this.#look());
+    removeStrayMarkers(view.querySelector(".rows")!);
     this.#scroller.hasEnd = r.current;
     this.#scroller.check();
     // A row or a button that disappears must not take the focus with it.
@@ -332,6 +333,17 @@ export class Timeline extends ChatElement {
   }
 }
 define("chat-timeline", Timeline);
+
+/**
+ * The directive repeat of lit-html 3.3 leaves a comment behind for each row
+ * that it removes, and thousands of them slow the list down. The comments that
+ * Lit needs are the first node, and the two neighbors of each row.
+ */
+function removeStrayMarkers(list: Element) {
+  const isRow = (node: Node | null) => node instanceof Element;
+  const isStray = (n: Node) => !isRow(n) && !isRow(n.previousSibling) && !isRow(n.nextSibling);
+  for (const node of [...list.childNodes].slice(1).filter(isStray)) node.remove();
+}
 
 /** renderBeginning describes a room above its first message. */
 function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) {

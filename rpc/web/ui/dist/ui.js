@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-RF76P5ZG.js";
-export * from "./ui/index-SCMQM735.js";
+import "./ui/chunk-MJVQK6P2.js";
+export * from "./ui/index-X6EPMHPC.js";
