@@ -25,6 +25,7 @@
 //
 //	site_test.go    sites, users, rooms, and messages of the host program
 //	open_test.go    pages with any tags, their language, device and policy
+//	shell_test.go   examples/page with the stored login of a user
 //	person_test.go  what a person sees and does; $ and $$ for shadow roots
 //
 // Most tests use [sharedSite]. [startSite] is for other options, such as

@@ -17,8 +17,7 @@ func register(t *testing.T, prefix string) person {
 	a := person{openClient(t, newProfile(t), ""), t, prefix + "-" + strings.ToLower(rand.Text()[:6])}
 	a.run(`const user = %q;
 	  await chat.accounts.register({ name: user, password: "correct horse" });
-	  await chat.login(user, "correct horse");
-	  sessionStorage.setItem("chat session", JSON.stringify({ user, token: chat.token }))`, a.name)
+	  await chat.login(user, "correct horse")`, a.name)
 	return a
 }
 
@@ -30,32 +29,6 @@ func registerPair(t *testing.T) (ann, ben person, room string) {
 	ann.run(`globalThis.roomId = (await chat.rooms.createRoom({ name: "room-%s" })).room.id`, ann.name)
 	ben.run(`globalThis.roomId = (await chat.rooms.joinRoom({ room: { case: "name", value: "room-%s" } })).room.id`, ann.name)
 	return ann, ben, eval[string](t, ann, `roomId`)
-}
-
-// loadPage loads the chat of a registered user, also if it is open already.
-func (a person) loadPage(room string) {
-	a.t.Helper()
-	if err := chromedp.Do(a, chromedp.Navigate(demoURL(a.t)+"/me/?"+rand.Text()+"#"+room)); err != nil {
-		a.t.Fatal(err)
-	}
-	a.sees("#state.live", "")
-}
-
-// choose opens a menu and selects an item.
-func (a person) choose(button, item string) {
-	a.t.Helper()
-	a.click(button, "")
-	a.click(".menu button", item)
-}
-
-// typeFor types in a view until another person sees it there. Single signals
-// may be lost.
-func (a person) typeFor(other person, view string) {
-	a.t.Helper()
-	waitUntil(a.t, other.name+" sees "+a.name+" type", func() bool {
-		a.run(`const e = document.querySelector("%s textarea"); e.value = "hm"; e.dispatchEvent(new Event("input"))`, view)
-		return eval[bool](a.t, other, other.find(view+" .typing", a.name+" is typing")+" !== undefined")
-	})
 }
 
 // TestTabs_Presence: tabs that share a stream watch different users. Each one

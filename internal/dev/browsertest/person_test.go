@@ -136,6 +136,13 @@ func (a person) click(selector, text string) {
 	})
 }
 
+// choose opens a menu and selects an item.
+func (a person) choose(button, item string) {
+	a.t.Helper()
+	a.click(button, "")
+	a.click(".menu button", item)
+}
+
 // hover waits for an element with a text, and moves the mouse onto it.
 func (a person) hover(selector, text string) {
 	a.t.Helper()
