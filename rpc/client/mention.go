@@ -90,7 +90,7 @@ func (c *Client) FindMentions(ctx context.Context, to Target, text string) (name
 	var guesses []Account
 	scanMentions(text, func(rest []rune) int {
 		n := 1
-		for n < min(len(rest), maxPatternRunes) && isWordRune(rest[0]) && isWordRune(rest[n]) {
+		for n < min(len(rest), maxPatternRunes) && isWordRune(rest[0]) && isWordRune(rest[n]) && continuesWord(rest, n) {
 			n++
 		}
 		patterns = append(patterns, string(rest[:n]))
@@ -163,7 +163,7 @@ func scanMentions(text string, match func(rest []rune) int) {
 		if found == nil {
 			return
 		}
-		before, _ := utf8.DecodeLastRuneInString(text[:at+found[0]])
+		before := text[:at+found[0]]
 		token := text[at+found[0] : at+found[1]]
 		at += found[1]
 		if token[0] == '`' || token[0] == '~' {
@@ -178,10 +178,11 @@ func scanMentions(text string, match func(rest []rune) int) {
 	}
 }
 
-// mayPrecedeMention reports whether a sign after r can begin a mention, and is
-// not part of an e-mail address. Arabic and Hebrew attach "and" and
-// prepositions to the front of a name.
-func mayPrecedeMention(r rune) bool {
+// mayPrecedeMention reports whether a sign after a text can begin a mention,
+// and is not part of an e-mail address. Arabic and Hebrew attach "and" and
+// prepositions to the front of a name, and Markdown attaches underscores.
+func mayPrecedeMention(text string) bool {
+	r, _ := utf8.DecodeLastRuneInString(strings.TrimSuffix(strings.TrimSuffix(text, "_"), "_"))
 	return !isWordRune(r) || unicode.In(r, unicode.Arabic, unicode.Hebrew)
 }
 
@@ -190,9 +191,14 @@ func mayPrecedeMention(r rune) bool {
 func mentionKey(name string) string { return strings.ReplaceAll(caseless.Name(name), "’", "'") }
 
 // continuesWord reports whether a name cannot end before text[i]. A dot or an @
-// between letters continues the word, as in an e-mail address.
+// between letters continues the word, as in an e-mail address. Underscores at
+// its end do not.
 func continuesWord(text []rune, i int) bool {
-	if i == len(text) {
+	end := i
+	for end < min(len(text), i+2) && text[end] == '_' {
+		end++
+	}
+	if end == len(text) || end > i && !isWordRune(text[end]) {
 		return false
 	}
 	isJoiner := func(r rune) bool { return r == '.' || r == '@' }

@@ -93,7 +93,7 @@ export async function findRoomMentions(
   const guesses: Named[] = [];
   scan(text, (rest) => {
     let n = 1;
-    while (n < maxPatternLength && isWord(rest[0]) && isWord(rest[n])) n++;
+    while (n < maxPatternLength && isWord(rest[0]) && isWord(rest[n]) && continuesWord(rest, n)) n++;
     patterns.add(rest.slice(0, n).join(""));
     while (continuesWord(rest, n) || (!isWord(rest[0]) && /\p{L}/u.test(rest[n] ?? ""))) n++;
     guesses.push({ name: toKey(rest.slice(0, n).join("")) });
@@ -145,7 +145,7 @@ function scan(text: string, match: (rest: string[], start: number) => number) {
   for (let signs = 0, at = 0, found; signs < maxSigns && (found = nextLiteralOrSign(text, at)); ) {
     const { kind, start } = found;
     at = found.end;
-    if (kind !== "sign" || !mayPrecede([...text.slice(Math.max(0, start - 2), start)].at(-1))) continue;
+    if (kind !== "sign" || !mayPrecede(text.slice(Math.max(0, start - 5), start))) continue;
     signs++;
     const rest = [...text.slice(at, at + 2 * maxNameLength)].slice(0, maxNameLength);
     if (rest[0]?.trim()) at += match(rest, start);
@@ -153,11 +153,14 @@ function scan(text: string, match: (rest: string[], start: number) => number) {
 }
 
 /**
- * mayPrecede reports whether a sign after c can begin a mention, and is not
- * part of an e-mail address. Arabic and Hebrew attach "and" and prepositions to
- * the front of a name.
+ * mayPrecede reports whether a sign after a text can begin a mention, and is
+ * not part of an e-mail address. Arabic and Hebrew attach "and" and
+ * prepositions to the front of a name, and Markdown attaches underscores.
  */
-const mayPrecede = (c = "") => !isWord(c) || /[\p{sc=Arab}\p{sc=Hebr}]/u.test(c);
+function mayPrecede(text: string): boolean {
+  const c = [...text.replace(/__?$/, "")].at(-1) ?? "";
+  return !isWord(c) || /[\p{sc=Arab}\p{sc=Hebr}]/u.test(c);
+}
 
 /**
  * prefixesWithSize returns the lengths at which a name can end in text, and has
@@ -181,9 +184,11 @@ const sizeOf = (text: string) => toKey(text).normalize("NFD").replace(/\p{M}/gu,
 
 /**
  * continuesWord reports whether a name cannot end before text[i]. A dot or an @
- * between letters continues the word, as in an e-mail address.
+ * between letters continues the word, as in an e-mail address. Underscores at
+ * its end do not.
  */
 function continuesWord(text: string[], i: number): boolean {
+  if (text[i] === "_" && !isWord(text[text[i + 1] === "_" ? i + 2 : i + 1])) return false;
   const joins = (j: number) => (text[j] === "." || text[j] === "@") && isWord(text[j - 1]) && isWord(text[j + 1]);
   return /\p{M}/u.test(text[i] ?? "") || (isWord(text[i - 1]) && isWord(text[i])) || joins(i) || joins(i - 1);
 }
