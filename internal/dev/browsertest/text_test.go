@@ -63,6 +63,7 @@ var textCases = [][2]string{
 	{"[https://a.org/a] «https://a.org/b»", "p([a[https://a.org/a](https://a.org/a)] «a[https://a.org/b](https://a.org/b)»)"},
 	{"(It is at https://a.org/b.)", "p((It is at a[https://a.org/b](https://a.org/b).))"},
 	{"**https://a.org/_b_**؟ www.a.orgです", "p(strong(a[https://a.org/_b_](https://a.org/_b_))؟ a[https://www.a.org/](www.a.org)です)"},
+	{"www.a.org,then https://a.org's renée@a.org", "p(a[https://www.a.org/](www.a.org),then a[https://a.org/](https://a.org)'s renée@a.org)"},
 	{"ann@example.org, git@example.org:a", "p(a[mailto:ann@example.org](ann@example.org), git@example.org:a)"},
 
 	// A link cannot hide where it leads, run a script or load a picture.
@@ -70,6 +71,9 @@ var textCases = [][2]string{
 	{"[bank.com](https://evil.org)", "p(a[https://evil.org/](bank.com target((evil.org))))"},
 	{"[´bank´\u200b．com](https://evil.org)", "p(a[https://evil.org/](code(bank)\u200b．com target((evil.org))))"},
 	{"[bank](https://evil.org).com", "p(a[https://evil.org/](bank target((evil.org))).com)"},
+	{"bank.[com/login](https://evil.org)", "p(bank.a[https://evil.org/](com/login target((evil.org))))"},
+	{"[bank\u200a.\u0323com](https://evil.org)", "p(a[https://evil.org/](bank\u200a.\u0323com target((evil.org))))"},
+	{"[\u202emoc.knab.ws](https://moc.knab.ws)", "p(a[https://moc.knab.ws/](\u202emoc.knab.ws target((moc.knab.ws))))"},
 	{"[a.org/good](https://a.org/bad)", "p(a[https://a.org/bad](a.org/good target((a.org/bad))))"},
 	{"https://bank.com@evil.org", "p(a[https://bank.com@evil.org/](https://bank.com@evil.org target((evil.org))))"},
 	{"[a](javascript:alert(1)) [b](data:text/html,x) <javascript:alert(1)> [c](//evil.org) file:///etc"},
@@ -98,6 +102,7 @@ func TestText(t *testing.T) {
 	both := fmt.Sprintf("{ mentions: [%q, %q], mentionsEveryone: true }", ann.name, ben.name)
 	check("请问＠"+ben.name+"さん **@"+ann.name+"** @everyone", both,
 		"p(请问mention(@Ben *B* Okafor)さん strong(own(@"+ann.name+")) own(@everyone))")
+	check("_@"+ben.name+"_", both, "p(em(mention(@Ben *B* Okafor)))")
 	check("@ben *b* okafor", both, "p(mention(@Ben *B* Okafor))")
 	check("´@everyone´ [@everyone](https://a.org) a.org/@everyone", both, "p(code(@everyone) a[https://a.org/](@everyone) a.org/@everyone)")
 	check("@everyone @"+ben.name, "{}", "p(@everyone @"+ben.name+")")
@@ -114,6 +119,11 @@ func TestText(t *testing.T) {
 	} {
 		tab.expect(fmt.Sprintf(`outline(%s).then(() => content.querySelectorAll("*").length < 30)`, quote(text)), "true")
 	}
+
+	// The elements of a long list are created only for those who unfold it.
+	tab.expect(`outline("- a\n".repeat(700)).then(() => content.querySelectorAll("*").length < 220)`, "true")
+	tab.run(`content.querySelector(".fold").click(); await content.updateComplete`)
+	tab.expect(`content.querySelectorAll("li").length`, "700")
 }
 
 // TestText_CodeAndFolding: code gets colors without moving and can be copied, a

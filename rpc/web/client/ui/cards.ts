@@ -4,7 +4,7 @@ import { guard } from "lit/directives/guard.js";
 import { ChatElement, define } from "./element.ts";
 import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
-import { renderText, textStyles } from "./markdown.ts";
+import { renderText, textStyles, type Rendered } from "./markdown.ts";
 import { session } from "./session.ts";
 
 /**
@@ -147,7 +147,7 @@ export class Content extends ChatElement {
   declare private isUnfolded: boolean;
 
   #card?: SlottedCard;
-  #text?: unknown;
+  #text?: Rendered;
   #measured: Element | null = null;
 
   connectedCallback() {
@@ -178,10 +178,12 @@ export class Content extends ChatElement {
   protected render() {
     if (this.#card?.isShown) return html`<div class="card" part="card"><slot name=${this.#card.slot}></slot></div>`;
     if (!this.message?.text) return this.message?.type ? html`<em>${t("unknownCard")}</em>` : nothing;
-    const classes = `text${this.isUnfolded ? "" : " folded"}${this.isLong ? " long" : ""}`;
+    const beginning = !this.isUnfolded && this.#text?.beginning;
+    const isLong = this.isLong || this.#text?.beginning;
+    const classes = `text${this.isUnfolded ? "" : " folded"}${isLong ? " long" : ""}`;
     return html`<div class=${classes} part="text" @focusin=${this.#reveal}
-        >${guard([this.#text], () => this.#text)}</div>
-      ${this.isLong
+        >${guard([this.#text, beginning], () => beginning || this.#text?.whole())}</div>
+      ${isLong
         ? html`<button type="button" class="fold" aria-expanded=${!!this.isUnfolded} @click=${this.#toggle}
             >${t(this.isUnfolded ? "showLess" : "showMore")}${icon("down")}</button>`
         : nothing}`;

@@ -8,15 +8,16 @@ export interface Link {
 
 /** email matches an e-mail address, but not an address of git or scp. */
 export const email =
-  /(?<![\w.+@/-])((?:mailto:)?\w[\w.+-]{0,63}@(?:[a-z\d-]{1,63}\.){1,8}[a-z]{2,24})(?![\w@-]|[.:]\w)/i;
+  /(?<![\w\xc0-\u024f.+@/-])((?:mailto:)?\w[\w.+-]{0,63}@(?:[a-z\d-]{1,63}\.){1,8}[a-z]{2,24})(?![\w@-]|[.:]\w)/i;
 
 const unspaced = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]`;
 
 // Some languages continue a sentence without a space. Their letters can be part
 // of a path, but do not follow a Latin host name, and a particle does not
-// follow a Latin word.
+// follow a Latin word. A path can also have punctuation, but a host cannot.
 const beforeWords = new RegExp(
-  String.raw`^(?:\w+://)?[\w.-]+\.[a-z]+(?::\d+)?(?=${unspaced})|^[!-~]*[a-z\d](?=[\p{sc=Hira}\p{sc=Hang}])`,
+  String.raw`^(?:\w+://)?[\w.-]+\.[a-z]+(?::\d+)?(?=${unspaced}|[,;!'(–]|\.\.)|` +
+    String.raw`^[!-~]*[a-z\d](?=[\p{sc=Hira}\p{sc=Hang}])`,
   "iu",
 );
 
@@ -60,10 +61,13 @@ const likeAddress =
  * an address, and the link leads elsewhere.
  */
 function otherTarget(url: URL, label: string): string | undefined {
-  const visible = label.normalize("NFKC").replace(/[\p{DI}\p{Cc}]/gu, "");
+  // A reader overlooks thin spaces and marks.
+  const visible = label.replace(/[\p{DI}\p{Cc}\p{M}\u2006\u2009\u200a\u202f]/gu, "").normalize("NFKC");
   const isMail = url.protocol === "mailto:";
   for (const word of visible.split(/[\s()<>"]+/)) {
     if (!likeAddress.test(word)) continue;
+    // With an override, moc.knab.ws reads as sw.bank.com.
+    if (/\p{Bidi_C}/u.test(label)) return url.host || url.pathname;
     if (isMail) {
       if (word !== url.pathname) return url.pathname;
       continue;

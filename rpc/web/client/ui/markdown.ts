@@ -6,7 +6,7 @@ import { icon } from "./icons.ts";
 import { locale, t } from "./locale.ts";
 import { displayName, hasID, shortName } from "./person.ts";
 import { session } from "./session.ts";
-import { parse, textOf, type Part } from "./syntax.ts";
+import { parse, shorten, textOf, type Part } from "./syntax.ts";
 
 /** Written is the part of a message or a draft that makes up its text. */
 export type Written = Pick<Message, "text"> & Partial<Pick<Message, "mentions" | "mentionsEveryone">>;
@@ -14,20 +14,29 @@ export type Written = Pick<Message, "text"> & Partial<Pick<Message, "mentions" |
 interface Formatted {
   inputs: unknown[];
   parts: Part[];
-  template?: unknown;
+  rendered?: Rendered;
   plain?: string;
 }
 
 const formatted = new WeakMap<Written, Formatted>();
 
-/**
- * renderText returns the text of a message as a template, which needs
- * {@link textStyles}. It returns the same object while nothing has changed.
- */
-export function renderText(m: Written): unknown {
+/** Rendered has the templates of a text, which need {@link textStyles}. */
+export interface Rendered {
+  whole(): unknown;
+
+  /** A text with many elements shows only these until it is unfolded. */
+  beginning?: unknown;
+}
+
+/** A room full of long lists would otherwise freeze the page for seconds. */
+const maxFoldedElements = 200;
+
+/** renderText returns the same object while nothing has changed. */
+export function renderText(m: Written): Rendered {
   const f = format(m);
-  f.template ??= html`<div class=${isOnlyEmoji(m.text) ? "markdown large" : "markdown"}>${renderAll(f.parts)}</div>`;
-  return f.template;
+  const draw = (parts?: Part[]) =>
+    parts && html`<div class=${isOnlyEmoji(m.text) ? "markdown large" : "markdown"}>${renderAll(parts)}</div>`;
+  return (f.rendered ??= { whole: () => draw(f.parts), beginning: draw(shorten(f.parts, maxFoldedElements)) });
 }
 
 /**

@@ -33,16 +33,29 @@ const maxSuspectLabel = 300;
 export function parse(text: string, mentions: Mentions["ranges"] = []): Part[] {
   try {
     const parts = new Parser().parse(text, mentions);
-    if (count(parts) <= maxParts) return parts;
+    if (!shorten(parts, maxParts)) return parts;
   } catch {
     // The text is shown as it was typed.
   }
   return [{ kind: "paragraph", parts: [text] }];
 }
 
-/** count returns about how many elements the parts need. */
-const count = (parts: Part[]): number =>
-  parts.reduce((n, p) => (typeof p === "string" ? n : n + (p.kind === "codeblock" ? 10 : 1) + count(p.parts)), 0);
+/**
+ * shorten returns the beginning of a tree that needs about this many elements,
+ * or undefined if the whole tree needs no more.
+ */
+export function shorten(tree: Part[], elements: number): Part[] | undefined {
+  const take = (parts: Part[]): Part[] =>
+    parts.flatMap((p) => {
+      if (elements < 0) return [];
+      if (typeof p === "string") return p;
+      const taken = { ...p, parts: take(p.parts) } as Part;
+      elements -= p.kind === "codeblock" ? 10 : 1;
+      return taken;
+    });
+  const beginning = take(tree);
+  return elements < 0 ? beginning : undefined;
+}
 
 /** textOf returns the text of inline parts. */
 export const textOf = (parts: Part[]): string =>
@@ -103,7 +116,7 @@ class Parser {
       if ("name" in range) part = { kind: "mention", name: range.name, parts: [typed] };
       else if (range.kind === "code") part = toCode(typed, text, range.start);
       else if (range.link && inLink) part = range.link.label;
-      else if (range.link) part = this.#link(range.link, text.slice(range.end)) ?? typed;
+      else if (range.link) part = this.#link(range.link, text, range) ?? typed;
       else {
         typed = trimAddress(typed, text[range.start - 1]);
         const link = inLink ? undefined : toLink(typed);
@@ -116,12 +129,13 @@ class Parser {
   }
 
   // An image is a link too, because its server would learn who reads the text.
-  #link({ label, href, title }: NonNullable<Literal["link"]>, after: string): Part | undefined {
+  #link({ label, href, title }: NonNullable<Literal["link"]>, text: string, { start, end }: Literal): Part | undefined {
     const parts = this.#inlines(this.#hideLiterals(label, [], true), true);
     const isAddress = !/[^\s\p{DI}\u2800]/u.test(textOf(parts));
-    // What follows can complete an address: [bank](…).com
-    const ending = /^[\w.:/-]*/.exec(after.slice(0, 1000).replace(/\]\([^()]*\)|[[*_]/g, ""))![0];
-    const link = toLink(href, isAddress ? href : textOf(parts) + ending);
+    // The text around a label can complete an address: [bank](…).com
+    const beginning = /[a-z\d.]*$/i.exec(text.slice(Math.max(0, start - 20), start))![0];
+    const ending = /^[\w.:/-]*/.exec(text.slice(end, end + 1000).replace(/\]\([^()]*\)|[[*_]/g, ""))![0];
+    const link = toLink(href, isAddress ? href : beginning + textOf(parts) + ending);
     if (link?.target && label.length > maxSuspectLabel) return;
     return link && { kind: "link", ...link, title, isAddress, parts: isAddress ? [href] : parts };
   }
