@@ -85,7 +85,8 @@ func TestPanel_Members(t *testing.T) {
 	ben.setDisplayName("Hélène Dahl")
 	page := ann.open(room.tag())
 	page.click("button.title", "")
-	for _, title := range []string{"Summer party 🎉", "Nora’s team", "צוות QA", "ห้องประชุมฝ่ายการตลาดและการขาย"} {
+	long := strings.Repeat("Plans ", 12) + "🎉" // is not cut
+	for _, title := range []string{"Summer party 🎉", "Nora’s team", "צוות QA", long, "ห้องประชุมฝ่ายการตลาดและการขาย"} {
 		page.click("chat-details button", "Change name and topic")
 		page.fill("dialog [name=name]", title)
 		page.sees("chat-details h3", title)

@@ -95,8 +95,8 @@ class Details extends ChatElement {
   #rename(room: Room) {
     const old = room.displayName || room.name;
     const fields = [
-      { name: "name", label: t("renameName"), value: old, required: true, maxLength: 64 },
-      { name: "topic", label: t("renameTopic"), value: room.topic, maxLength: 250 },
+      { name: "name", label: t("renameName"), value: old, required: true },
+      { name: "topic", label: t("renameTopic"), value: room.topic },
     ];
     ask(this, { title: t("renameTitle"), fields, action: t("save") }, ({ name, topic }) => {
       const update = (names: object) =>

@@ -16,7 +16,6 @@ export interface Field {
   hint?: string;
   required?: boolean;
   readOnly?: boolean;
-  maxLength?: number;
   autocomplete?: string;
 
   /** The choices of a select, as pairs of a value and a label. */
@@ -143,14 +142,15 @@ const renderField = (field: Field) =>
     <span>${field.label}</span>${renderInput(field)}${field.hint ? html`<small>${field.hint}</small>` : nothing}
   </label>`;
 
+// The attribute maxlength would cut a pasted text without a notice. The nodes
+// refuse a long one, and the dialog then stays open.
 function renderInput(field: Field) {
   const { name, type = "text", value = "", required, readOnly, autocomplete = "off", options = [] } = field;
-  const maxLength = field.maxLength ?? nothing;
   switch (type) {
     case "checkbox":
       return html`<input type="checkbox" name=${name} .checked=${!!value} />`;
     case "textarea":
-      return html`<textarea class="field" dir="auto" rows="3" name=${name} maxlength=${maxLength}
+      return html`<textarea class="field" dir="auto" rows="3" name=${name}
         ?required=${required} .value=${value}></textarea>`;
     case "select":
       return html`<select class="field" name=${name}>
@@ -158,6 +158,6 @@ function renderInput(field: Field) {
       </select>${icon("down")}`;
     default:
       return html`<input class="field" dir="auto" type=${type} name=${name} autocomplete=${autocomplete}
-        maxlength=${maxLength} ?required=${required} ?readonly=${readOnly} .value=${value} />`;
+        ?required=${required} ?readonly=${readOnly} .value=${value} />`;
   }
 }

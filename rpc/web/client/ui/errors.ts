@@ -8,7 +8,7 @@ export function explain(err: unknown): string {
   const hasDetails = message.startsWith("not allowed: ");
   if (reason(err) in locale.strings && !hasDetails) return t(reason(err) as keyof Strings);
   if (retryable(err)) return t("unreachable");
-  const text = message.replace(/^(invalid argument|not allowed): (?=.)/, "");
+  const text = message.replace(/^(invalid argument|not allowed): (?=.)/, "").replace(/^display_/, "display ");
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

@@ -250,8 +250,8 @@ function createMatcher(text: string): (name: string) => boolean {
 /** createRoom asks for the title of a new room, and opens the room. */
 export function createRoom(from: Element, title: string, onCreated?: () => void) {
   const fields = [
-    { name: "title", label: t("newRoomTitle"), value: title, required: true, maxLength: 64 },
-    { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint"), maxLength: 250 },
+    { name: "title", label: t("newRoomTitle"), value: title, required: true },
+    { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint") },
     { name: "isPrivate", type: "checkbox", label: t("newRoomPrivate") },
   ];
   ask(from, { title: t("createRoom"), fields, action: t("createRoom") }, async ({ title, topic, isPrivate }) => {

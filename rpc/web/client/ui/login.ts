@@ -91,7 +91,7 @@ export class Login extends ChatElement {
   }
 
   #askGuest() {
-    const fields = [{ name: "displayName", label: t("guestName"), hint: t("guestNameHint"), maxLength: 64 }];
+    const fields = [{ name: "displayName", label: t("guestName"), hint: t("guestNameHint") }];
     const question = { title: t("continueAsGuest"), text: t("guestAbout"), fields, action: t("guestContinue") };
     ask(this, question, ({ displayName }) => logIn((client) => client.loginAsGuest(displayName)));
   }

@@ -32,7 +32,6 @@ export async function editProfile(from: Element) {
       name: "displayName",
       label: t("profileName"),
       value: account.displayName,
-      maxLength: 64,
       readOnly: account.displayNameFromHost,
       hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
     },
@@ -109,7 +108,7 @@ export function downloadData(from: Element) {
 export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
   const root = from.getRootNode();
   const { accounts, messages } = session.client;
-  const fields: Field[] = [{ name: "complaint", type: "textarea", label: t("reportReason"), maxLength: 300 }];
+  const fields: Field[] = [{ name: "complaint", type: "textarea", label: t("reportReason") }];
   if (sender && !session.mirror.blocked.includes(sender))
     fields.push({ name: "block", type: "checkbox", label: t("reportBlock", { name: isolate(shortName(sender)) }) });
   const question = { title: t("reportTitle"), text: t("reportText"), fields, action: t("reportAction"), danger: true };

@@ -56,7 +56,7 @@ class Sessions extends ChatElement {
   #renderSession({ id, label, current, createTime }: Session) {
     const { accounts } = session.client;
     const name = label || t("unnamedSession");
-    const fields = [{ name: "label", label: t("sessionName"), value: label, required: true, maxLength: 64 }];
+    const fields = [{ name: "label", label: t("sessionName"), value: label, required: true }];
     const rename = () =>
       ask(this, { title: t("renameSession"), fields, action: t("save") }, async (values) => {
         await accounts.updateSession(values);
