@@ -58,6 +58,8 @@ func TestComposer_Text(t *testing.T) {
 	to := client.ToRoom(room.ID)
 	tab := ann.open(room.tag())
 
+	// The page has a shortcut, and cannot see that the user is in a field.
+	tab.run(`document.onkeydown = (e) => e.key !== "a" || e.target.matches("textarea")`)
 	tab.write(composerField, "日本")
 	call(tab, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "rawKeyDown", Key: "Enter", WindowsVirtualKeyCode: 229})
 	tab.run(`globalThis.oneLine = $(%q).offsetHeight`, composerField)

@@ -39,7 +39,7 @@ func TestComponents_FirstLoad(t *testing.T) {
 // shadow root, and some that a shadow root inherits. The page may still move
 // and frame the elements, so they keep their box.
 const hostileStyles = `
-  html { font-size: 4px !important }
+  html { font-size: 4px !important; --size: 200px; --behind: red }
   body { transform: translateX(0); filter: opacity(1) }
   * {
     font: italic small-caps 900 40px/4 cursive !important; color: red !important; background: blue !important;

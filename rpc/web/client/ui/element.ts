@@ -72,7 +72,16 @@ export abstract class PublicElement extends ChatElement {
   }
 
   protected createRenderRoot() {
-    return this.attachShadow({ mode: "open" });
+    const root = this.attachShadow({ mode: "open" });
+    // To the page, a key comes from this element and not from a field, so a
+    // shortcut such as "/" would take it. Its dialogs need Tab and Escape.
+    const keep = (e: Event) => {
+      const { key, ctrlKey, metaKey, target } = e as KeyboardEvent & { target: Element };
+      const isTyped = !ctrlKey && !metaKey && key !== "Tab" && key !== "Escape";
+      if (isTyped && root.contains(target) && target.matches("input, textarea")) e.stopPropagation();
+    };
+    for (const type of ["keydown", "keypress", "keyup"]) root.addEventListener(type, keep);
+    return root;
   }
 
   /** A page can change its language without loading again. */

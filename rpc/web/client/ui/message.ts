@@ -52,7 +52,7 @@ export const messageStyles = css`
   .row:is(.late, .failed, .deleted) .body { color: var(--soft); }
   .row.deleted .body { font-style: italic; }
   .message > .quote {
-    display: flex; gap: 6px; max-width: 100%; margin: 2px 0; padding: 2px 0; padding-inline-start: 10px;
+    display: flex; gap: 6px; width: 100%; margin: 2px 0; padding: 2px 0; padding-inline-start: 10px;
     border-inline-start: 3px solid var(--line); color: var(--soft); font-size: 0.9em;
   }
   .message > .quote:hover { border-color: var(--accent); color: var(--ink); }

@@ -14,6 +14,8 @@ export const theme = css`
     all: initial;
     color-scheme: inherit;
     visibility: inherit;
+    --size: 28px;
+    --behind: initial;
     --paper: var(--chat-background, light-dark(#fff, #17181b));
     --ink: var(--chat-color, light-dark(#1d1e21, #e8e8ea));
     --accent: var(--chat-accent, light-dark(#0f6e63, #5cc6b6));
@@ -76,10 +78,10 @@ export const theme = css`
 
   .avatar {
     position: relative; display: grid; place-items: center; flex: none;
-    width: var(--size, 28px); height: var(--size, 28px); border-radius: var(--chat-avatar-radius, 50%);
+    width: var(--size); height: var(--size); border-radius: var(--chat-avatar-radius, 50%);
     background: light-dark(oklch(0.89 0.055 var(--hue)), oklch(0.41 0.065 var(--hue)));
     color: light-dark(oklch(0.38 0.09 var(--hue)), oklch(0.93 0.04 var(--hue)));
-    font-size: calc(var(--size, 28px) * 0.44); font-weight: 600; line-height: 1; user-select: none;
+    font-size: calc(var(--size) * 0.44); font-weight: 600; line-height: 1; user-select: none;
   }
   .avatar img { position: absolute; width: 100%; height: 100%; border-radius: inherit; object-fit: cover; }
   .avatar:is([data-presence="online"], [data-presence="away"])::after {

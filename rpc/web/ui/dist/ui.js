@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-MJVQK6P2.js";
-export * from "./ui/index-X6EPMHPC.js";
+import "./ui/chunk-LB4FTETX.js";
+export * from "./ui/index-Q7VJYZ5P.js";
