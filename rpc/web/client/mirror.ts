@@ -164,6 +164,9 @@ export class Mirror {
       onSignal: (s) => this.#applySignal(s),
       onStream: () => this.#loadReadMarkers(this.#store.watched),
     });
+    // A page that is closed or reloaded would lose the markers that still wait.
+    const sendMarkers = () => document.hidden && [...this.#store.markers.keys()].forEach((id) => this.#sendMarker(id));
+    globalThis.document?.addEventListener("visibilitychange", sendMarkers, { signal });
     void this.#run();
   }
 
