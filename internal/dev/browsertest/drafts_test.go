@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"fmt"
 	"testing"
 
 	"example.com/chat/rpc/client"
@@ -77,6 +78,18 @@ func TestDrafts(t *testing.T) {
 	tab.reload()
 	tab.write(composerField, "the newest")
 	tab.waitFor(`((keys) => keys.length === 100 && keys.includes("draft %s") && !keys.includes("draft old"))(%s)`, room.ID, storedDrafts)
+
+	// If the storage is full, an unsent message stays, and the page warns.
+	tab.run(`globalThis.setItem = Storage.prototype.setItem;
+	  Storage.prototype.setItem = () => { throw new DOMException("full", "QuotaExceededError") };
+	  ui.session.mirror.send(%q, { text: "too long ".repeat(2000) })`, room.ID)
+	tab.sees(".failed", "too long")
+	tab.expect(fmt.Sprintf(`(() => {
+	  Storage.prototype.setItem = setItem;
+	  dispatchEvent(new StorageEvent("storage", { key: "cart" }));
+	  const warns = !dispatchEvent(new Event("beforeunload", { cancelable: true }));
+	  return [ui.session.mirror.get(%q).outgoing.length, warns];
+	})()`, room.ID), "1,true")
 
 	tab.typeText(" secret")
 	tab.run(`await ui.session.logOut()`)

@@ -49,6 +49,7 @@ export class Outbox {
 
   /** The operation IDs of the stored messages for which this outbox answers. */
   #stored = new Set<string>();
+  #isSaved = true; // whether the storage has accepted the last change
 
   constructor(client: Client, o: OutboxOptions) {
     this.#client = client;
@@ -126,6 +127,7 @@ export class Outbox {
    * sent again in another tab.
    */
   #removeSettled() {
+    if (!this.#isSaved) return;
     const ids = new Set(this.#readStored().map((s) => s.id));
     for (const m of [...this.#messages.values()].flat()) if (m.error && !ids.has(m.request.operationId)) this.discard(m);
   }
@@ -177,8 +179,11 @@ export class Outbox {
     const own = new Map([...sending, ...[...this.#messages.values()].flat()].map((m) => [m.request.operationId, m]));
     const others = this.#readStored().filter(({ id }) => !this.#stored.has(id) && !own.has(id));
     this.#stored = new Set(own.keys());
+    this.#isSaved = false;
     try {
-      storage.setItem(this.#storageKey, JSON.stringify([...others, ...[...own.values()].map(toStored)]));
+      const json = JSON.stringify([...others, ...[...own.values()].map(toStored)]);
+      storage.setItem(this.#storageKey, json);
+      this.#isSaved = storage.getItem(this.#storageKey) === json;
     } catch {
       // The storage is full. The messages are still sent, but a reload of the
       // page loses them.

@@ -97,7 +97,10 @@ export class Draft implements Content {
 
   /** Whether the end of the page would lose something. */
   get isAtRisk() {
-    return !this.#isSaved || this.waiting.length > 0 || this.uploads.some((u) => u.isRunning);
+    // A storage that is full or forbidden also lacks the unsent messages.
+    const isStored = (id: string) => this.#store.keys().some((key) => this.#store.getItem(key)?.includes(id));
+    const isUnsent = this.mirror.get(this.key)?.outgoing.some((o) => !isStored(o.request.operationId));
+    return isUnsent || !this.#isSaved || this.waiting.length > 0 || this.uploads.some((u) => u.isRunning);
   }
 
   /** notify calls the listeners, for a change that is not stored. */

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-LB4FTETX.js";
-export * from "./ui/index-Q7VJYZ5P.js";
+import "./ui/chunk-4FFKRSE3.js";
+export * from "./ui/index-AY2HJFIK.js";

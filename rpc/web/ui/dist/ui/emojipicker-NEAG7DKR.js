@@ -1,4 +1,4 @@
-import{_ as v,c as k,d as c,e as l,g as d,ia as x,k as r,ma as j,na as z,oa as h}from"./chunk-LB4FTETX.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{_ as v,c as k,d as c,e as l,g as d,ia as x,k as r,ma as j,na as z,oa as h}from"./chunk-4FFKRSE3.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
