@@ -16,7 +16,9 @@ type Bytes = Uint8Array<ArrayBuffer>;
 export async function removeMetadata(file: Blob): Promise<Blob> {
   const head = text(await read(file.slice(0, 64)), 0, 64);
   const clean = formats.find(([signature]) => signature.test(head))?.[1];
-  if (clean) return new Blob(clean(await read(file)), { type: file.type });
+  // Firefox looks for the format only in the first part of a blob, so the parts
+  // are joined.
+  if (clean) return new Blob([await read(new Blob(clean(await read(file))))], { type: file.type });
   const isVideo = /^\0\0..ftyp(?!M4[AB]|crx)/s.test(head); // not music, or a raw photo of Canon
   return isVideo ? cleanVideo(file) : file;
 }
