@@ -62,7 +62,6 @@ const styles = css`
     margin: -6px -4px 0; padding: 10px 4px 18px; background: var(--paper);
   }
   .dialog [aria-disabled="true"] { opacity: 0.6; cursor: progress; }
-  @media (pointer: coarse) { .dialog .field { font-size: max(1em, 16px); } } /* iOS zooms into smaller ones */
 `;
 
 /**

@@ -64,7 +64,8 @@ class EmojiPicker extends ChatElement {
     }
     chat-emoji-picker [role="option"] {
       height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
-      font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer; user-select: none;
+      font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer;
+      -webkit-user-select: none; user-select: none;
     }
     chat-emoji-picker [role="option"].typed {
       grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
@@ -76,7 +77,6 @@ class EmojiPicker extends ChatElement {
       color: var(--soft); font-size: 0.87em; line-height: 33px;
     }
     @media (forced-colors) { chat-emoji-picker [aria-selected="true"] { outline: 2px solid; outline-offset: -2px; } }
-    @media (pointer: coarse) { chat-emoji-picker .field { font-size: max(1em, 16px); } }
   `;
 
   #query = "";

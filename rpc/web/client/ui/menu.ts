@@ -107,6 +107,7 @@ export function openPopover(anchor: HTMLElement, popover: HTMLElement) {
     if (popover.matches(":focus-within")) anchor.focus({ preventScroll: true });
   });
   popover.addEventListener("toggle", ({ newState }) => newState === "closed" && popover.remove());
+  document.addEventListener("pointerdown", allowDismissal);
   frame.append(popover);
   popover.showPopover();
   if (isSecondClick) return popover.hidePopover();
@@ -115,6 +116,12 @@ export function openPopover(anchor: HTMLElement, popover: HTMLElement) {
   if (button) Object.assign(button, { popoverTargetAction: "show", popoverTargetElement: popover });
   place(popover, anchor.getBoundingClientRect());
 }
+
+/**
+ * Before iOS 18.3, a tap elsewhere closes a popover only if the page listens
+ * for pointer events. See https://webkit.org/b/267688.
+ */
+const allowDismissal = () => {};
 
 /** place moves a popover below or above a rectangle, inside of the window. */
 function place(popover: HTMLElement, r: DOMRect) {

@@ -196,8 +196,6 @@ export const listStyles = css`
     position: absolute; inset-block: 0; inset-inline-start: 10px; margin: auto; color: var(--soft);
   }
   chat-panel .filter input { padding-inline-start: 36px; text-overflow: ellipsis; }
-  chat-panel .filter input::-webkit-search-cancel-button { display: none; }
-  @media (pointer: coarse) { chat-panel .filter input { font-size: max(1em, 16px); } } /* iOS zooms into smaller ones */
 
   chat-panel .list-end { display: grid; justify-items: center; gap: 10px; padding: 8px 24px 16px; text-align: center; }
   chat-panel .progress { color: var(--soft); animation: delay 0.6s steps(1, end); }

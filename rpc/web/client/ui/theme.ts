@@ -74,6 +74,8 @@ export const theme = css`
     width: 100%; min-width: 0; padding: 8px 11px; border: 1px solid var(--line); border-radius: var(--radius);
     background: var(--raised); outline-offset: -1px;
   }
+  @media (pointer: coarse) { .field { font-size: max(1em, 16px); } } /* iOS zooms into smaller ones */
+  ::-webkit-search-cancel-button { filter: grayscale(1); }
   ::placeholder { color: var(--soft); }
 
   .avatar {
@@ -81,7 +83,8 @@ export const theme = css`
     width: var(--size); height: var(--size); border-radius: var(--chat-avatar-radius, 50%);
     background: light-dark(oklch(0.89 0.055 var(--hue)), oklch(0.41 0.065 var(--hue)));
     color: light-dark(oklch(0.38 0.09 var(--hue)), oklch(0.93 0.04 var(--hue)));
-    font-size: calc(var(--size) * 0.44); font-weight: 600; line-height: 1; user-select: none;
+    font-size: calc(var(--size) * 0.44); font-weight: 600; line-height: 1;
+    -webkit-user-select: none; user-select: none;
   }
   .avatar img { position: absolute; width: 100%; height: 100%; border-radius: inherit; object-fit: cover; }
   .avatar:is([data-presence="online"], [data-presence="away"])::after {

@@ -53,7 +53,7 @@ const styles = css`
   chat-timeline > .newest {
     position: absolute; inset: auto 0 10px; z-index: 2; display: flex; align-items: center; gap: 4px;
     width: fit-content; margin: auto; padding: 5px 14px; padding-inline-start: 9px; border-radius: 20px;
-    box-shadow: var(--shadow); font-size: 0.87em;
+    box-shadow: 0 1px 6px #0003; font-size: 0.87em;
   }
   chat-timeline > .newest:not(.primary, :hover) { background: var(--raised); }
 `;

@@ -36,7 +36,7 @@ class Viewer extends ChatElement {
     chat-viewer .icon[aria-pressed="true"] { background: var(--hover); color: var(--ink); }
     chat-viewer .stage {
       position: relative; display: flex; flex: 1; min-height: 0; overflow: auto; overscroll-behavior: contain;
-      outline: none; user-select: none;
+      outline: none; -webkit-user-select: none; user-select: none;
     }
     chat-viewer .zoomed:focus-visible { outline: 2px solid var(--accent); outline-offset: -2px; }
     chat-viewer img {
