@@ -137,11 +137,17 @@ func TestApp_Presence(t *testing.T) {
 // TestApp_DisplayNames: a user can be recognized and found by the display name.
 func TestApp_DisplayNames(t *testing.T) {
 	pages.enter(t)
-	ann, ben, _ := newPair(t)
+	ann, ben, room := newPair(t)
 	ben.setDisplayName("Quentin Acme")
+	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "hi"})
+	dave := room.site.newUser("d")
+	dave.setDisplayName(dave.name + " Miller")
+	dave.sendDraft(client.ToRoom(room.site.newRoom(dave, ann).ID), client.Draft{Text: "hi"})
 	ben.sendDraft(client.ToUser(ann.name), client.Draft{Text: "hello"})
 	tab := ann.open(appTag)
 	tab.sees(".directRooms .avatar", "Q")
+	tab.sees(".rooms .preview", "Quentin Acme @"+ben.name+": hi")
+	tab.sees(".rooms .preview", " Miller: hi")
 	tab.write("chat-rooms input", "quent")
 	tab.sees(".result", "Quentin Acme @"+ben.name)
 	tab.press("Enter")

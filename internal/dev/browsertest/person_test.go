@@ -44,7 +44,8 @@ const queryScript = `{
   globalThis.$$ = (selector, scope = document) =>
     selector.split(">>>").reduce((scopes, part) => [...new Set(scopes.flatMap((s) => search(part, s)))], [scope]);
   globalThis.$ = (selector, scope) => $$(selector, scope)[0] ?? null;
-  const has = (content, text) => content.includes(text) || content.replace(/\s+/g, " ").includes(text);
+  const has = (content, text) =>
+    content.includes(text) || content.replace(/[\u2068\u2069]/g, "").replace(/\s+/g, " ").includes(text);
   globalThis.$find = (selector, text = "") =>
     $$(selector).find((e) =>
       e.checkVisibility({ visibilityProperty: true }) && (has((e.shadowRoot ?? e).textContent, text) || e.ariaLabel?.includes(text)));

@@ -16,20 +16,18 @@ const hookTimeout = 3000;
  * login and the account of its own users, so their menu has fewer items.
  */
 export function openAccountMenu(from: HTMLElement, app: ChatApp) {
-  const { mirror, user, hasOwnLogin } = session;
-  const account = mirror.profile(user);
-  const hasPassword = hasOwnLogin && !!account && account.kind !== AccountKind.GUEST;
+  const { hasOwnLogin } = session;
+  const hasPassword = hasOwnLogin && !mayBeGuest();
   openMenu(from, [
     { label: t("menuSaved"), run: () => showSaved(from) },
-    account && { label: t("menuProfile"), run: () => editProfile(from) },
+    { label: t("menuProfile"), run: () => editProfile(from) },
     { label: t("menuBlocked"), run: () => showBlocked(from) },
     { label: t("menuDownload"), run: () => downloadData(from) },
     ...(app.menuItems?.() ?? []),
     hasOwnLogin && separator,
     hasPassword && { label: t("sessions"), run: () => showSessions(from) },
     hasPassword && { label: t("changePasswordItem"), run: () => changePassword(from) },
-    hasOwnLogin &&
-      account && { label: t("deleteAccountItem"), run: () => deleteAccount(from, app, hasPassword), danger: true },
+    hasOwnLogin && { label: t("deleteAccountItem"), run: () => deleteAccount(from, app, hasPassword), danger: true },
     hasOwnLogin && { label: t(needsWarning() ? "logOutItem" : "logOut"), run: () => confirmLogout(from, app) },
   ]);
 }

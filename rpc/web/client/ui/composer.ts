@@ -11,7 +11,7 @@ import { icon, iconButton, type Icon } from "./icons.ts";
 import { loadExtras } from "./lazy.ts";
 import { t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
-import { displayName, hasID, isolate, listNames, senderName, shortName } from "./person.ts";
+import { displayName, hasID, isolate, listNames, nameText, senderName } from "./person.ts";
 import { isDirect, maySend, parentRoom, title } from "./room.ts";
 import { cleanText, excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "./session.ts";
@@ -43,6 +43,7 @@ export class Composer extends ChatElement {
   #quoted?: Message; // the mirror may drop the message before the user replies
   #asText = new WeakMap<Upload, Typed>(); // returns if its file is removed
   #isSaving = false;
+  #chooser?: HTMLInputElement; // iOS may free it while the user chooses
   #timer?: ReturnType<typeof setTimeout>; // of the countdown in a slow mode
 
   /** reply lets the next message quote a message. */
@@ -185,7 +186,7 @@ export class Composer extends ChatElement {
     const room = parentRoom(this.key);
     if (!room || maySend(this.key)) return "";
     if (!isDirect(room)) return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
-    return room.peer ? t("peerBlocked", { name: isolate(shortName(room.peer)) }) : t("peerDeleted");
+    return room.peer ? t("peerBlocked", { name: nameText(room.peer) }) : t("peerDeleted");
   }
 
   #renderNotice(refusal: string) {
@@ -213,7 +214,7 @@ export class Composer extends ChatElement {
     if (edit) return renderBar("pencil", t("editMessage"), "", t("cancel"), cancel);
     if (!replyTo) return nothing;
     const m = this.#find(replyTo);
-    const title = m ? t("replyingTo", { name: isolate(senderName(m)) }) : t("replyingToEarlier");
+    const title = m ? t("replyingTo", { name: senderName(m) }) : t("replyingToEarlier");
     return renderBar("reply", title, m ? plainText(m) : "", t("cancel"), cancel);
   }
 
@@ -376,9 +377,9 @@ export class Composer extends ChatElement {
   }
 
   #chooseFiles() {
-    const input = Object.assign(document.createElement("input"), { type: "file", multiple: true });
-    input.onchange = () => this.addFiles(input.files!);
-    input.click();
+    this.#chooser = Object.assign(document.createElement("input"), { type: "file", multiple: true });
+    this.#chooser.onchange = (e) => this.addFiles((e.target as HTMLInputElement).files!);
+    this.#chooser.click();
   }
 
   /** #attachText leaves the field free for a caption. */

@@ -10,7 +10,7 @@ import type { MenuItem } from "./menu.ts";
 import { openPanel, panelOf } from "./panel.ts";
 import { isolate, presenceText, renderName } from "./person.ts";
 import { blockItem } from "./privacy.ts";
-import { hasRoomList, isDirect, may, renderSign, shortTitle, title, withRoomName } from "./room.ts";
+import { hasRoomList, isDirect, may, renderSign, title, withRoomName } from "./room.ts";
 import { changeRules } from "./rules.ts";
 import { session } from "./session.ts";
 
@@ -108,7 +108,7 @@ class Details extends ChatElement {
   }
 
   #archive(room: Room) {
-    const name = isolate(shortTitle(room));
+    const name = isolate(title(room));
     const restore = room.archived;
     const question = restore
       ? { title: t("restoreTitle", { name }), text: t("restoreText"), action: t("restoreAction") }

@@ -6,7 +6,7 @@ import { explain } from "./errors.ts";
 import { icon, type Icon } from "./icons.ts";
 import { t } from "./locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "./person.ts";
-import { parentRoom, renderSign, renderTitle, shortTitle, uniqueName, withRoomName } from "./room.ts";
+import { parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "./room.ts";
 import { mayStart } from "./roomlist.ts";
 import { showSearch } from "./search.ts";
 import { session } from "./session.ts";
@@ -216,7 +216,7 @@ const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
 
 /** namesOf returns the names of a room that the elements show. */
 const namesOf = (room: Room) =>
-  `${shortTitle(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
+  `${title(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
 
 /** This collator ignores case, accents, strokes, and the kind of kana. */
 const collator = new Intl.Collator("en", { sensitivity: "base" });

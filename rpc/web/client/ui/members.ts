@@ -8,7 +8,7 @@ import { t, type Strings } from "./locale.ts";
 import { openMenu, separator, type MenuItem, type MenuItems } from "./menu.ts";
 import { listStyles, Pages, renderFilter, renderUser, type ReadPage } from "./pages.ts";
 import { openPanel } from "./panel.ts";
-import { isGuest, isolate, presenceState, shortName, watchPeople } from "./person.ts";
+import { isGuest, nameText, presenceState, shortName, watchPeople } from "./person.ts";
 import { blockItem } from "./privacy.ts";
 import { hasRoomList, isDirect, may } from "./room.ts";
 import { session } from "./session.ts";
@@ -154,7 +154,7 @@ class Members extends ChatElement {
   }
 
   #transfer(user: string) {
-    const title = t("transferTitle", { name: isolate(shortName(user)) });
+    const title = t("transferTitle", { name: nameText(user) });
     const question = { title, text: t("transferText"), action: t("transferAction"), danger: true };
     ask(this, question, () => this.#setRole(user, OWNER));
   }

@@ -8,7 +8,7 @@ import { icon } from "./icons.ts";
 import { formatList, t } from "./locale.ts";
 import { openMenu, separator } from "./menu.ts";
 import { summarize } from "./message.ts";
-import { isolate, nameText, shortName } from "./person.ts";
+import { nameText } from "./person.ts";
 import { reportMessage, toggleBlock } from "./privacy.ts";
 import { may, maySend, parentRoom } from "./room.ts";
 import { session } from "./session.ts";
@@ -67,7 +67,7 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
     },
     isOther &&
       !mirror.blocked.includes(m.sender) && {
-        label: t("blockItem", { name: isolate(shortName(m.sender)) }),
+        label: t("blockItem", { name: nameText(m.sender) }),
         run: () => toggleBlock(row, m.sender),
         danger: true,
       },

@@ -39,16 +39,16 @@ export const displayName = (account?: Pick<Account, "displayName">) =>
 export const isolate = (text: string) => `\u2068${text}\u2069`;
 
 /**
- * shortName returns the name of a user for a sentence: the unique name, or the
- * display name in place of an ID.
+ * shortName returns the unique name of a user, or the display name in place of
+ * an ID.
  */
 export function shortName(user: string): string {
   if (!hasID(user)) return user || t("deletedAccount");
   return displayName(profile(user)) || (profile(user) ? t("unnamedUser") : "…");
 }
 
-/** senderName is shortName for the sender of a message, which may have none. */
-export const senderName = (m: Message) => (m.system ? t("system") : shortName(m.sender));
+/** senderName is nameText for the sender of a message, which may have none. */
+export const senderName = (m: Message) => (m.system ? t("system") : nameText(m.sender));
 
 /**
  * renderName shows the name of a user. Anybody can choose any display name, so
@@ -65,13 +65,15 @@ export function renderName(user: string) {
 }
 
 /**
- * nameText returns what renderName shows, as plain text. It shortens the
- * display name, so that the unique name remains visible.
+ * nameText returns what renderName shows, as plain text for a sentence. It
+ * shortens the display name, so that the unique name remains visible. If the
+ * first word of the display name is the unique name, that is not repeated.
  */
 export function nameText(user: string): string {
   const letters = hasID(user) ? [] : [...displayName(profile(user))];
   if (!letters.length) return isolate(shortName(user));
-  return `${isolate(letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : ""))} ${isolate(`@${user}`)}`;
+  const chosen = letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : "");
+  return isolate(chosen) + (chosen.split(" ")[0].toLowerCase() === user ? "" : ` ${isolate(`@${user}`)}`);
 }
 
 /** listNames returns a text such as "alice, bob, and 3 others". */

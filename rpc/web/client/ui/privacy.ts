@@ -8,7 +8,7 @@ import { t, type Strings } from "./locale.ts";
 import type { MenuItem } from "./menu.ts";
 import { listStyles, renderEmpty, renderUser } from "./pages.ts";
 import { openPanel } from "./panel.ts";
-import { isolate, renderAvatar, shortName } from "./person.ts";
+import { isolate, nameText, renderAvatar, shortName } from "./person.ts";
 import { uploadAvatar } from "./photo.ts";
 import { session } from "./session.ts";
 
@@ -110,7 +110,7 @@ export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
   const { accounts, messages } = session.client;
   const fields: Field[] = [{ name: "complaint", type: "textarea", label: t("reportReason") }];
   if (sender && !session.mirror.blocked.includes(sender))
-    fields.push({ name: "block", type: "checkbox", label: t("reportBlock", { name: isolate(shortName(sender)) }) });
+    fields.push({ name: "block", type: "checkbox", label: t("reportBlock", { name: nameText(sender) }) });
   const question = { title: t("reportTitle"), text: t("reportText"), fields, action: t("reportAction"), danger: true };
   ask(root, question, async ({ complaint, block }) => {
     // The block comes first. If it came second and failed, the next attempt
@@ -130,7 +130,7 @@ export function toggleBlock(from: Element, user: string) {
   const { accounts } = session.client;
   if (session.mirror.blocked.includes(user))
     return void accounts.blockAccount({ user, remove: true }).catch((err) => showError(root, err));
-  const name = isolate(shortName(user));
+  const name = nameText(user);
   const text = t("blockText", { name });
   const question = { title: t("blockTitle", { name }), text, action: t("blockAction"), danger: true };
   ask(root, question, () => accounts.blockAccount({ user }));
@@ -140,7 +140,7 @@ export function toggleBlock(from: Element, user: string) {
 export function blockItem(from: Element, user: string): MenuItem | undefined {
   if (!user || user === session.user) return undefined;
   const isBlocked = session.mirror.blocked.includes(user);
-  const label = t(isBlocked ? "unblockItem" : "blockItem", { name: isolate(shortName(user)) });
+  const label = t(isBlocked ? "unblockItem" : "blockItem", { name: nameText(user) });
   return { label, danger: !isBlocked, run: () => toggleBlock(from, user) };
 }
 

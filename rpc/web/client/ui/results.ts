@@ -8,7 +8,7 @@ import { formatDayAndTime, t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { listStyles, Pages } from "./pages.ts";
 import { isolate, renderAvatar, renderName, senderName } from "./person.ts";
-import { isDirect, renderTitle, shortTitle } from "./room.ts";
+import { isDirect, renderTitle, title } from "./room.ts";
 import { session } from "./session.ts";
 
 /** Result is a message in a list, with the parts of its text to mark. */
@@ -104,7 +104,7 @@ export abstract class ResultList extends ChatElement {
     const room = place?.threadRoot ? this.#findRoom(place.threadRoot.roomId) : place;
     if (!room) return nothing;
     const sign = place!.threadRoot ? html`${icon("thread")}<span class="spoken">${t("thread")}</span>` : nothing;
-    const name = isDirect(room) ? t("placeDirect", { name: isolate(shortTitle(room)) }) : renderTitle(room);
+    const name = isDirect(room) ? t("placeDirect", { name: isolate(title(room)) }) : renderTitle(room);
     return html`${sign} <span class="ellipsis">${name}</span>`;
   }
 

@@ -1,16 +1,13 @@
 import { MemberRole, reason, RoomKind, type Room } from "chat-client";
 import { html, nothing } from "lit";
 import { icon } from "./icons.ts";
-import { nameText, renderAvatar, renderName, shortName } from "./person.ts";
+import { nameText, renderAvatar, renderName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
 
 /** title returns the name of a room for display. */
 export const title = (room: Room) => (isDirect(room) ? nameText(room.peer) : room.displayName || room.name);
-
-/** shortTitle is like title, but has only one name for a direct room. */
-export const shortTitle = (room: Room) => (isDirect(room) ? shortName(room.peer) : title(room));
 
 /**
  * uniqueName returns a text such as "#lobby" for a public room, because anybody

@@ -12,8 +12,8 @@ import { openMenu } from "./menu.ts";
 import { summarize } from "./message.ts";
 import { renderWaiting } from "./notice.ts";
 import { isMuted } from "./notifications.ts";
-import { isGuest, isolate, listNames, presenceState, shortName, watchPeople } from "./person.ts";
-import { isDirect, renderSign, renderTitle, shortTitle } from "./room.ts";
+import { isGuest, isolate, listNames, nameText, presenceState, watchPeople } from "./person.ts";
+import { isDirect, renderSign, renderTitle, title } from "./room.ts";
 import { session } from "./session.ts";
 
 /** The number of recent threads that the list shows even if they are read. */
@@ -142,7 +142,7 @@ export class RoomList extends ChatElement {
   protected updated() {
     const { mirror } = session;
     void mirror.unread; // which makes the mirror report the end of each mute
-    watchPeople(mirror.rooms.map((r) => r.room.peer));
+    watchPeople([session.user, ...mirror.rooms.map((r) => r.room.peer)]);
     // An old favorite would otherwise be missing. After an error, the button
     // remains for another attempt.
     if (mirror.hasMoreRooms && mirror.rooms.length < eagerRooms && !this.#isLoading) {
@@ -198,7 +198,7 @@ export class RoomList extends ChatElement {
       return html`<p class="note">${t(hint)}</p>`;
     }
     const { compare } = new Intl.Collator(locale.language, { numeric: true });
-    const byTitle = (a: MirroredRoom, b: MirroredRoom) => compare(shortTitle(a.room), shortTitle(b.room));
+    const byTitle = (a: MirroredRoom, b: MirroredRoom) => compare(title(a.room), title(b.room));
     const select = (section: string) => mirror.rooms.filter((r) => sectionOf(r.room) === section);
     const open = mirror.get(this.key);
     const current = open && isFollowed(open.room) ? open.key : this.key.split("/")[0];
@@ -267,14 +267,14 @@ export class RoomList extends ChatElement {
     };
     const join = () =>
       rooms.joinRoom({ room: { case: "roomId", value: room.id } }).then(() => this.navigate({ key: room.id }), fail);
-    const inviter = room.inviter ? t("invitesYou", { name: isolate(shortName(room.inviter)) }) : t("invitedByNobody");
+    const inviter = room.inviter ? t("invitesYou", { name: nameText(room.inviter) }) : t("invitedByNobody");
     return html`<li class="invitation" part="invitation">
       <div class="entry">${renderSign(room)}
         <span class="lines">
           <span class="label line">${renderTitle(room)}</span><span class="preview ellipsis">${inviter}</span>
         </span>
       </div>
-      <div class="answers" role="group" aria-label=${shortTitle(room)}>
+      <div class="answers" role="group" aria-label=${title(room)}>
         <button type="button" class="button" @click=${decline}>${t("decline")}</button>
         <button type="button" class="button primary" @click=${join}>${t("join")}</button>
       </div>
@@ -319,7 +319,7 @@ function previewText({ room, last: m, typing }: MirroredRoom): string {
   // A control character could end the isolation.
   const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
   if (m.sender === session.user) return t("previewOwn", { text });
-  return m.system || isDirect(room) ? text : t("preview", { name: isolate(shortName(m.sender)), text });
+  return m.system || isDirect(room) ? text : t("preview", { name: nameText(m.sender), text });
 }
 
 /** formatAge returns the time for today, and otherwise the day. */

@@ -6,7 +6,7 @@ import { renderFilter, type ReadPage } from "./pages.ts";
 import { openPanel } from "./panel.ts";
 import { isolate } from "./person.ts";
 import { ResultList, type Result } from "./results.ts";
-import { hasRoomList, shortTitle } from "./room.ts";
+import { hasRoomList, title } from "./room.ts";
 import { session } from "./session.ts";
 
 const pageSize = 30;
@@ -71,7 +71,7 @@ class Search extends ResultList {
     return html`${renderFilter(t("searchWords"), this.words, (words, isFinal) => this.#find(words, isFinal))}
       ${room
         ? html`<label class="scope"><input type="checkbox" @change=${this.#setScope} />
-            <span class="ellipsis">${t("searchOnlyIn", { name: isolate(shortTitle(room)) })}</span></label>`
+            <span class="ellipsis">${t("searchOnlyIn", { name: isolate(title(room)) })}</span></label>`
         : nothing}
       ${this.renderResults(room && !this.#isOnlyHere ? "" : this.roomId)}
       ${this.pages.renderEnd("search", empty, t("searchCount", { count: items.length }))}`;

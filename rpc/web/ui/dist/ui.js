@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-4FFKRSE3.js";
-export * from "./ui/index-AY2HJFIK.js";
+import "./ui/chunk-RBM34KXL.js";
+export * from "./ui/index-BUPVEMNE.js";

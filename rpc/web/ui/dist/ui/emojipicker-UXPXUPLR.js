@@ -1,4 +1,4 @@
-import{_ as v,c as k,d as c,e as l,g as d,ia as x,k as r,ma as j,na as z,oa as h}from"./chunk-4FFKRSE3.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{Z as v,c as k,d as c,e as l,g as d,ha as x,k as r,la as j,ma as z,na as h}from"./chunk-RBM34KXL.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
@@ -1925,7 +1925,8 @@ grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em
 }
 chat-emoji-picker [role="option"] {
 height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
-font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer; user-select: none;
+font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer;
+-webkit-user-select: none; user-select: none;
 }
 chat-emoji-picker [role="option"].typed {
 grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
@@ -1937,7 +1938,6 @@ flex: none; height: 34px; padding-inline: 12px; border-top: 1px solid var(--line
 color: var(--soft); font-size: 0.87em; line-height: 33px;
 }
 @media (forced-colors) { chat-emoji-picker [aria-selected="true"] { outline: 2px solid; outline-offset: -2px; } }
-@media (pointer: coarse) { chat-emoji-picker .field { font-size: max(1em, 16px); } }
 `;#i="";#o=0;#n=[];#e=[];connectedCallback(){super.connectedCallback(),this.#r()}disconnectedCallback(){super.disconnectedCallback(),this.resolve()}sessionChanged(){}firstUpdated(){(h()?this:this.#a).focus({preventScroll:!0})}get#a(){return this.querySelector("input")}#r(){let e=this.#i.replace(/\s/g,"");if(e){let i=K(this.#i).slice(0,F),o=new TextEncoder().encode(e).length<=O&&e!==i[0]?.emoji;this.#n=[["emojiFound",o?[...i,{emoji:e,shortcode:""}]:i]]}else this.#n=[[L[this.#o][0],M(this.#o)]],this.#o===0&&this.#n.unshift(["emojiRecent",I()]);this.#e=this.#n.flatMap(([,i])=>i),this.active=0,this.querySelector(".choices")?.scrollTo(0,0),this.requestUpdate()}render(){let{shortcode:e}=this.#e[this.active]??{},i=!this.#e[0]?.shortcode;return c`<div class="top">
 <input class="field" dir="auto" role="combobox" aria-expanded=${this.#e.length>0}
 aria-controls="emoji-list" aria-activedescendant=${this.#e.length?`emoji-${this.active}`:l}

@@ -1,1 +1,0 @@
-import{g as a,h as b,i as c,j as d,k as e,pa as f,qa as g,ra as h,sa as i,ta as j}from"./chunk-4FFKRSE3.js";export{g as ChatApp,h as ChatRoom,i as ChatRoomList,j as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
