@@ -10,7 +10,7 @@ import { explain } from "./errors.ts";
 import { icon } from "./icons.ts";
 import { formatUnread, t } from "./locale.ts";
 import { messageStyles, renderRow } from "./message.ts";
-import { listNames } from "./person.ts";
+import { listNames, nameText } from "./person.ts";
 import { isDirect, maySend, renderSign, title } from "./room.ts";
 import { lateTime, listRows } from "./rows.ts";
 import { Scroller } from "./scroller.ts";
@@ -361,5 +361,6 @@ function renderReceipt({ room, last, outgoing, readMarkers }: MirroredRoom) {
   const isOwn = last?.sender === session.user && !last.deleteTime && !outgoing.length;
   const readers = isOwn ? [...readMarkers].filter(([, seq]) => seq >= last.seq).map(([user]) => user) : [];
   const text = !readers.length ? "" : isDirect(room) ? t("read") : t("readBy", { names: listNames(readers) });
-  return html`<p class="receipt ellipsis" part="read-marker">${text}</p>`;
+  const all = readers.map(nameText).join("\n");
+  return html`<p class="receipt ellipsis" part="read-marker" title=${all}>${text}</p>`;
 }

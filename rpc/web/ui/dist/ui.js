@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-RBM34KXL.js";
-export * from "./ui/index-BUPVEMNE.js";
+import "./ui/chunk-73IWLZFJ.js";
+export * from "./ui/index-2Y5CSCWV.js";
