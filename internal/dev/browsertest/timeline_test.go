@@ -181,7 +181,8 @@ func TestTimeline_Position(t *testing.T) {
 	// Any script can force a layout while the new rows are still empty.
 	tab.run(`const s = $(".scroll"), rows = $(".rows").children;
 	  $("chat-timeline").addController({ hostUpdated: () => s.scrollHeight });
-	  const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+	  const frame = () => new Promise((done) => // just before the paint
+	    new ResizeObserver((_, observer) => done(observer.disconnect())).observe(s));
 	  for (const step of [1, 1, 1, 1, -1, -1, -1]) {
 	    const edge = () => rows[step > 0 ? rows.length - 1 : 0], old = edge();
 	    s.scrollTop = step > 0 ? s.scrollHeight : 0;
@@ -193,8 +194,37 @@ func TestTimeline_Position(t *testing.T) {
 	    }
 	  }`)
 
-	tab.say("mine")
+	// A framework moves the element, and the browser forgets its position.
+	const move = `document.body.append($("chat-room"))`
+	tab.run(`$(".scroll").scrollTop = 2000`)
+	tab.settle()
+	row := eval[uint64](t, tab, lastInView)
+	tab.run(move)
+	tab.waitFor(`$(".row") && Math.abs(%s - %d) < 3`, lastInView, row)
+
+	// An unsent message is shown although the newest ones cannot be loaded.
+	setOffline(t, tab, true)
+	tab.fill(composerField, "mine")
+	tab.sees(".row.pending", "mine")
+	setOffline(t, tab, false)
+	tab.misses(".row.pending", "")
 	tab.waitForEnd("mine")
+	tab.sees(".row", "message 390")
+	tab.run(move)
+	tab.settle()
+	tab.waitForEnd("mine")
+
+	// Two elements for one room do not fight over its window.
+	tab.run(`document.body.append($("chat-room").cloneNode())`)
+	tab.waitFor(`$$(".scroll:not(.opening)").length == 2`)
+	tab.run(`$("chat-conversation").navigate({ key: %q, seq: 20n })`, room.ID)
+	tab.sees(".row.found", "message 20")
+	tab.run(`for (let i = 0; i < 30; i++) {
+	    $$(".scroll")[1].scrollTop = 1e9;
+	    await new Promise(requestAnimationFrame);
+	    await ui.session.mirror.loadAround(%q, ui.session.mirror.get(%[1]q).messages[0].seq); // waits for a load
+	    if (!$('.row[data-id="20"]')) throw new Error("the second element has moved the first");
+	  }`, room.ID)
 }
 
 // measureCosts returns the milliseconds for which the page needs a processor

@@ -29,6 +29,7 @@ export class Badge {
 
   /** The state of the mirror for which #rest was requested. */
   #requested = "";
+  #isOutdated = false; // the answer of the running call
   #countTimer?: ReturnType<typeof setTimeout>;
   #muteTimer?: ReturnType<typeof setTimeout>;
 
@@ -67,23 +68,29 @@ export class Badge {
   }
 
   #planCount(delay: number) {
+    this.#isOutdated = true;
     this.#countTimer ??= setTimeout(async () => {
+      this.#isOutdated = this.#store.markers.size > 0;
       const before = this.#countLoaded();
       const response = await repeat(this.#signal, () => this.#client.rooms.getUnreadCount({})).catch(() => undefined);
       this.#countTimer = undefined;
       if (!response || this.#signal.aborted) return; // the loaded rooms still count
       const total = BigInt(response.unread);
       // The node may have counted another state than the mirror has.
-      if (this.#store.markers.size || before !== this.#countLoaded()) return this.#planCount(countDelay);
+      if (this.#isOutdated || before !== this.#countLoaded()) return this.#planCount(countDelay);
       // An answer at the limit is only a lower bound. It stays in effect, and
       // is asked again after the user has read something.
-      this.#rest = total >= maxUnread ? maxUnread : total > before ? total - before : 0n;
+      const rest = total >= maxUnread ? maxUnread : total > before ? total - before : 0n;
+      // The events of messages that the node has counted may be on their way.
+      // So a new share is asked again until two answers agree.
+      if (rest !== this.#rest) this.#planCount(countDelay);
+      this.#rest = rest;
       this.#onChange();
     }, delay);
   }
 
   /** markerMoved tells the badge that the user has read messages. */
   markerMoved() {
-    if (this.#rest >= maxUnread) this.#planCount(countDelay);
+    if (this.#rest) this.#planCount(countDelay);
   }
 }

@@ -8,6 +8,7 @@ import type { Event, Signal } from "./gen/chat/v1/event_pb.ts";
 import type { Message } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "./gen/chat/v1/room_pb.ts";
 import {
+  awaitsMessages,
   canRead,
   hasEvents,
   hasSameAccess,
@@ -45,6 +46,9 @@ const reloadDelay = 50;
  * because each marker is a write on all nodes.
  */
 const markerDelay = 1000;
+
+/** The milliseconds between two reads of a thread that nothing reports on. */
+const pollInterval = 5000;
 
 /** MirrorOptions configures a {@link Mirror}. */
 export interface MirrorOptions {
@@ -289,7 +293,8 @@ export class Mirror {
    *
    * The user receives no events from a thread without following it. The mirror
    * reads such a thread again when a reply is added or deleted. Edits and
-   * reactions in the thread appear only then, or after {@link refresh}. An
+   * reactions in the thread appear only then, or after {@link refresh}. If
+   * its root has expired or is hidden, the mirror reads it every 5 seconds. An
    * archived room has no events either, until a new message makes it active.
    */
   watch(key: string): () => void {
@@ -303,6 +308,12 @@ export class Mirror {
     this.#loadReadMarkers([key]);
     this.#notify();
     let isWatching = true;
+    const poll = () => {
+      if (!isWatching || this.#closed.signal.aborted) return;
+      if (!this.get(key)?.root) this.refresh(key);
+      setTimeout(poll, pollInterval);
+    };
+    if (roomId !== key) setTimeout(poll, pollInterval);
     return () => {
       if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
       isWatching = false;
@@ -338,9 +349,10 @@ export class Mirror {
     return this.#moveOnce("earlier", key, async ({ key, messages, complete }) => {
       if (complete) return;
       const page = await listMessages(this.#client, key, this.#recent, { beforeSeq: messages[0]?.seq });
-      // The room may have gained a sent message during the call.
+      // During the call, the window may have gained a sent message. It may also
+      // have lost its oldest ones, and the page would then leave a gap.
       const now = this.get(key);
-      if (!now || (messages.length && !now.messages.length)) return; // the thread was removed
+      if (!now || (messages.length && messages[0].seq !== now.messages[0]?.seq)) return;
       return keepOldest({ ...withMessages(now, page.messages), complete: page.isAll }, windowSize);
     });
   }
@@ -367,8 +379,14 @@ export class Mirror {
     });
   }
 
-  /** loadNewest moves a window that is not current to the newest messages. */
+  /**
+   * loadNewest moves a window that is not current to the newest messages. If
+   * the room has outgoing messages, the window shrinks to the last message at
+   * once, so that a program can show them below it without a connection.
+   */
   loadNewest(key: string): Promise<void> {
+    const old = this.get(key);
+    if (old?.outgoing.length && !old.current) this.#publish(key, { messages: [] });
     return this.#move(key, async (r) => (r.current ? undefined : this.#readNewest(r.key, this.#recent)));
   }
 
@@ -386,7 +404,7 @@ export class Mirror {
     if (!r) return;
     const { room } = r;
     // The last sequence numbers may belong to messages that the user cannot see.
-    const isAll = seq === undefined || seq >= (r.last?.seq ?? room.lastSeq);
+    const isAll = seq === undefined || (!awaitsMessages(r) && seq >= (r.last?.seq ?? room.lastSeq));
     const marker = isAll ? room.lastSeq : seq;
     if (marker <= room.readSeq && !(isAll && room.unread)) return;
     if (!this.#store.markers.has(room.id)) setTimeout(() => this.#sendMarker(room.id), markerDelay);
@@ -816,6 +834,8 @@ export class Mirror {
     for (const m of window.messages) if (m.seq > (old.at(-1)?.seq ?? 0n)) this.#outbox.removeArrived(key, m);
     this.#store.update(key, {
       ...keepOldest(window, maxWindowSize),
+      // The window may have been current, and may not be so any more.
+      ...(awaitsMessages(this.#require(key)) && { last: room.lastMessage }),
       quoted: new Map(),
       outgoing: this.#outbox.get(key),
     });

@@ -221,12 +221,18 @@ export function withPendingMarker(room: Room, seq: bigint): Room {
 }
 
 /**
+ * awaitsMessages reports whether the counts of a room include messages whose
+ * events have not arrived yet, as after a long time without a connection.
+ */
+export const awaitsMessages = ({ room, last }: MirroredRoom) => (room.lastMessage?.seq ?? 0n) > (last?.seq ?? 0n);
+
+/**
  * withPartlyRead returns the room of r after the user has read up to a message
  * that is not the last one.
  */
 export function withPartlyRead(r: MirroredRoom, seq: bigint, user: string): Room {
   const room = withPendingMarker(r.room, seq);
-  if (!r.current || !(r.messages[0]?.seq <= seq)) return room;
+  if (!r.current || awaitsMessages(r) || !(r.messages[0]?.seq <= seq)) return room;
   const unread = r.messages.filter((m) => m.seq > seq && m.sender !== user && !m.silent && !m.deleteTime);
   const count = ({ length }: Message[]) => BigInt(Math.min(length, Number(maxUnread)));
   return { ...room, unread: count(unread), unreadMentions: count(unread.filter((m) => isMentioned(m, user))) };

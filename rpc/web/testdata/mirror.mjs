@@ -90,6 +90,41 @@ async function testWindow() {
   expect(902, 902, 902);
   await ada.messages.markRead({ roomId: key, seq: 902n });
   mirror.close();
+  return key;
+}
+
+// A page that arrives after the reader has left the room leaves no gap.
+async function testLatePage(key) {
+  let onAnswer;
+  const fetchLate = (url, init) => fetch(url, init).finally(() => url.endsWith("/ListMessages") && onAnswer?.());
+  const mirror = await openMirror(connect("ada", { fetch: fetchLate }));
+  const close = mirror.watch(key);
+  await mirror.loadAround(key, 330n);
+  onAnswer = close;
+  await mirror.loadEarlier(key);
+  assert.deepEqual(mirror.get(key).messages.map((m) => m.seq), [902n]);
+  mirror.close();
+}
+
+// A room that is read again can count messages whose events are still to come.
+async function testLateEvents() {
+  const key = await createRoom("late");
+  await say(key, 1);
+  const deaf = (url, init) =>
+    fetch(url, init).then((r) => {
+      if (!r.headers.get("content-type").includes("connect")) return r;
+      const transform = (chunk, out) => isDeaf || out.enqueue(chunk);
+      return new Response(r.body.pipeThrough(new TransformStream({ transform })), r);
+    });
+  let isDeaf = false;
+  const mirror = await openMirror(connect("ada", { fetch: deaf }));
+  isDeaf = true;
+  await say(key, 5);
+  await mirror.updateSettings(key, {});
+  mirror.markRead(key, 1n);
+  assert.deepEqual([mirror.get(key).room.readSeq, mirror.get(key).room.unread], [1n, 5n]);
+  mirror.close();
+  await ada.messages.markRead({ roomId: key, seq: 6n });
 }
 
 // The badge also counts the rooms that the mirror has not loaded.
@@ -130,7 +165,8 @@ async function testSharedStorage() {
   for (const tab of tabs) tab.close();
 }
 
-await testWindow();
+await testLatePage(await testWindow());
+await testLateEvents();
 await testBadge();
 await testSharedStorage();
 process.exit(); // the closed tabs would repeat their calls for 30 seconds

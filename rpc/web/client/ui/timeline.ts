@@ -26,6 +26,16 @@ const loadDistance = 800;
  */
 const lookInterval = 500;
 
+/** Above this number of messages, a load drops the far end of the window. */
+const fullWindow = 150;
+
+/**
+ * The timelines of one room share its window in the mirror, and would pull it
+ * back and forth without end. So only the one that the user has turned to last
+ * moves a full window.
+ */
+const leaders = new Map<string, Timeline>();
+
 const styles = css`
   chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
   chat-timeline > .scroll {
@@ -96,6 +106,15 @@ export class Timeline extends ChatElement {
   #focused?: string;
   #lateTimer = 0;
   #lookTimer = 0;
+  #wasLost = false; // the connection, at the previous update
+
+  /** The message at which the reader was when the element left the page. */
+  #leftAt?: bigint;
+
+  constructor() {
+    super();
+    for (const type of ["pointerover", "focusin"]) this.addEventListener(type, () => leaders.set(this.key, this));
+  }
 
   get #room() {
     return session.mirror.get(this.key);
@@ -104,6 +123,9 @@ export class Timeline extends ChatElement {
   connectedCallback() {
     super.connectedCallback();
     this.#sight.start();
+    // An element that returns has lost its position, and maybe its messages.
+    if (this.#leftAt) void this.#moveTo(this.#leftAt);
+    else this.#before = undefined;
     this.requestUpdate();
   }
 
@@ -111,11 +133,16 @@ export class Timeline extends ChatElement {
     super.disconnectedCallback();
     this.#sight.stop();
     this.#scroller?.stop();
+    if (leaders.get(this.key) === this) leaders.delete(this.key);
+    if (this.#move) return;
+    const row = this.#scroller?.isAtEnd ? undefined : this.#scroller?.visible.find(isMessage);
+    this.#leftAt = row && seqOf(row);
   }
 
   /** jump shows a message, and gives it the focus. */
   async jump(seq: bigint) {
     await this.updateComplete;
+    leaders.set(this.key, this);
     this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
     const row = await this.#moveTo(seq, true);
     if (row?.dataset.id !== `${seq}`) return;
@@ -144,8 +171,10 @@ export class Timeline extends ChatElement {
     const isLoaded = hasLater && (!seq || complete || messages[0]?.seq <= seq);
     this.#clearFailure();
     try {
-      // A call would wait for other calls, also if it has nothing to load.
-      await (isLoaded || (seq ? mirror.loadAround(this.key, seq) : mirror.loadNewest(this.key)));
+      // A call that has nothing to load still undoes an earlier move that is
+      // under way, and makes the mirror keep the reader's messages.
+      const call = seq ? mirror.loadAround(this.key, seq) : mirror.loadNewest(this.key);
+      await (isLoaded ? void call.catch(() => {}) : call);
     } catch (error) {
       if (move !== this.#move) return;
       // A room that has not found its place must not be marked as read.
@@ -167,6 +196,9 @@ export class Timeline extends ChatElement {
 
   protected willUpdate() {
     this.#hadFocus = this.matches(":focus-within");
+    const isLost = session.mirror.state === "lost";
+    if (this.#wasLost && !isLost) this.#failure?.retry();
+    this.#wasLost = isLost;
     const r = this.#room;
     const before = this.#before?.room;
     const missed = this.#backlog.update(r);
@@ -175,8 +207,6 @@ export class Timeline extends ChatElement {
     this.#announceNews(r);
     const { unread, readSeq, lastSeq } = r.room;
     if (before && (lastSeq === before.lastSeq || !unread)) return;
-    // This call reads nothing, but the mirror then keeps the reader's messages.
-    if (!before && r.current) session.mirror.loadNewest(this.key).catch(() => {});
     // A reader who is at the end and watches it needs no line.
     const isAtEnd = !before || this.#scroller?.isAtEnd;
     if (before && isAtEnd && !missed && this.#sight.sees()) return void (r.current || this.#moveTo());
@@ -256,9 +286,15 @@ export class Timeline extends ChatElement {
     if (distance !== this.#distance) session.notify();
     this.#distance = distance;
     this.#markRead(r);
-    if (this.#failure) return;
-    if (!r.complete && view.scrollTop < loadDistance) void this.#load("loadEarlier");
-    else if (!r.current && below < loadDistance) void this.#load("loadLater");
+    const isFull = r.messages.length > fullWindow;
+    const needsEarlier = !r.complete && view.scrollTop < loadDistance;
+    if (this.#failure || (isFull && !this.#leads) || !(needsEarlier || (!r.current && below < loadDistance))) return;
+    if (isFull) leaders.set(this.key, this);
+    void this.#load(needsEarlier ? "loadEarlier" : "loadLater");
+  }
+
+  get #leads(): boolean {
+    return (leaders.get(this.key) ?? this) === this;
   }
 
   /** #markRead moves the marker to the last message whose end the user sees. */
@@ -267,15 +303,13 @@ export class Timeline extends ChatElement {
     if (!room.unread && room.readSeq >= room.lastSeq) return;
     this.#lookTimer = setTimeout(() => this.#scroller.check(), lookInterval);
     const { visible, isAtEnd } = this.#scroller;
-    const rows = visible.filter((row) => !row.matches(".root, .pending"));
-    const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
+    const rows = visible.filter(isMessage);
     const last = rows.findLast((row) => this.#sight.sees(row));
     if (!last) return;
     if (seqOf(rows[0]) <= room.readSeq + 1n) this.#hasSkipped = false;
-    // Hidden messages and those of blocked users can follow the last row. The
-    // mirror can also be ahead of the rows, so the marker is that of #before.
-    if (isAtEnd && last === rows.at(-1)) session.mirror.markRead(this.key, this.#before!.room.lastSeq);
-    else if (!this.#hasSkipped && seqOf(last) > room.readSeq) session.mirror.markRead(this.key, seqOf(last));
+    // The jump of another timeline skips messages in this one, too.
+    if (!this.#leads && seqOf(rows[0]) > room.readSeq + 1n) this.#hasSkipped = true;
+    if ((isAtEnd && last === rows.at(-1)) || !this.#hasSkipped) session.mirror.markRead(this.key, seqOf(last));
   }
 
   async #load(method: "loadEarlier" | "loadLater") {
@@ -344,6 +378,9 @@ function removeStrayMarkers(list: Element) {
   const isStray = (n: Node) => !isRow(n) && !isRow(n.previousSibling) && !isRow(n.nextSibling);
   for (const node of [...list.childNodes].slice(1).filter(isStray)) node.remove();
 }
+
+const isMessage = (row: HTMLElement) => !row.matches(".root, .pending");
+const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
 
 /** renderBeginning describes a room above its first message. */
 function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) {

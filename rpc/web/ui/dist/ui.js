@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-73IWLZFJ.js";
-export * from "./ui/index-2Y5CSCWV.js";
+import "./ui/chunk-JCOJJGNN.js";
+export * from "./ui/index-3FWDGENI.js";
