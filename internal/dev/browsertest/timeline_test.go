@@ -214,8 +214,9 @@ func TestTimeline_Position(t *testing.T) {
 	tab.settle()
 	tab.waitForEnd("mine")
 
-	// Two elements for one room do not fight over its window.
-	tab.run(`document.body.append($("chat-room").cloneNode())`)
+	// Two elements for one room do not fight over its window. The second is
+	// inert, because it would lead if it appeared under the pointer.
+	tab.run(`document.body.append(Object.assign($("chat-room").cloneNode(), { inert: true }))`)
 	tab.waitFor(`$$(".scroll:not(.opening)").length == 2`)
 	tab.run(`$("chat-conversation").navigate({ key: %q, seq: 20n })`, room.ID)
 	tab.sees(".row.found", "message 20")
