@@ -137,6 +137,11 @@ var (
 	// read it. Read the message again.
 	ErrRevisionChanged = errors.New("the message was edited in the meantime")
 
+	// ErrStreamEnded means that a streamed message takes no more text, because
+	// a member has stopped it, or because it was finished or interrupted. Stop
+	// writing, or send a new message.
+	ErrStreamEnded = errors.New("the streamed message has ended; stop writing, or send a new message")
+
 	// ErrSlowDown means that the room has a slow mode, and that the caller has
 	// just sent a message. Retry after the delay in the [DelayError].
 	ErrSlowDown = errors.New("the room has a slow mode; wait before you send another message")

@@ -76,6 +76,7 @@ var mappings = []mapping{
 	{chaterr.ErrNotAccepted, codes.PermissionDenied, "NOT_ACCEPTED", 0},
 	{chaterr.ErrTooLate, codes.FailedPrecondition, "TOO_LATE", 0},
 	{chaterr.ErrRevisionChanged, codes.Aborted, "REVISION_CHANGED", 0},
+	{chaterr.ErrStreamEnded, codes.FailedPrecondition, "STREAM_ENDED", 0},
 	{chaterr.ErrSlowDown, codes.ResourceExhausted, "SLOW_DOWN", 0},
 	{chaterr.ErrRateLimited, codes.ResourceExhausted, "RATE_LIMITED", 0},
 	{chaterr.ErrDirectRoom, codes.FailedPrecondition, "DIRECT_ROOM", 0},

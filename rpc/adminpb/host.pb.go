@@ -513,6 +513,86 @@ func (x *PostResponse) GetReceipt() *chatpb.Receipt {
 	return nil
 }
 
+type AppendPostRequest struct {
+	state         protoimpl.MessageState       `protogen:"open.v1"`
+	Append        *chatpb.AppendMessageRequest `protobuf:"bytes,1,opt,name=append,proto3" json:"append,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendPostRequest) Reset() {
+	*x = AppendPostRequest{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendPostRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendPostRequest) ProtoMessage() {}
+
+func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendPostRequest.ProtoReflect.Descriptor instead.
+func (*AppendPostRequest) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AppendPostRequest) GetAppend() *chatpb.AppendMessageRequest {
+	if x != nil {
+		return x.Append
+	}
+	return nil
+}
+
+type AppendPostResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendPostResponse) Reset() {
+	*x = AppendPostResponse{}
+	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendPostResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendPostResponse) ProtoMessage() {}
+
+func (x *AppendPostResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendPostResponse.ProtoReflect.Descriptor instead.
+func (*AppendPostResponse) Descriptor() ([]byte, []int) {
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+}
+
 type UpdatePostRequest struct {
 	state         protoimpl.MessageState       `protogen:"open.v1"`
 	Update        *chatpb.UpdateMessageRequest `protobuf:"bytes,1,opt,name=update,proto3" json:"update,omitempty"`
@@ -522,7 +602,7 @@ type UpdatePostRequest struct {
 
 func (x *UpdatePostRequest) Reset() {
 	*x = UpdatePostRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +614,7 @@ func (x *UpdatePostRequest) String() string {
 func (*UpdatePostRequest) ProtoMessage() {}
 
 func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +627,7 @@ func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePostRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdatePostRequest) GetUpdate() *chatpb.UpdateMessageRequest {
@@ -565,7 +645,7 @@ type UpdatePostResponse struct {
 
 func (x *UpdatePostResponse) Reset() {
 	*x = UpdatePostResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +657,7 @@ func (x *UpdatePostResponse) String() string {
 func (*UpdatePostResponse) ProtoMessage() {}
 
 func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +670,7 @@ func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePostResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
 }
 
 type ReadMessagesRequest struct {
@@ -603,7 +683,7 @@ type ReadMessagesRequest struct {
 
 func (x *ReadMessagesRequest) Reset() {
 	*x = ReadMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -615,7 +695,7 @@ func (x *ReadMessagesRequest) String() string {
 func (*ReadMessagesRequest) ProtoMessage() {}
 
 func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -628,7 +708,7 @@ func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ReadMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReadMessagesRequest) GetQuery() *chatpb.ListMessagesRequest {
@@ -647,7 +727,7 @@ type ReadMessagesResponse struct {
 
 func (x *ReadMessagesResponse) Reset() {
 	*x = ReadMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +739,7 @@ func (x *ReadMessagesResponse) String() string {
 func (*ReadMessagesResponse) ProtoMessage() {}
 
 func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +752,7 @@ func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ReadMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
@@ -694,7 +774,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -706,7 +786,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -719,7 +799,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadFileRequest) GetUri() string {
@@ -748,7 +828,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -760,7 +840,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -773,7 +853,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadFileResponse) GetAttachment() *chatpb.Attachment {
@@ -827,7 +907,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +919,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +932,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -961,7 +1041,7 @@ type ImportedMessage struct {
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1053,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1066,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -1092,7 +1172,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1184,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1197,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -1151,7 +1231,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1243,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1256,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{17}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1221,7 +1301,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1233,7 +1313,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_chat_admin_v1_host_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1246,7 +1326,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{18}
+	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1301,6 +1381,9 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\":\n" +
 	"\fPostResponse\x12*\n" +
 	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"J\n" +
+	"\x11AppendPostRequest\x125\n" +
+	"\x06append\x18\x01 \x01(\v2\x1d.chat.v1.AppendMessageRequestR\x06append\"\x14\n" +
+	"\x12AppendPostResponse\"J\n" +
 	"\x11UpdatePostRequest\x125\n" +
 	"\x06update\x18\x01 \x01(\v2\x1d.chat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
 	"\x12UpdatePostResponse\"I\n" +
@@ -1366,13 +1449,15 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
-	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xa2\x05\n" +
+	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xf5\x05\n" +
 	"\vHostService\x12Q\n" +
 	"\n" +
 	"EnsureRoom\x12 .chat.admin.v1.EnsureRoomRequest\x1a!.chat.admin.v1.EnsureRoomResponse\x12K\n" +
 	"\bFindRoom\x12\x1e.chat.admin.v1.FindRoomRequest\x1a\x1f.chat.admin.v1.FindRoomResponse\x12Z\n" +
 	"\rRemoveMembers\x12#.chat.admin.v1.RemoveMembersRequest\x1a$.chat.admin.v1.RemoveMembersResponse\x12?\n" +
 	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12Q\n" +
+	"\n" +
+	"AppendPost\x12 .chat.admin.v1.AppendPostRequest\x1a!.chat.admin.v1.AppendPostResponse\x12Q\n" +
 	"\n" +
 	"UpdatePost\x12 .chat.admin.v1.UpdatePostRequest\x1a!.chat.admin.v1.UpdatePostResponse\x12W\n" +
 	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12K\n" +
@@ -1392,7 +1477,7 @@ func file_chat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_chat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: chat.admin.v1.ImportNoteKind
 	(*EnsureRoomRequest)(nil),           // 1: chat.admin.v1.EnsureRoomRequest
@@ -1403,67 +1488,73 @@ var file_chat_admin_v1_host_proto_goTypes = []any{
 	(*RemoveMembersResponse)(nil),       // 6: chat.admin.v1.RemoveMembersResponse
 	(*PostRequest)(nil),                 // 7: chat.admin.v1.PostRequest
 	(*PostResponse)(nil),                // 8: chat.admin.v1.PostResponse
-	(*UpdatePostRequest)(nil),           // 9: chat.admin.v1.UpdatePostRequest
-	(*UpdatePostResponse)(nil),          // 10: chat.admin.v1.UpdatePostResponse
-	(*ReadMessagesRequest)(nil),         // 11: chat.admin.v1.ReadMessagesRequest
-	(*ReadMessagesResponse)(nil),        // 12: chat.admin.v1.ReadMessagesResponse
-	(*ReadFileRequest)(nil),             // 13: chat.admin.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),            // 14: chat.admin.v1.ReadFileResponse
-	(*ImportMessagesRequest)(nil),       // 15: chat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 16: chat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 17: chat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 18: chat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 19: chat.admin.v1.ImportNote
-	nil,                                 // 20: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	(*chatpb.Rules)(nil),                // 21: chat.v1.Rules
-	(*chatpb.Room)(nil),                 // 22: chat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 23: chat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 24: chat.v1.Receipt
-	(*chatpb.UpdateMessageRequest)(nil), // 25: chat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 26: chat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 27: chat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 28: chat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 29: google.protobuf.Timestamp
+	(*AppendPostRequest)(nil),           // 9: chat.admin.v1.AppendPostRequest
+	(*AppendPostResponse)(nil),          // 10: chat.admin.v1.AppendPostResponse
+	(*UpdatePostRequest)(nil),           // 11: chat.admin.v1.UpdatePostRequest
+	(*UpdatePostResponse)(nil),          // 12: chat.admin.v1.UpdatePostResponse
+	(*ReadMessagesRequest)(nil),         // 13: chat.admin.v1.ReadMessagesRequest
+	(*ReadMessagesResponse)(nil),        // 14: chat.admin.v1.ReadMessagesResponse
+	(*ReadFileRequest)(nil),             // 15: chat.admin.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),            // 16: chat.admin.v1.ReadFileResponse
+	(*ImportMessagesRequest)(nil),       // 17: chat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 18: chat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 19: chat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 20: chat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 21: chat.admin.v1.ImportNote
+	nil,                                 // 22: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	(*chatpb.Rules)(nil),                // 23: chat.v1.Rules
+	(*chatpb.Room)(nil),                 // 24: chat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 25: chat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 26: chat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 27: chat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 28: chat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 29: chat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 30: chat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 31: chat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 32: google.protobuf.Timestamp
 }
 var file_chat_admin_v1_host_proto_depIdxs = []int32{
-	21, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
-	22, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
-	22, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
-	23, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
-	24, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
-	25, // 5: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
-	26, // 6: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
-	27, // 7: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
-	28, // 8: chat.admin.v1.ReadFileResponse.attachment:type_name -> chat.v1.Attachment
-	16, // 9: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
-	20, // 10: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	29, // 11: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	29, // 12: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	17, // 13: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
-	28, // 14: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
-	19, // 15: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
-	0,  // 16: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
-	1,  // 17: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
-	3,  // 18: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
-	5,  // 19: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
-	7,  // 20: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
-	9,  // 21: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
-	11, // 22: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
-	13, // 23: chat.admin.v1.HostService.ReadFile:input_type -> chat.admin.v1.ReadFileRequest
-	15, // 24: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
-	2,  // 25: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
-	4,  // 26: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
-	6,  // 27: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
-	8,  // 28: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
-	10, // 29: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
-	12, // 30: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
-	14, // 31: chat.admin.v1.HostService.ReadFile:output_type -> chat.admin.v1.ReadFileResponse
-	18, // 32: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
-	25, // [25:33] is the sub-list for method output_type
-	17, // [17:25] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	23, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
+	24, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
+	24, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
+	25, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
+	26, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
+	27, // 5: chat.admin.v1.AppendPostRequest.append:type_name -> chat.v1.AppendMessageRequest
+	28, // 6: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
+	29, // 7: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
+	30, // 8: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
+	31, // 9: chat.admin.v1.ReadFileResponse.attachment:type_name -> chat.v1.Attachment
+	18, // 10: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
+	22, // 11: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	32, // 12: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	32, // 13: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	19, // 14: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
+	31, // 15: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
+	21, // 16: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
+	0,  // 17: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
+	1,  // 18: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
+	3,  // 19: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
+	5,  // 20: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
+	7,  // 21: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
+	9,  // 22: chat.admin.v1.HostService.AppendPost:input_type -> chat.admin.v1.AppendPostRequest
+	11, // 23: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
+	13, // 24: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
+	15, // 25: chat.admin.v1.HostService.ReadFile:input_type -> chat.admin.v1.ReadFileRequest
+	17, // 26: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
+	2,  // 27: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
+	4,  // 28: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
+	6,  // 29: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
+	8,  // 30: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
+	10, // 31: chat.admin.v1.HostService.AppendPost:output_type -> chat.admin.v1.AppendPostResponse
+	12, // 32: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
+	14, // 33: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
+	16, // 34: chat.admin.v1.HostService.ReadFile:output_type -> chat.admin.v1.ReadFileResponse
+	20, // 35: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
+	27, // [27:36] is the sub-list for method output_type
+	18, // [18:27] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_chat_admin_v1_host_proto_init() }
@@ -1478,7 +1569,7 @@ func file_chat_admin_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,7 @@ const (
 	HostService_FindRoom_FullMethodName       = "/chat.admin.v1.HostService/FindRoom"
 	HostService_RemoveMembers_FullMethodName  = "/chat.admin.v1.HostService/RemoveMembers"
 	HostService_Post_FullMethodName           = "/chat.admin.v1.HostService/Post"
+	HostService_AppendPost_FullMethodName     = "/chat.admin.v1.HostService/AppendPost"
 	HostService_UpdatePost_FullMethodName     = "/chat.admin.v1.HostService/UpdatePost"
 	HostService_ReadMessages_FullMethodName   = "/chat.admin.v1.HostService/ReadMessages"
 	HostService_ReadFile_FullMethodName       = "/chat.admin.v1.HostService/ReadFile"
@@ -82,6 +83,15 @@ type HostServiceClient interface {
 	//
 	// Retry: safe.
 	Post(ctx context.Context, in *PostRequest, opts ...grpc.CallOption) (*PostResponse, error)
+	// AppendPost continues or ends a message that Post has begun with stream, as
+	// chat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+	// apply.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+	// (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
+	//
+	// Retry: possible without an operation ID.
+	AppendPost(ctx context.Context, in *AppendPostRequest, opts ...grpc.CallOption) (*AppendPostResponse, error)
 	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
 	// for example a card whose order has a new status. The sender and the type
 	// stay. Rules, the time limit for edits and the hooks do not apply.
@@ -184,6 +194,16 @@ func (c *hostServiceClient) Post(ctx context.Context, in *PostRequest, opts ...g
 	return out, nil
 }
 
+func (c *hostServiceClient) AppendPost(ctx context.Context, in *AppendPostRequest, opts ...grpc.CallOption) (*AppendPostResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AppendPostResponse)
+	err := c.cc.Invoke(ctx, HostService_AppendPost_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostServiceClient) UpdatePost(ctx context.Context, in *UpdatePostRequest, opts ...grpc.CallOption) (*UpdatePostResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdatePostResponse)
@@ -277,6 +297,15 @@ type HostServiceServer interface {
 	//
 	// Retry: safe.
 	Post(context.Context, *PostRequest) (*PostResponse, error)
+	// AppendPost continues or ends a message that Post has begun with stream, as
+	// chat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+	// apply.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+	// (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
+	//
+	// Retry: possible without an operation ID.
+	AppendPost(context.Context, *AppendPostRequest) (*AppendPostResponse, error)
 	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
 	// for example a card whose order has a new status. The sender and the type
 	// stay. Rules, the time limit for edits and the hooks do not apply.
@@ -350,6 +379,9 @@ func (UnimplementedHostServiceServer) RemoveMembers(context.Context, *RemoveMemb
 }
 func (UnimplementedHostServiceServer) Post(context.Context, *PostRequest) (*PostResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Post not implemented")
+}
+func (UnimplementedHostServiceServer) AppendPost(context.Context, *AppendPostRequest) (*AppendPostResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AppendPost not implemented")
 }
 func (UnimplementedHostServiceServer) UpdatePost(context.Context, *UpdatePostRequest) (*UpdatePostResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdatePost not implemented")
@@ -456,6 +488,24 @@ func _HostService_Post_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_AppendPost_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppendPostRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).AppendPost(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_AppendPost_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).AppendPost(ctx, req.(*AppendPostRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _HostService_UpdatePost_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpdatePostRequest)
 	if err := dec(in); err != nil {
@@ -550,6 +600,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Post",
 			Handler:    _HostService_Post_Handler,
+		},
+		{
+			MethodName: "AppendPost",
+			Handler:    _HostService_AppendPost_Handler,
 		},
 		{
 			MethodName: "UpdatePost",

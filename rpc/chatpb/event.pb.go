@@ -822,6 +822,7 @@ type Event struct {
 	//	*Event_AccountChanged
 	//	*Event_BlocksChanged
 	//	*Event_ArchiveChanged
+	//	*Event_MessageAppended
 	//	*Event_MessageReported
 	//	*Event_AccountDeleted
 	//	*Event_EventsSkipped
@@ -976,6 +977,15 @@ func (x *Event) GetArchiveChanged() *ArchiveChanged {
 	return nil
 }
 
+func (x *Event) GetMessageAppended() *MessageAppended {
+	if x != nil {
+		if x, ok := x.Kind.(*Event_MessageAppended); ok {
+			return x.MessageAppended
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetMessageReported() *Report {
 	if x != nil {
 		if x, ok := x.Kind.(*Event_MessageReported); ok {
@@ -1040,9 +1050,9 @@ type Event_MessagesHidden struct {
 
 type Event_MessageChanged struct {
 	// A message in a room of the caller was edited or deleted, or its
-	// reactions, its pin or the number of replies in its thread have changed.
-	// It is omitted for the messages of blocked users, and for messages that
-	// the caller has hidden.
+	// reactions, its pin, its stream_state or the number of replies in its
+	// thread have changed. It is omitted for the messages of blocked users, and
+	// for messages that the caller has hidden.
 	MessageChanged *MessageChanged `protobuf:"bytes,8,opt,name=message_changed,json=messageChanged,proto3,oneof"`
 }
 
@@ -1087,6 +1097,12 @@ type Event_ArchiveChanged struct {
 	ArchiveChanged *ArchiveChanged `protobuf:"bytes,15,opt,name=archive_changed,json=archiveChanged,proto3,oneof"`
 }
 
+type Event_MessageAppended struct {
+	// An open message has grown. It is omitted like message_changed. Sinks do
+	// not receive this event.
+	MessageAppended *MessageAppended `protobuf:"bytes,16,opt,name=message_appended,json=messageAppended,proto3,oneof"`
+}
+
 type Event_MessageReported struct {
 	// Only for sinks of the host program: a user has reported a message.
 	MessageReported *Report `protobuf:"bytes,30,opt,name=message_reported,json=messageReported,proto3,oneof"`
@@ -1122,6 +1138,8 @@ func (*Event_AccountChanged) isEvent_Kind() {}
 func (*Event_BlocksChanged) isEvent_Kind() {}
 
 func (*Event_ArchiveChanged) isEvent_Kind() {}
+
+func (*Event_MessageAppended) isEvent_Kind() {}
 
 func (*Event_MessageReported) isEvent_Kind() {}
 
@@ -1189,6 +1207,85 @@ func (x *MessageChanged) GetUserReactions() *UserReactions {
 	return nil
 }
 
+// MessageAppended has the new text of a message with STREAM_STATE_OPEN.
+//
+// Only a subscriber that is up to date receives it. A client that resumes or
+// reads slowly receives the message as it is, in message or message_changed.
+// The end of the message is always a message_changed with the whole text.
+//
+// A copy from a list can be newer than the event. So compare the offset with
+// the size of the stored text in bytes of UTF-8, and add only the part beyond
+// that size. If the offset is larger, read the message again. Skip the event if
+// the stored message is not open.
+type MessageAppended struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	Seq    uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The size of the text before this append, in bytes of UTF-8.
+	Offset        uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Text          string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageAppended) Reset() {
+	*x = MessageAppended{}
+	mi := &file_chat_v1_event_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageAppended) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageAppended) ProtoMessage() {}
+
+func (x *MessageAppended) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_event_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageAppended.ProtoReflect.Descriptor instead.
+func (*MessageAppended) Descriptor() ([]byte, []int) {
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *MessageAppended) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *MessageAppended) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *MessageAppended) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *MessageAppended) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // RoomChanged reports a change of the room itself.
 //
 // In a room of more than 1,000 members, it also stands for the member_changed
@@ -1217,7 +1314,7 @@ type RoomChanged struct {
 
 func (x *RoomChanged) Reset() {
 	*x = RoomChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[13]
+	mi := &file_chat_v1_event_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1326,7 @@ func (x *RoomChanged) String() string {
 func (*RoomChanged) ProtoMessage() {}
 
 func (x *RoomChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[13]
+	mi := &file_chat_v1_event_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1339,7 @@ func (x *RoomChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomChanged.ProtoReflect.Descriptor instead.
 func (*RoomChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{13}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoomChanged) GetRoom() *Room {
@@ -1271,7 +1368,7 @@ type MemberChanged struct {
 
 func (x *MemberChanged) Reset() {
 	*x = MemberChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[14]
+	mi := &file_chat_v1_event_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1380,7 @@ func (x *MemberChanged) String() string {
 func (*MemberChanged) ProtoMessage() {}
 
 func (x *MemberChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[14]
+	mi := &file_chat_v1_event_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1296,7 +1393,7 @@ func (x *MemberChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChanged.ProtoReflect.Descriptor instead.
 func (*MemberChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{14}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MemberChanged) GetRoomId() string {
@@ -1324,7 +1421,7 @@ type ArchiveChanged struct {
 
 func (x *ArchiveChanged) Reset() {
 	*x = ArchiveChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_chat_v1_event_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1433,7 @@ func (x *ArchiveChanged) String() string {
 func (*ArchiveChanged) ProtoMessage() {}
 
 func (x *ArchiveChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_chat_v1_event_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1446,7 @@ func (x *ArchiveChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveChanged.ProtoReflect.Descriptor instead.
 func (*ArchiveChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{15}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ArchiveChanged) GetRoomId() string {
@@ -1377,7 +1474,7 @@ type SettingsChanged struct {
 
 func (x *SettingsChanged) Reset() {
 	*x = SettingsChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_chat_v1_event_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1486,7 @@ func (x *SettingsChanged) String() string {
 func (*SettingsChanged) ProtoMessage() {}
 
 func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_chat_v1_event_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1499,7 @@ func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsChanged.ProtoReflect.Descriptor instead.
 func (*SettingsChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{16}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SettingsChanged) GetRoomId() string {
@@ -1427,7 +1524,7 @@ type BlocksChanged struct {
 
 func (x *BlocksChanged) Reset() {
 	*x = BlocksChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_chat_v1_event_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1536,7 @@ func (x *BlocksChanged) String() string {
 func (*BlocksChanged) ProtoMessage() {}
 
 func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_chat_v1_event_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1549,7 @@ func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksChanged.ProtoReflect.Descriptor instead.
 func (*BlocksChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{17}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{18}
 }
 
 type EventsSkipped struct {
@@ -1463,7 +1560,7 @@ type EventsSkipped struct {
 
 func (x *EventsSkipped) Reset() {
 	*x = EventsSkipped{}
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_chat_v1_event_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1572,7 @@ func (x *EventsSkipped) String() string {
 func (*EventsSkipped) ProtoMessage() {}
 
 func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_chat_v1_event_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1585,7 @@ func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsSkipped.ProtoReflect.Descriptor instead.
 func (*EventsSkipped) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{18}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{19}
 }
 
 type MarkerMoved struct {
@@ -1501,7 +1598,7 @@ type MarkerMoved struct {
 
 func (x *MarkerMoved) Reset() {
 	*x = MarkerMoved{}
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_chat_v1_event_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1513,7 +1610,7 @@ func (x *MarkerMoved) String() string {
 func (*MarkerMoved) ProtoMessage() {}
 
 func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_chat_v1_event_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1526,7 +1623,7 @@ func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkerMoved.ProtoReflect.Descriptor instead.
 func (*MarkerMoved) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{19}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MarkerMoved) GetRoomId() string {
@@ -1553,7 +1650,7 @@ type MessagesHidden struct {
 
 func (x *MessagesHidden) Reset() {
 	*x = MessagesHidden{}
-	mi := &file_chat_v1_event_proto_msgTypes[20]
+	mi := &file_chat_v1_event_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1565,7 +1662,7 @@ func (x *MessagesHidden) String() string {
 func (*MessagesHidden) ProtoMessage() {}
 
 func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[20]
+	mi := &file_chat_v1_event_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1578,7 +1675,7 @@ func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessagesHidden.ProtoReflect.Descriptor instead.
 func (*MessagesHidden) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{20}
+	return file_chat_v1_event_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MessagesHidden) GetRoomId() string {
@@ -1650,7 +1747,7 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\xc0\a\n" +
+	"\x12SendSignalResponse\"\x87\b\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12,\n" +
@@ -1664,7 +1761,8 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x10settings_changed\x18\f \x01(\v2\x18.chat.v1.SettingsChangedH\x00R\x0fsettingsChanged\x12;\n" +
 	"\x0faccount_changed\x18\r \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountChanged\x12?\n" +
 	"\x0eblocks_changed\x18\x0e \x01(\v2\x16.chat.v1.BlocksChangedH\x00R\rblocksChanged\x12B\n" +
-	"\x0farchive_changed\x18\x0f \x01(\v2\x17.chat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12<\n" +
+	"\x0farchive_changed\x18\x0f \x01(\v2\x17.chat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12E\n" +
+	"\x10message_appended\x18\x10 \x01(\v2\x18.chat.v1.MessageAppendedH\x00R\x0fmessageAppended\x12<\n" +
 	"\x10message_reported\x18\x1e \x01(\v2\x0f.chat.v1.ReportH\x00R\x0fmessageReported\x12;\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountDeleted\x12?\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x16.chat.v1.EventsSkippedH\x00R\reventsSkipped\x12!\n" +
@@ -1673,7 +1771,12 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x04kind\"{\n" +
 	"\x0eMessageChanged\x12*\n" +
 	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\x12=\n" +
-	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"L\n" +
+	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"h\n" +
+	"\x0fMessageAppended\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"L\n" +
 	"\vRoomChanged\x12!\n" +
 	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\x12\x1a\n" +
 	"\bimported\x18\x02 \x01(\bR\bimported\"Q\n" +
@@ -1712,7 +1815,7 @@ func file_chat_v1_event_proto_rawDescGZIP() []byte {
 	return file_chat_v1_event_proto_rawDescData
 }
 
-var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_chat_v1_event_proto_goTypes = []any{
 	(*ConnectRequest)(nil),        // 0: chat.v1.ConnectRequest
 	(*ConnectResponse)(nil),       // 1: chat.v1.ConnectResponse
@@ -1727,72 +1830,74 @@ var file_chat_v1_event_proto_goTypes = []any{
 	(*SendSignalResponse)(nil),    // 10: chat.v1.SendSignalResponse
 	(*Event)(nil),                 // 11: chat.v1.Event
 	(*MessageChanged)(nil),        // 12: chat.v1.MessageChanged
-	(*RoomChanged)(nil),           // 13: chat.v1.RoomChanged
-	(*MemberChanged)(nil),         // 14: chat.v1.MemberChanged
-	(*ArchiveChanged)(nil),        // 15: chat.v1.ArchiveChanged
-	(*SettingsChanged)(nil),       // 16: chat.v1.SettingsChanged
-	(*BlocksChanged)(nil),         // 17: chat.v1.BlocksChanged
-	(*EventsSkipped)(nil),         // 18: chat.v1.EventsSkipped
-	(*MarkerMoved)(nil),           // 19: chat.v1.MarkerMoved
-	(*MessagesHidden)(nil),        // 20: chat.v1.MessagesHidden
-	(*SendRequest)(nil),           // 21: chat.v1.SendRequest
-	(*Receipt)(nil),               // 22: chat.v1.Receipt
-	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
-	(*Presence)(nil),              // 25: chat.v1.Presence
-	(*Target)(nil),                // 26: chat.v1.Target
-	(*Message)(nil),               // 27: chat.v1.Message
-	(*Account)(nil),               // 28: chat.v1.Account
-	(*Report)(nil),                // 29: chat.v1.Report
-	(*Room)(nil),                  // 30: chat.v1.Room
-	(*UserReactions)(nil),         // 31: chat.v1.UserReactions
-	(*Member)(nil),                // 32: chat.v1.Member
-	(*NotificationSettings)(nil),  // 33: chat.v1.NotificationSettings
+	(*MessageAppended)(nil),       // 13: chat.v1.MessageAppended
+	(*RoomChanged)(nil),           // 14: chat.v1.RoomChanged
+	(*MemberChanged)(nil),         // 15: chat.v1.MemberChanged
+	(*ArchiveChanged)(nil),        // 16: chat.v1.ArchiveChanged
+	(*SettingsChanged)(nil),       // 17: chat.v1.SettingsChanged
+	(*BlocksChanged)(nil),         // 18: chat.v1.BlocksChanged
+	(*EventsSkipped)(nil),         // 19: chat.v1.EventsSkipped
+	(*MarkerMoved)(nil),           // 20: chat.v1.MarkerMoved
+	(*MessagesHidden)(nil),        // 21: chat.v1.MessagesHidden
+	(*SendRequest)(nil),           // 22: chat.v1.SendRequest
+	(*Receipt)(nil),               // 23: chat.v1.Receipt
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*Presence)(nil),              // 26: chat.v1.Presence
+	(*Target)(nil),                // 27: chat.v1.Target
+	(*Message)(nil),               // 28: chat.v1.Message
+	(*Account)(nil),               // 29: chat.v1.Account
+	(*Report)(nil),                // 30: chat.v1.Report
+	(*Room)(nil),                  // 31: chat.v1.Room
+	(*UserReactions)(nil),         // 32: chat.v1.UserReactions
+	(*Member)(nil),                // 33: chat.v1.Member
+	(*NotificationSettings)(nil),  // 34: chat.v1.NotificationSettings
 }
 var file_chat_v1_event_proto_depIdxs = []int32{
-	21, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
+	22, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
 	2,  // 1: chat.v1.ConnectResponse.outcomes:type_name -> chat.v1.SendOutcome
-	22, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
+	23, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
 	3,  // 3: chat.v1.SendOutcome.failure:type_name -> chat.v1.Failure
-	23, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	24, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
 	11, // 5: chat.v1.SubscribeResponse.events:type_name -> chat.v1.Event
-	24, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	25, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
 	6,  // 7: chat.v1.SubscribeResponse.signals:type_name -> chat.v1.Signal
-	25, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
+	26, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
 	7,  // 9: chat.v1.Signal.user_signal:type_name -> chat.v1.UserSignal
 	8,  // 10: chat.v1.Signal.read_marker:type_name -> chat.v1.ReadMarker
-	26, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
-	24, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	27, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
-	19, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
-	20, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
+	27, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
+	25, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	28, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
+	20, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
+	21, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
 	12, // 16: chat.v1.Event.message_changed:type_name -> chat.v1.MessageChanged
-	13, // 17: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
-	14, // 18: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
-	16, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
-	28, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
-	17, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
-	15, // 22: chat.v1.Event.archive_changed:type_name -> chat.v1.ArchiveChanged
-	29, // 23: chat.v1.Event.message_reported:type_name -> chat.v1.Report
-	28, // 24: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
-	18, // 25: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
-	30, // 26: chat.v1.Event.room:type_name -> chat.v1.Room
-	27, // 27: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
-	31, // 28: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
-	30, // 29: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
-	32, // 30: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
-	33, // 31: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
-	4,  // 32: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
-	0,  // 33: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
-	9,  // 34: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
-	5,  // 35: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
-	1,  // 36: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
-	10, // 37: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
-	35, // [35:38] is the sub-list for method output_type
-	32, // [32:35] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	14, // 17: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
+	15, // 18: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
+	17, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
+	29, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
+	18, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
+	16, // 22: chat.v1.Event.archive_changed:type_name -> chat.v1.ArchiveChanged
+	13, // 23: chat.v1.Event.message_appended:type_name -> chat.v1.MessageAppended
+	30, // 24: chat.v1.Event.message_reported:type_name -> chat.v1.Report
+	29, // 25: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
+	19, // 26: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
+	31, // 27: chat.v1.Event.room:type_name -> chat.v1.Room
+	28, // 28: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
+	32, // 29: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
+	31, // 30: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
+	33, // 31: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
+	34, // 32: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
+	4,  // 33: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
+	0,  // 34: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
+	9,  // 35: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
+	5,  // 36: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
+	1,  // 37: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
+	10, // 38: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
+	36, // [36:39] is the sub-list for method output_type
+	33, // [33:36] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_chat_v1_event_proto_init() }
@@ -1823,6 +1928,7 @@ func file_chat_v1_event_proto_init() {
 		(*Event_AccountChanged)(nil),
 		(*Event_BlocksChanged)(nil),
 		(*Event_ArchiveChanged)(nil),
+		(*Event_MessageAppended)(nil),
 		(*Event_MessageReported)(nil),
 		(*Event_AccountDeleted)(nil),
 		(*Event_EventsSkipped)(nil),
@@ -1833,7 +1939,7 @@ func file_chat_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_event_proto_rawDesc), len(file_chat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -43,7 +43,8 @@ type EventServiceClient interface {
 	// keeps a correct copy with these rules:
 	//
 	//   - Replace the stored object, but keep the fields that events lack; see
-	//     MessageChanged and RoomChanged.
+	//     MessageChanged and RoomChanged. Only MessageAppended has a part of an
+	//     object.
 	//   - After each member_changed for the caller, discard the room and its
 	//     threads. Read them again if the role is INVITED or higher, even if the
 	//     role is the same as before: the caller may have left and joined again.
@@ -244,7 +245,8 @@ type EventServiceServer interface {
 	// keeps a correct copy with these rules:
 	//
 	//   - Replace the stored object, but keep the fields that events lack; see
-	//     MessageChanged and RoomChanged.
+	//     MessageChanged and RoomChanged. Only MessageAppended has a part of an
+	//     object.
 	//   - After each member_changed for the caller, discard the room and its
 	//     threads. Read them again if the role is INVITED or higher, even if the
 	//     role is the same as before: the caller may have left and joined again.

@@ -22,6 +22,64 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// StreamState is the state of a message that is written piece by piece; see
+// SendRequest.stream. A message that has ended never becomes open again.
+type StreamState int32
+
+const (
+	// An ordinary message, or one that its writer has finished.
+	StreamState_STREAM_STATE_UNSPECIFIED StreamState = 0
+	// The writer can still append text.
+	StreamState_STREAM_STATE_OPEN StreamState = 1
+	// A member has called StopMessage.
+	StreamState_STREAM_STATE_STOPPED StreamState = 2
+	// The writer has failed, or has been silent for a minute.
+	StreamState_STREAM_STATE_INTERRUPTED StreamState = 3
+)
+
+// Enum value maps for StreamState.
+var (
+	StreamState_name = map[int32]string{
+		0: "STREAM_STATE_UNSPECIFIED",
+		1: "STREAM_STATE_OPEN",
+		2: "STREAM_STATE_STOPPED",
+		3: "STREAM_STATE_INTERRUPTED",
+	}
+	StreamState_value = map[string]int32{
+		"STREAM_STATE_UNSPECIFIED": 0,
+		"STREAM_STATE_OPEN":        1,
+		"STREAM_STATE_STOPPED":     2,
+		"STREAM_STATE_INTERRUPTED": 3,
+	}
+)
+
+func (x StreamState) Enum() *StreamState {
+	p := new(StreamState)
+	*p = x
+	return p
+}
+
+func (x StreamState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StreamState) Descriptor() protoreflect.EnumDescriptor {
+	return file_chat_v1_message_proto_enumTypes[0].Descriptor()
+}
+
+func (StreamState) Type() protoreflect.EnumType {
+	return &file_chat_v1_message_proto_enumTypes[0]
+}
+
+func (x StreamState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StreamState.Descriptor instead.
+func (StreamState) EnumDescriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{0}
+}
+
 // MessageFilter selects the messages of a room that ListMessages returns.
 type MessageFilter int32
 
@@ -63,11 +121,11 @@ func (x MessageFilter) String() string {
 }
 
 func (MessageFilter) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_message_proto_enumTypes[0].Descriptor()
+	return file_chat_v1_message_proto_enumTypes[1].Descriptor()
 }
 
 func (MessageFilter) Type() protoreflect.EnumType {
-	return &file_chat_v1_message_proto_enumTypes[0]
+	return &file_chat_v1_message_proto_enumTypes[1]
 }
 
 func (x MessageFilter) Number() protoreflect.EnumNumber {
@@ -76,7 +134,7 @@ func (x MessageFilter) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MessageFilter.Descriptor instead.
 func (MessageFilter) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{0}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{1}
 }
 
 // Order is the order of listed messages.
@@ -114,11 +172,11 @@ func (x Order) String() string {
 }
 
 func (Order) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_message_proto_enumTypes[1].Descriptor()
+	return file_chat_v1_message_proto_enumTypes[2].Descriptor()
 }
 
 func (Order) Type() protoreflect.EnumType {
-	return &file_chat_v1_message_proto_enumTypes[1]
+	return &file_chat_v1_message_proto_enumTypes[2]
 }
 
 func (x Order) Number() protoreflect.EnumNumber {
@@ -127,7 +185,7 @@ func (x Order) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Order.Descriptor instead.
 func (Order) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{1}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{2}
 }
 
 // Message is a message in a room.
@@ -179,7 +237,12 @@ type Message struct {
 	// not know the type shows the text.
 	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	// Whether the host program has posted the message without a sender.
-	System        bool `protobuf:"varint,46,opt,name=system,proto3" json:"system,omitempty"`
+	System bool `protobuf:"varint,46,opt,name=system,proto3" json:"system,omitempty"`
+	// Whether the text is still growing, or why it has ended early.
+	StreamState StreamState `protobuf:"varint,47,opt,name=stream_state,json=streamState,proto3,enum=chat.v1.StreamState" json:"stream_state,omitempty"`
+	// Labels that clients offer as buttons. A click sends the label as an
+	// ordinary message whose reply_to is this message.
+	Choices       []string `protobuf:"bytes,48,rep,name=choices,proto3" json:"choices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -366,6 +429,20 @@ func (x *Message) GetSystem() bool {
 		return x.System
 	}
 	return false
+}
+
+func (x *Message) GetStreamState() StreamState {
+	if x != nil {
+		return x.StreamState
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+func (x *Message) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
 }
 
 // MessageId identifies a message.
@@ -803,7 +880,19 @@ type SendRequest struct {
 	// See Message.type. At most 64 ASCII characters without spaces. A message
 	// with a type needs a text. The call fails with NOT_ALLOWED unless the caller
 	// is a bot, or the host program acts as the caller.
-	Type          string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
+	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
+	// Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
+	// text may be empty. The same callers as for type can set it.
+	//
+	// The writer counts the bytes of the text, so the cluster stores this text
+	// exactly as it is. The text is not cleaned, and has the rules of
+	// AppendMessageRequest.text instead. The host program (Options.BeforeCommit
+	// in Go) sees it and can refuse the message, but cannot change the text. So
+	// the first append always has the size of this text as its offset.
+	Stream bool `protobuf:"varint,46,opt,name=stream,proto3" json:"stream,omitempty"`
+	// See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
+	// that AccountService describes. The same callers as for type can set them.
+	Choices       []string `protobuf:"bytes,47,rep,name=choices,proto3" json:"choices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -908,6 +997,20 @@ func (x *SendRequest) GetType() string {
 	return ""
 }
 
+func (x *SendRequest) GetStream() bool {
+	if x != nil {
+		return x.Stream
+	}
+	return false
+}
+
+func (x *SendRequest) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
 type SendResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Receipt       *Receipt               `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
@@ -952,6 +1055,232 @@ func (x *SendResponse) GetReceipt() *Receipt {
 	return nil
 }
 
+type AppendMessageRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	Seq    uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The place of text in the message, in bytes of UTF-8: the size of all that
+	// the writer has sent before.
+	Offset uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	// Whole characters of UTF-8, or empty. The cluster does not clean the text,
+	// because that would move the offsets. So a control character other than line
+	// feed and tab is INVALID, and the writer must remove it.
+	Text string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// Ends the message after this text, with STREAM_STATE_UNSPECIFIED.
+	Finish bool `protobuf:"varint,5,opt,name=finish,proto3" json:"finish,omitempty"`
+	// Ends the message after this text, with STREAM_STATE_INTERRUPTED. It cannot
+	// be combined with finish.
+	Interrupt bool `protobuf:"varint,6,opt,name=interrupt,proto3" json:"interrupt,omitempty"`
+	// Only with finish: the choices of the message, as in SendRequest. If the
+	// list is empty, the message keeps its choices.
+	Choices       []string `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendMessageRequest) Reset() {
+	*x = AppendMessageRequest{}
+	mi := &file_chat_v1_message_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendMessageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendMessageRequest) ProtoMessage() {}
+
+func (x *AppendMessageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendMessageRequest.ProtoReflect.Descriptor instead.
+func (*AppendMessageRequest) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AppendMessageRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *AppendMessageRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *AppendMessageRequest) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *AppendMessageRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *AppendMessageRequest) GetFinish() bool {
+	if x != nil {
+		return x.Finish
+	}
+	return false
+}
+
+func (x *AppendMessageRequest) GetInterrupt() bool {
+	if x != nil {
+		return x.Interrupt
+	}
+	return false
+}
+
+func (x *AppendMessageRequest) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+type AppendMessageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendMessageResponse) Reset() {
+	*x = AppendMessageResponse{}
+	mi := &file_chat_v1_message_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendMessageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendMessageResponse) ProtoMessage() {}
+
+func (x *AppendMessageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendMessageResponse.ProtoReflect.Descriptor instead.
+func (*AppendMessageResponse) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{9}
+}
+
+type StopMessageRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RoomId        string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StopMessageRequest) Reset() {
+	*x = StopMessageRequest{}
+	mi := &file_chat_v1_message_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StopMessageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StopMessageRequest) ProtoMessage() {}
+
+func (x *StopMessageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StopMessageRequest.ProtoReflect.Descriptor instead.
+func (*StopMessageRequest) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *StopMessageRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *StopMessageRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+type StopMessageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StopMessageResponse) Reset() {
+	*x = StopMessageResponse{}
+	mi := &file_chat_v1_message_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StopMessageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StopMessageResponse) ProtoMessage() {}
+
+func (x *StopMessageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_v1_message_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StopMessageResponse.ProtoReflect.Descriptor instead.
+func (*StopMessageResponse) Descriptor() ([]byte, []int) {
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{11}
+}
+
 // Receipt describes a message that was sent.
 type Receipt struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -967,7 +1296,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_chat_v1_message_proto_msgTypes[8]
+	mi := &file_chat_v1_message_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -979,7 +1308,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[8]
+	mi := &file_chat_v1_message_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -992,7 +1321,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{8}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Receipt) GetRoomId() string {
@@ -1042,7 +1371,7 @@ type ListMessagesRequest struct {
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[9]
+	mi := &file_chat_v1_message_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1054,7 +1383,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[9]
+	mi := &file_chat_v1_message_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1067,7 +1396,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{9}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListMessagesRequest) GetTarget() *Target {
@@ -1135,7 +1464,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[10]
+	mi := &file_chat_v1_message_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1476,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[10]
+	mi := &file_chat_v1_message_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1489,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{10}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*Message {
@@ -1195,7 +1524,7 @@ type BatchGetMessagesRequest struct {
 
 func (x *BatchGetMessagesRequest) Reset() {
 	*x = BatchGetMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[11]
+	mi := &file_chat_v1_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1536,7 @@ func (x *BatchGetMessagesRequest) String() string {
 func (*BatchGetMessagesRequest) ProtoMessage() {}
 
 func (x *BatchGetMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[11]
+	mi := &file_chat_v1_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1549,7 @@ func (x *BatchGetMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{11}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchGetMessagesRequest) GetRoomId() string {
@@ -1246,7 +1575,7 @@ type BatchGetMessagesResponse struct {
 
 func (x *BatchGetMessagesResponse) Reset() {
 	*x = BatchGetMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[12]
+	mi := &file_chat_v1_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1587,7 @@ func (x *BatchGetMessagesResponse) String() string {
 func (*BatchGetMessagesResponse) ProtoMessage() {}
 
 func (x *BatchGetMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[12]
+	mi := &file_chat_v1_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1600,7 @@ func (x *BatchGetMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{12}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchGetMessagesResponse) GetMessages() []*Message {
@@ -1323,7 +1652,7 @@ type SearchMessagesRequest struct {
 
 func (x *SearchMessagesRequest) Reset() {
 	*x = SearchMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[13]
+	mi := &file_chat_v1_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1664,7 @@ func (x *SearchMessagesRequest) String() string {
 func (*SearchMessagesRequest) ProtoMessage() {}
 
 func (x *SearchMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[13]
+	mi := &file_chat_v1_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1677,7 @@ func (x *SearchMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SearchMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{13}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SearchMessagesRequest) GetTarget() *Target {
@@ -1416,7 +1745,7 @@ type SearchMessagesResponse struct {
 
 func (x *SearchMessagesResponse) Reset() {
 	*x = SearchMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[14]
+	mi := &file_chat_v1_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1428,7 +1757,7 @@ func (x *SearchMessagesResponse) String() string {
 func (*SearchMessagesResponse) ProtoMessage() {}
 
 func (x *SearchMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[14]
+	mi := &file_chat_v1_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1441,7 +1770,7 @@ func (x *SearchMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SearchMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{14}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SearchMessagesResponse) GetMessages() []*Message {
@@ -1478,7 +1807,7 @@ type Highlights struct {
 
 func (x *Highlights) Reset() {
 	*x = Highlights{}
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_chat_v1_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1490,7 +1819,7 @@ func (x *Highlights) String() string {
 func (*Highlights) ProtoMessage() {}
 
 func (x *Highlights) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_chat_v1_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1503,7 +1832,7 @@ func (x *Highlights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Highlights.ProtoReflect.Descriptor instead.
 func (*Highlights) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{15}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Highlights) GetRanges() []*TextRange {
@@ -1526,7 +1855,7 @@ type TextRange struct {
 
 func (x *TextRange) Reset() {
 	*x = TextRange{}
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_chat_v1_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1867,7 @@ func (x *TextRange) String() string {
 func (*TextRange) ProtoMessage() {}
 
 func (x *TextRange) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_chat_v1_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1880,7 @@ func (x *TextRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TextRange.ProtoReflect.Descriptor instead.
 func (*TextRange) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{16}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TextRange) GetStart() uint32 {
@@ -1589,7 +1918,7 @@ type UpdateMessageRequest struct {
 
 func (x *UpdateMessageRequest) Reset() {
 	*x = UpdateMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_chat_v1_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1930,7 @@ func (x *UpdateMessageRequest) String() string {
 func (*UpdateMessageRequest) ProtoMessage() {}
 
 func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_chat_v1_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1943,7 @@ func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{17}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateMessageRequest) GetOperationId() string {
@@ -1689,7 +2018,7 @@ type UpdateMessageResponse struct {
 
 func (x *UpdateMessageResponse) Reset() {
 	*x = UpdateMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_chat_v1_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +2030,7 @@ func (x *UpdateMessageResponse) String() string {
 func (*UpdateMessageResponse) ProtoMessage() {}
 
 func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_chat_v1_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +2043,7 @@ func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageResponse.ProtoReflect.Descriptor instead.
 func (*UpdateMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{18}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpdateMessageResponse) GetMessage() *Message {
@@ -1736,7 +2065,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_chat_v1_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +2077,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_chat_v1_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +2090,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{19}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1793,7 +2122,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_chat_v1_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +2134,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_chat_v1_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +2147,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{20}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{24}
 }
 
 type ReactRequest struct {
@@ -1842,7 +2171,7 @@ type ReactRequest struct {
 
 func (x *ReactRequest) Reset() {
 	*x = ReactRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_chat_v1_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2183,7 @@ func (x *ReactRequest) String() string {
 func (*ReactRequest) ProtoMessage() {}
 
 func (x *ReactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_chat_v1_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2196,7 @@ func (x *ReactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactRequest.ProtoReflect.Descriptor instead.
 func (*ReactRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{21}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReactRequest) GetOperationId() string {
@@ -1921,7 +2250,7 @@ type ReactResponse struct {
 
 func (x *ReactResponse) Reset() {
 	*x = ReactResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_chat_v1_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2262,7 @@ func (x *ReactResponse) String() string {
 func (*ReactResponse) ProtoMessage() {}
 
 func (x *ReactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_chat_v1_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2275,7 @@ func (x *ReactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactResponse.ProtoReflect.Descriptor instead.
 func (*ReactResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{22}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReactResponse) GetMessage() *Message {
@@ -1968,7 +2297,7 @@ type ListReactionsRequest struct {
 
 func (x *ListReactionsRequest) Reset() {
 	*x = ListReactionsRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_chat_v1_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2309,7 @@ func (x *ListReactionsRequest) String() string {
 func (*ListReactionsRequest) ProtoMessage() {}
 
 func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_chat_v1_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2322,7 @@ func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsRequest.ProtoReflect.Descriptor instead.
 func (*ListReactionsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{23}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListReactionsRequest) GetRoomId() string {
@@ -2034,7 +2363,7 @@ type ListReactionsResponse struct {
 
 func (x *ListReactionsResponse) Reset() {
 	*x = ListReactionsResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_chat_v1_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2375,7 @@ func (x *ListReactionsResponse) String() string {
 func (*ListReactionsResponse) ProtoMessage() {}
 
 func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_chat_v1_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2388,7 @@ func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsResponse.ProtoReflect.Descriptor instead.
 func (*ListReactionsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{24}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListReactionsResponse) GetUsers() []*UserReactions {
@@ -2088,7 +2417,7 @@ type PinMessageRequest struct {
 
 func (x *PinMessageRequest) Reset() {
 	*x = PinMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_chat_v1_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2429,7 @@ func (x *PinMessageRequest) String() string {
 func (*PinMessageRequest) ProtoMessage() {}
 
 func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_chat_v1_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2442,7 @@ func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageRequest.ProtoReflect.Descriptor instead.
 func (*PinMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{25}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PinMessageRequest) GetOperationId() string {
@@ -2152,7 +2481,7 @@ type PinMessageResponse struct {
 
 func (x *PinMessageResponse) Reset() {
 	*x = PinMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_chat_v1_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2493,7 @@ func (x *PinMessageResponse) String() string {
 func (*PinMessageResponse) ProtoMessage() {}
 
 func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_chat_v1_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2506,7 @@ func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageResponse.ProtoReflect.Descriptor instead.
 func (*PinMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{26}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{30}
 }
 
 type SaveMessageRequest struct {
@@ -2192,7 +2521,7 @@ type SaveMessageRequest struct {
 
 func (x *SaveMessageRequest) Reset() {
 	*x = SaveMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_chat_v1_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2533,7 @@ func (x *SaveMessageRequest) String() string {
 func (*SaveMessageRequest) ProtoMessage() {}
 
 func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_chat_v1_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2546,7 @@ func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageRequest.ProtoReflect.Descriptor instead.
 func (*SaveMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{27}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SaveMessageRequest) GetOperationId() string {
@@ -2256,7 +2585,7 @@ type SaveMessageResponse struct {
 
 func (x *SaveMessageResponse) Reset() {
 	*x = SaveMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_chat_v1_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2597,7 @@ func (x *SaveMessageResponse) String() string {
 func (*SaveMessageResponse) ProtoMessage() {}
 
 func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_chat_v1_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2610,7 @@ func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageResponse.ProtoReflect.Descriptor instead.
 func (*SaveMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{32}
 }
 
 type ReportMessageRequest struct {
@@ -2297,7 +2626,7 @@ type ReportMessageRequest struct {
 
 func (x *ReportMessageRequest) Reset() {
 	*x = ReportMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_chat_v1_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2309,7 +2638,7 @@ func (x *ReportMessageRequest) String() string {
 func (*ReportMessageRequest) ProtoMessage() {}
 
 func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_chat_v1_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2322,7 +2651,7 @@ func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReportMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{29}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReportMessageRequest) GetOperationId() string {
@@ -2361,7 +2690,7 @@ type ReportMessageResponse struct {
 
 func (x *ReportMessageResponse) Reset() {
 	*x = ReportMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_chat_v1_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2702,7 @@ func (x *ReportMessageResponse) String() string {
 func (*ReportMessageResponse) ProtoMessage() {}
 
 func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_chat_v1_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2715,7 @@ func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageResponse.ProtoReflect.Descriptor instead.
 func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{30}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{34}
 }
 
 // Report is a complaint about a message. The cluster keeps it for 30 days.
@@ -2415,7 +2744,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_chat_v1_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2756,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_chat_v1_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2769,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{31}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Report) GetId() string {
@@ -2488,7 +2817,7 @@ type ListSavedMessagesRequest struct {
 
 func (x *ListSavedMessagesRequest) Reset() {
 	*x = ListSavedMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_chat_v1_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2500,7 +2829,7 @@ func (x *ListSavedMessagesRequest) String() string {
 func (*ListSavedMessagesRequest) ProtoMessage() {}
 
 func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_chat_v1_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2513,7 +2842,7 @@ func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{32}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListSavedMessagesRequest) GetPageSize() int32 {
@@ -2542,7 +2871,7 @@ type ListSavedMessagesResponse struct {
 
 func (x *ListSavedMessagesResponse) Reset() {
 	*x = ListSavedMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_chat_v1_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2554,7 +2883,7 @@ func (x *ListSavedMessagesResponse) String() string {
 func (*ListSavedMessagesResponse) ProtoMessage() {}
 
 func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_chat_v1_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2567,7 +2896,7 @@ func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{33}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListSavedMessagesResponse) GetMessages() []*Message {
@@ -2596,7 +2925,7 @@ type HideMessagesRequest struct {
 
 func (x *HideMessagesRequest) Reset() {
 	*x = HideMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_chat_v1_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2937,7 @@ func (x *HideMessagesRequest) String() string {
 func (*HideMessagesRequest) ProtoMessage() {}
 
 func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_chat_v1_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2950,7 @@ func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesRequest.ProtoReflect.Descriptor instead.
 func (*HideMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{34}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HideMessagesRequest) GetOperationId() string {
@@ -2653,7 +2982,7 @@ type HideMessagesResponse struct {
 
 func (x *HideMessagesResponse) Reset() {
 	*x = HideMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_chat_v1_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2994,7 @@ func (x *HideMessagesResponse) String() string {
 func (*HideMessagesResponse) ProtoMessage() {}
 
 func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_chat_v1_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +3007,7 @@ func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesResponse.ProtoReflect.Descriptor instead.
 func (*HideMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{35}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{39}
 }
 
 type MarkReadRequest struct {
@@ -2694,7 +3023,7 @@ type MarkReadRequest struct {
 
 func (x *MarkReadRequest) Reset() {
 	*x = MarkReadRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[36]
+	mi := &file_chat_v1_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2706,7 +3035,7 @@ func (x *MarkReadRequest) String() string {
 func (*MarkReadRequest) ProtoMessage() {}
 
 func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[36]
+	mi := &file_chat_v1_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2719,7 +3048,7 @@ func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadRequest.ProtoReflect.Descriptor instead.
 func (*MarkReadRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{36}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MarkReadRequest) GetOperationId() string {
@@ -2751,7 +3080,7 @@ type MarkReadResponse struct {
 
 func (x *MarkReadResponse) Reset() {
 	*x = MarkReadResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[37]
+	mi := &file_chat_v1_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2763,7 +3092,7 @@ func (x *MarkReadResponse) String() string {
 func (*MarkReadResponse) ProtoMessage() {}
 
 func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[37]
+	mi := &file_chat_v1_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2776,14 +3105,14 @@ func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadResponse.ProtoReflect.Descriptor instead.
 func (*MarkReadResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{37}
+	return file_chat_v1_message_proto_rawDescGZIP(), []int{41}
 }
 
 var File_chat_v1_message_proto protoreflect.FileDescriptor
 
 const file_chat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbf\x06\n" +
+	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\a\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -2810,7 +3139,9 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x0ethread_replies\x18\x13 \x01(\x04R\rthreadReplies\x12F\n" +
 	"\x11thread_reply_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x0fthreadReplyTime\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
-	"\x06system\x18. \x01(\bR\x06system\"6\n" +
+	"\x06system\x18. \x01(\bR\x06system\x127\n" +
+	"\fstream_state\x18/ \x01(\x0e2\x14.chat.v1.StreamStateR\vstreamState\x12\x18\n" +
+	"\achoices\x180 \x03(\tR\achoices\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xef\x01\n" +
@@ -2839,7 +3170,7 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\vthread_root\x18\x03 \x01(\v2\x12.chat.v1.MessageIdH\x00R\n" +
 	"threadRoot\x12\x1b\n" +
 	"\broom_key\x18- \x01(\tH\x00R\aroomKeyB\x04\n" +
-	"\x02to\"\xc8\x02\n" +
+	"\x02to\"\xfa\x02\n" +
 	"\vSendRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12'\n" +
 	"\x06target\x18\x02 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
@@ -2850,9 +3181,24 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x06silent\x18\a \x01(\bR\x06silent\x125\n" +
 	"\vattachments\x18\b \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\t \x01(\tR\x04data\x12\x12\n" +
-	"\x04type\x18- \x01(\tR\x04type\":\n" +
+	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
+	"\x06stream\x18. \x01(\bR\x06stream\x12\x18\n" +
+	"\achoices\x18/ \x03(\tR\achoices\":\n" +
 	"\fSendResponse\x12*\n" +
-	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\x8f\x01\n" +
+	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\xbd\x01\n" +
+	"\x14AppendMessageRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x16\n" +
+	"\x06finish\x18\x05 \x01(\bR\x06finish\x12\x1c\n" +
+	"\tinterrupt\x18\x06 \x01(\bR\tinterrupt\x12\x18\n" +
+	"\achoices\x18\a \x03(\tR\achoices\"\x17\n" +
+	"\x15AppendMessageResponse\"?\n" +
+	"\x12StopMessageRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x15\n" +
+	"\x13StopMessageResponse\"\x8f\x01\n" +
 	"\aReceipt\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12;\n" +
@@ -2976,7 +3322,12 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x12\n" +
-	"\x10MarkReadResponse*\x81\x01\n" +
+	"\x10MarkReadResponse*z\n" +
+	"\vStreamState\x12\x1c\n" +
+	"\x18STREAM_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11STREAM_STATE_OPEN\x10\x01\x12\x18\n" +
+	"\x14STREAM_STATE_STOPPED\x10\x02\x12\x1c\n" +
+	"\x18STREAM_STATE_INTERRUPTED\x10\x03*\x81\x01\n" +
 	"\rMessageFilter\x12\x1e\n" +
 	"\x1aMESSAGE_FILTER_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15MESSAGE_FILTER_PINNED\x10\x01\x12\x18\n" +
@@ -2985,9 +3336,11 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x05Order\x12\x15\n" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ORDER_NEWEST_FIRST\x10\x01\x12\x16\n" +
-	"\x12ORDER_OLDEST_FIRST\x10\x022\xb4\b\n" +
+	"\x12ORDER_OLDEST_FIRST\x10\x022\xce\t\n" +
 	"\x0eMessageService\x123\n" +
-	"\x04Send\x12\x14.chat.v1.SendRequest\x1a\x15.chat.v1.SendResponse\x12K\n" +
+	"\x04Send\x12\x14.chat.v1.SendRequest\x1a\x15.chat.v1.SendResponse\x12N\n" +
+	"\rAppendMessage\x12\x1d.chat.v1.AppendMessageRequest\x1a\x1e.chat.v1.AppendMessageResponse\x12H\n" +
+	"\vStopMessage\x12\x1b.chat.v1.StopMessageRequest\x1a\x1c.chat.v1.StopMessageResponse\x12K\n" +
 	"\fListMessages\x12\x1c.chat.v1.ListMessagesRequest\x1a\x1d.chat.v1.ListMessagesResponse\x12W\n" +
 	"\x10BatchGetMessages\x12 .chat.v1.BatchGetMessagesRequest\x1a!.chat.v1.BatchGetMessagesResponse\x12Q\n" +
 	"\x0eSearchMessages\x12\x1e.chat.v1.SearchMessagesRequest\x1a\x1f.chat.v1.SearchMessagesResponse\x12N\n" +
@@ -3015,116 +3368,126 @@ func file_chat_v1_message_proto_rawDescGZIP() []byte {
 	return file_chat_v1_message_proto_rawDescData
 }
 
-var file_chat_v1_message_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_chat_v1_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_chat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_chat_v1_message_proto_goTypes = []any{
-	(MessageFilter)(0),                // 0: chat.v1.MessageFilter
-	(Order)(0),                        // 1: chat.v1.Order
-	(*Message)(nil),                   // 2: chat.v1.Message
-	(*MessageId)(nil),                 // 3: chat.v1.MessageId
-	(*Attachment)(nil),                // 4: chat.v1.Attachment
-	(*Reaction)(nil),                  // 5: chat.v1.Reaction
-	(*UserReactions)(nil),             // 6: chat.v1.UserReactions
-	(*Target)(nil),                    // 7: chat.v1.Target
-	(*SendRequest)(nil),               // 8: chat.v1.SendRequest
-	(*SendResponse)(nil),              // 9: chat.v1.SendResponse
-	(*Receipt)(nil),                   // 10: chat.v1.Receipt
-	(*ListMessagesRequest)(nil),       // 11: chat.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 12: chat.v1.ListMessagesResponse
-	(*BatchGetMessagesRequest)(nil),   // 13: chat.v1.BatchGetMessagesRequest
-	(*BatchGetMessagesResponse)(nil),  // 14: chat.v1.BatchGetMessagesResponse
-	(*SearchMessagesRequest)(nil),     // 15: chat.v1.SearchMessagesRequest
-	(*SearchMessagesResponse)(nil),    // 16: chat.v1.SearchMessagesResponse
-	(*Highlights)(nil),                // 17: chat.v1.Highlights
-	(*TextRange)(nil),                 // 18: chat.v1.TextRange
-	(*UpdateMessageRequest)(nil),      // 19: chat.v1.UpdateMessageRequest
-	(*UpdateMessageResponse)(nil),     // 20: chat.v1.UpdateMessageResponse
-	(*DeleteMessagesRequest)(nil),     // 21: chat.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),    // 22: chat.v1.DeleteMessagesResponse
-	(*ReactRequest)(nil),              // 23: chat.v1.ReactRequest
-	(*ReactResponse)(nil),             // 24: chat.v1.ReactResponse
-	(*ListReactionsRequest)(nil),      // 25: chat.v1.ListReactionsRequest
-	(*ListReactionsResponse)(nil),     // 26: chat.v1.ListReactionsResponse
-	(*PinMessageRequest)(nil),         // 27: chat.v1.PinMessageRequest
-	(*PinMessageResponse)(nil),        // 28: chat.v1.PinMessageResponse
-	(*SaveMessageRequest)(nil),        // 29: chat.v1.SaveMessageRequest
-	(*SaveMessageResponse)(nil),       // 30: chat.v1.SaveMessageResponse
-	(*ReportMessageRequest)(nil),      // 31: chat.v1.ReportMessageRequest
-	(*ReportMessageResponse)(nil),     // 32: chat.v1.ReportMessageResponse
-	(*Report)(nil),                    // 33: chat.v1.Report
-	(*ListSavedMessagesRequest)(nil),  // 34: chat.v1.ListSavedMessagesRequest
-	(*ListSavedMessagesResponse)(nil), // 35: chat.v1.ListSavedMessagesResponse
-	(*HideMessagesRequest)(nil),       // 36: chat.v1.HideMessagesRequest
-	(*HideMessagesResponse)(nil),      // 37: chat.v1.HideMessagesResponse
-	(*MarkReadRequest)(nil),           // 38: chat.v1.MarkReadRequest
-	(*MarkReadResponse)(nil),          // 39: chat.v1.MarkReadResponse
-	(*timestamppb.Timestamp)(nil),     // 40: google.protobuf.Timestamp
+	(StreamState)(0),                  // 0: chat.v1.StreamState
+	(MessageFilter)(0),                // 1: chat.v1.MessageFilter
+	(Order)(0),                        // 2: chat.v1.Order
+	(*Message)(nil),                   // 3: chat.v1.Message
+	(*MessageId)(nil),                 // 4: chat.v1.MessageId
+	(*Attachment)(nil),                // 5: chat.v1.Attachment
+	(*Reaction)(nil),                  // 6: chat.v1.Reaction
+	(*UserReactions)(nil),             // 7: chat.v1.UserReactions
+	(*Target)(nil),                    // 8: chat.v1.Target
+	(*SendRequest)(nil),               // 9: chat.v1.SendRequest
+	(*SendResponse)(nil),              // 10: chat.v1.SendResponse
+	(*AppendMessageRequest)(nil),      // 11: chat.v1.AppendMessageRequest
+	(*AppendMessageResponse)(nil),     // 12: chat.v1.AppendMessageResponse
+	(*StopMessageRequest)(nil),        // 13: chat.v1.StopMessageRequest
+	(*StopMessageResponse)(nil),       // 14: chat.v1.StopMessageResponse
+	(*Receipt)(nil),                   // 15: chat.v1.Receipt
+	(*ListMessagesRequest)(nil),       // 16: chat.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 17: chat.v1.ListMessagesResponse
+	(*BatchGetMessagesRequest)(nil),   // 18: chat.v1.BatchGetMessagesRequest
+	(*BatchGetMessagesResponse)(nil),  // 19: chat.v1.BatchGetMessagesResponse
+	(*SearchMessagesRequest)(nil),     // 20: chat.v1.SearchMessagesRequest
+	(*SearchMessagesResponse)(nil),    // 21: chat.v1.SearchMessagesResponse
+	(*Highlights)(nil),                // 22: chat.v1.Highlights
+	(*TextRange)(nil),                 // 23: chat.v1.TextRange
+	(*UpdateMessageRequest)(nil),      // 24: chat.v1.UpdateMessageRequest
+	(*UpdateMessageResponse)(nil),     // 25: chat.v1.UpdateMessageResponse
+	(*DeleteMessagesRequest)(nil),     // 26: chat.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),    // 27: chat.v1.DeleteMessagesResponse
+	(*ReactRequest)(nil),              // 28: chat.v1.ReactRequest
+	(*ReactResponse)(nil),             // 29: chat.v1.ReactResponse
+	(*ListReactionsRequest)(nil),      // 30: chat.v1.ListReactionsRequest
+	(*ListReactionsResponse)(nil),     // 31: chat.v1.ListReactionsResponse
+	(*PinMessageRequest)(nil),         // 32: chat.v1.PinMessageRequest
+	(*PinMessageResponse)(nil),        // 33: chat.v1.PinMessageResponse
+	(*SaveMessageRequest)(nil),        // 34: chat.v1.SaveMessageRequest
+	(*SaveMessageResponse)(nil),       // 35: chat.v1.SaveMessageResponse
+	(*ReportMessageRequest)(nil),      // 36: chat.v1.ReportMessageRequest
+	(*ReportMessageResponse)(nil),     // 37: chat.v1.ReportMessageResponse
+	(*Report)(nil),                    // 38: chat.v1.Report
+	(*ListSavedMessagesRequest)(nil),  // 39: chat.v1.ListSavedMessagesRequest
+	(*ListSavedMessagesResponse)(nil), // 40: chat.v1.ListSavedMessagesResponse
+	(*HideMessagesRequest)(nil),       // 41: chat.v1.HideMessagesRequest
+	(*HideMessagesResponse)(nil),      // 42: chat.v1.HideMessagesResponse
+	(*MarkReadRequest)(nil),           // 43: chat.v1.MarkReadRequest
+	(*MarkReadResponse)(nil),          // 44: chat.v1.MarkReadResponse
+	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
 }
 var file_chat_v1_message_proto_depIdxs = []int32{
-	40, // 0: chat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
-	40, // 1: chat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
-	40, // 2: chat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
-	4,  // 3: chat.v1.Message.attachments:type_name -> chat.v1.Attachment
-	5,  // 4: chat.v1.Message.reactions:type_name -> chat.v1.Reaction
-	40, // 5: chat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
-	40, // 6: chat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
-	3,  // 7: chat.v1.Target.thread_root:type_name -> chat.v1.MessageId
-	7,  // 8: chat.v1.SendRequest.target:type_name -> chat.v1.Target
-	4,  // 9: chat.v1.SendRequest.attachments:type_name -> chat.v1.Attachment
-	10, // 10: chat.v1.SendResponse.receipt:type_name -> chat.v1.Receipt
-	40, // 11: chat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
-	7,  // 12: chat.v1.ListMessagesRequest.target:type_name -> chat.v1.Target
-	1,  // 13: chat.v1.ListMessagesRequest.order:type_name -> chat.v1.Order
-	0,  // 14: chat.v1.ListMessagesRequest.filter:type_name -> chat.v1.MessageFilter
-	2,  // 15: chat.v1.ListMessagesResponse.messages:type_name -> chat.v1.Message
-	2,  // 16: chat.v1.ListMessagesResponse.quoted_messages:type_name -> chat.v1.Message
-	2,  // 17: chat.v1.BatchGetMessagesResponse.messages:type_name -> chat.v1.Message
-	7,  // 18: chat.v1.SearchMessagesRequest.target:type_name -> chat.v1.Target
-	40, // 19: chat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
-	40, // 20: chat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
-	2,  // 21: chat.v1.SearchMessagesResponse.messages:type_name -> chat.v1.Message
-	17, // 22: chat.v1.SearchMessagesResponse.highlights:type_name -> chat.v1.Highlights
-	18, // 23: chat.v1.Highlights.ranges:type_name -> chat.v1.TextRange
-	4,  // 24: chat.v1.UpdateMessageRequest.attachments:type_name -> chat.v1.Attachment
-	2,  // 25: chat.v1.UpdateMessageResponse.message:type_name -> chat.v1.Message
-	2,  // 26: chat.v1.ReactResponse.message:type_name -> chat.v1.Message
-	6,  // 27: chat.v1.ListReactionsResponse.users:type_name -> chat.v1.UserReactions
-	2,  // 28: chat.v1.Report.message:type_name -> chat.v1.Message
-	2,  // 29: chat.v1.Report.context:type_name -> chat.v1.Message
-	2,  // 30: chat.v1.ListSavedMessagesResponse.messages:type_name -> chat.v1.Message
-	8,  // 31: chat.v1.MessageService.Send:input_type -> chat.v1.SendRequest
-	11, // 32: chat.v1.MessageService.ListMessages:input_type -> chat.v1.ListMessagesRequest
-	13, // 33: chat.v1.MessageService.BatchGetMessages:input_type -> chat.v1.BatchGetMessagesRequest
-	15, // 34: chat.v1.MessageService.SearchMessages:input_type -> chat.v1.SearchMessagesRequest
-	19, // 35: chat.v1.MessageService.UpdateMessage:input_type -> chat.v1.UpdateMessageRequest
-	21, // 36: chat.v1.MessageService.DeleteMessages:input_type -> chat.v1.DeleteMessagesRequest
-	23, // 37: chat.v1.MessageService.React:input_type -> chat.v1.ReactRequest
-	25, // 38: chat.v1.MessageService.ListReactions:input_type -> chat.v1.ListReactionsRequest
-	27, // 39: chat.v1.MessageService.PinMessage:input_type -> chat.v1.PinMessageRequest
-	29, // 40: chat.v1.MessageService.SaveMessage:input_type -> chat.v1.SaveMessageRequest
-	34, // 41: chat.v1.MessageService.ListSavedMessages:input_type -> chat.v1.ListSavedMessagesRequest
-	31, // 42: chat.v1.MessageService.ReportMessage:input_type -> chat.v1.ReportMessageRequest
-	36, // 43: chat.v1.MessageService.HideMessages:input_type -> chat.v1.HideMessagesRequest
-	38, // 44: chat.v1.MessageService.MarkRead:input_type -> chat.v1.MarkReadRequest
-	9,  // 45: chat.v1.MessageService.Send:output_type -> chat.v1.SendResponse
-	12, // 46: chat.v1.MessageService.ListMessages:output_type -> chat.v1.ListMessagesResponse
-	14, // 47: chat.v1.MessageService.BatchGetMessages:output_type -> chat.v1.BatchGetMessagesResponse
-	16, // 48: chat.v1.MessageService.SearchMessages:output_type -> chat.v1.SearchMessagesResponse
-	20, // 49: chat.v1.MessageService.UpdateMessage:output_type -> chat.v1.UpdateMessageResponse
-	22, // 50: chat.v1.MessageService.DeleteMessages:output_type -> chat.v1.DeleteMessagesResponse
-	24, // 51: chat.v1.MessageService.React:output_type -> chat.v1.ReactResponse
-	26, // 52: chat.v1.MessageService.ListReactions:output_type -> chat.v1.ListReactionsResponse
-	28, // 53: chat.v1.MessageService.PinMessage:output_type -> chat.v1.PinMessageResponse
-	30, // 54: chat.v1.MessageService.SaveMessage:output_type -> chat.v1.SaveMessageResponse
-	35, // 55: chat.v1.MessageService.ListSavedMessages:output_type -> chat.v1.ListSavedMessagesResponse
-	32, // 56: chat.v1.MessageService.ReportMessage:output_type -> chat.v1.ReportMessageResponse
-	37, // 57: chat.v1.MessageService.HideMessages:output_type -> chat.v1.HideMessagesResponse
-	39, // 58: chat.v1.MessageService.MarkRead:output_type -> chat.v1.MarkReadResponse
-	45, // [45:59] is the sub-list for method output_type
-	31, // [31:45] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	45, // 0: chat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
+	45, // 1: chat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
+	45, // 2: chat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
+	5,  // 3: chat.v1.Message.attachments:type_name -> chat.v1.Attachment
+	6,  // 4: chat.v1.Message.reactions:type_name -> chat.v1.Reaction
+	45, // 5: chat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
+	45, // 6: chat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
+	0,  // 7: chat.v1.Message.stream_state:type_name -> chat.v1.StreamState
+	4,  // 8: chat.v1.Target.thread_root:type_name -> chat.v1.MessageId
+	8,  // 9: chat.v1.SendRequest.target:type_name -> chat.v1.Target
+	5,  // 10: chat.v1.SendRequest.attachments:type_name -> chat.v1.Attachment
+	15, // 11: chat.v1.SendResponse.receipt:type_name -> chat.v1.Receipt
+	45, // 12: chat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
+	8,  // 13: chat.v1.ListMessagesRequest.target:type_name -> chat.v1.Target
+	2,  // 14: chat.v1.ListMessagesRequest.order:type_name -> chat.v1.Order
+	1,  // 15: chat.v1.ListMessagesRequest.filter:type_name -> chat.v1.MessageFilter
+	3,  // 16: chat.v1.ListMessagesResponse.messages:type_name -> chat.v1.Message
+	3,  // 17: chat.v1.ListMessagesResponse.quoted_messages:type_name -> chat.v1.Message
+	3,  // 18: chat.v1.BatchGetMessagesResponse.messages:type_name -> chat.v1.Message
+	8,  // 19: chat.v1.SearchMessagesRequest.target:type_name -> chat.v1.Target
+	45, // 20: chat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
+	45, // 21: chat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
+	3,  // 22: chat.v1.SearchMessagesResponse.messages:type_name -> chat.v1.Message
+	22, // 23: chat.v1.SearchMessagesResponse.highlights:type_name -> chat.v1.Highlights
+	23, // 24: chat.v1.Highlights.ranges:type_name -> chat.v1.TextRange
+	5,  // 25: chat.v1.UpdateMessageRequest.attachments:type_name -> chat.v1.Attachment
+	3,  // 26: chat.v1.UpdateMessageResponse.message:type_name -> chat.v1.Message
+	3,  // 27: chat.v1.ReactResponse.message:type_name -> chat.v1.Message
+	7,  // 28: chat.v1.ListReactionsResponse.users:type_name -> chat.v1.UserReactions
+	3,  // 29: chat.v1.Report.message:type_name -> chat.v1.Message
+	3,  // 30: chat.v1.Report.context:type_name -> chat.v1.Message
+	3,  // 31: chat.v1.ListSavedMessagesResponse.messages:type_name -> chat.v1.Message
+	9,  // 32: chat.v1.MessageService.Send:input_type -> chat.v1.SendRequest
+	11, // 33: chat.v1.MessageService.AppendMessage:input_type -> chat.v1.AppendMessageRequest
+	13, // 34: chat.v1.MessageService.StopMessage:input_type -> chat.v1.StopMessageRequest
+	16, // 35: chat.v1.MessageService.ListMessages:input_type -> chat.v1.ListMessagesRequest
+	18, // 36: chat.v1.MessageService.BatchGetMessages:input_type -> chat.v1.BatchGetMessagesRequest
+	20, // 37: chat.v1.MessageService.SearchMessages:input_type -> chat.v1.SearchMessagesRequest
+	24, // 38: chat.v1.MessageService.UpdateMessage:input_type -> chat.v1.UpdateMessageRequest
+	26, // 39: chat.v1.MessageService.DeleteMessages:input_type -> chat.v1.DeleteMessagesRequest
+	28, // 40: chat.v1.MessageService.React:input_type -> chat.v1.ReactRequest
+	30, // 41: chat.v1.MessageService.ListReactions:input_type -> chat.v1.ListReactionsRequest
+	32, // 42: chat.v1.MessageService.PinMessage:input_type -> chat.v1.PinMessageRequest
+	34, // 43: chat.v1.MessageService.SaveMessage:input_type -> chat.v1.SaveMessageRequest
+	39, // 44: chat.v1.MessageService.ListSavedMessages:input_type -> chat.v1.ListSavedMessagesRequest
+	36, // 45: chat.v1.MessageService.ReportMessage:input_type -> chat.v1.ReportMessageRequest
+	41, // 46: chat.v1.MessageService.HideMessages:input_type -> chat.v1.HideMessagesRequest
+	43, // 47: chat.v1.MessageService.MarkRead:input_type -> chat.v1.MarkReadRequest
+	10, // 48: chat.v1.MessageService.Send:output_type -> chat.v1.SendResponse
+	12, // 49: chat.v1.MessageService.AppendMessage:output_type -> chat.v1.AppendMessageResponse
+	14, // 50: chat.v1.MessageService.StopMessage:output_type -> chat.v1.StopMessageResponse
+	17, // 51: chat.v1.MessageService.ListMessages:output_type -> chat.v1.ListMessagesResponse
+	19, // 52: chat.v1.MessageService.BatchGetMessages:output_type -> chat.v1.BatchGetMessagesResponse
+	21, // 53: chat.v1.MessageService.SearchMessages:output_type -> chat.v1.SearchMessagesResponse
+	25, // 54: chat.v1.MessageService.UpdateMessage:output_type -> chat.v1.UpdateMessageResponse
+	27, // 55: chat.v1.MessageService.DeleteMessages:output_type -> chat.v1.DeleteMessagesResponse
+	29, // 56: chat.v1.MessageService.React:output_type -> chat.v1.ReactResponse
+	31, // 57: chat.v1.MessageService.ListReactions:output_type -> chat.v1.ListReactionsResponse
+	33, // 58: chat.v1.MessageService.PinMessage:output_type -> chat.v1.PinMessageResponse
+	35, // 59: chat.v1.MessageService.SaveMessage:output_type -> chat.v1.SaveMessageResponse
+	40, // 60: chat.v1.MessageService.ListSavedMessages:output_type -> chat.v1.ListSavedMessagesResponse
+	37, // 61: chat.v1.MessageService.ReportMessage:output_type -> chat.v1.ReportMessageResponse
+	42, // 62: chat.v1.MessageService.HideMessages:output_type -> chat.v1.HideMessagesResponse
+	44, // 63: chat.v1.MessageService.MarkRead:output_type -> chat.v1.MarkReadResponse
+	48, // [48:64] is the sub-list for method output_type
+	32, // [32:48] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_chat_v1_message_proto_init() }
@@ -3138,14 +3501,14 @@ func file_chat_v1_message_proto_init() {
 		(*Target_ThreadRoot)(nil),
 		(*Target_RoomKey)(nil),
 	}
-	file_chat_v1_message_proto_msgTypes[17].OneofWrappers = []any{}
+	file_chat_v1_message_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_message_proto_rawDesc), len(file_chat_v1_message_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   38,
+			NumEnums:      3,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

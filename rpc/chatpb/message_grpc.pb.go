@@ -20,6 +20,8 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	MessageService_Send_FullMethodName              = "/chat.v1.MessageService/Send"
+	MessageService_AppendMessage_FullMethodName     = "/chat.v1.MessageService/AppendMessage"
+	MessageService_StopMessage_FullMethodName       = "/chat.v1.MessageService/StopMessage"
 	MessageService_ListMessages_FullMethodName      = "/chat.v1.MessageService/ListMessages"
 	MessageService_BatchGetMessages_FullMethodName  = "/chat.v1.MessageService/BatchGetMessages"
 	MessageService_SearchMessages_FullMethodName    = "/chat.v1.MessageService/SearchMessages"
@@ -63,6 +65,43 @@ type MessageServiceClient interface {
 	//
 	// Retry: safe.
 	Send(ctx context.Context, in *SendRequest, opts ...grpc.CallOption) (*SendResponse, error)
+	// AppendMessage adds text to a message that was sent with SendRequest.stream,
+	// or ends the message. Subscribers receive only the new text; see
+	// MessageAppended. An append is not an edit, and changes neither the revision
+	// nor update_time.
+	//
+	// Wait for each call before the next one for the same message, and join the
+	// text of about 200 ms. A message that gets no text for a minute is marked as
+	// interrupted. Sinks and notifications see the message once, at its end.
+	//
+	// Callers: the sender of the message, while the rules allow it to send.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message. Stop writing.
+	//   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
+	//     for example because a member has stopped it. Stop writing.
+	//   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
+	//     or if the text would exceed 16,384 bytes. Continue a longer text in a
+	//     new message.
+	//   - NOT_ACCEPTED as for Send.
+	//
+	// Retry: possible without an operation ID, because text that the message
+	// already has is not added again.
+	AppendMessage(ctx context.Context, in *AppendMessageRequest, opts ...grpc.CallOption) (*AppendMessageResponse, error)
+	// StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
+	// and its writer gets STREAM_ENDED. The call has no effect on a message that
+	// is not open.
+	//
+	// Callers: members of the room with the role in Rules.send.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: possible without an operation ID, because a message ends only once.
+	StopMessage(ctx context.Context, in *StopMessageRequest, opts ...grpc.CallOption) (*StopMessageResponse, error)
 	// ListMessages lists the messages of a room. It omits the messages that the
 	// caller has hidden, and the messages of users whom the caller blocks. If the
 	// target is a direct room or a thread that does not exist yet, the list is
@@ -260,6 +299,26 @@ func (c *messageServiceClient) Send(ctx context.Context, in *SendRequest, opts .
 	return out, nil
 }
 
+func (c *messageServiceClient) AppendMessage(ctx context.Context, in *AppendMessageRequest, opts ...grpc.CallOption) (*AppendMessageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AppendMessageResponse)
+	err := c.cc.Invoke(ctx, MessageService_AppendMessage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *messageServiceClient) StopMessage(ctx context.Context, in *StopMessageRequest, opts ...grpc.CallOption) (*StopMessageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StopMessageResponse)
+	err := c.cc.Invoke(ctx, MessageService_StopMessage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *messageServiceClient) ListMessages(ctx context.Context, in *ListMessagesRequest, opts ...grpc.CallOption) (*ListMessagesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListMessagesResponse)
@@ -418,6 +477,43 @@ type MessageServiceServer interface {
 	//
 	// Retry: safe.
 	Send(context.Context, *SendRequest) (*SendResponse, error)
+	// AppendMessage adds text to a message that was sent with SendRequest.stream,
+	// or ends the message. Subscribers receive only the new text; see
+	// MessageAppended. An append is not an edit, and changes neither the revision
+	// nor update_time.
+	//
+	// Wait for each call before the next one for the same message, and join the
+	// text of about 200 ms. A message that gets no text for a minute is marked as
+	// interrupted. Sinks and notifications see the message once, at its end.
+	//
+	// Callers: the sender of the message, while the rules allow it to send.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED).
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message. Stop writing.
+	//   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
+	//     for example because a member has stopped it. Stop writing.
+	//   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
+	//     or if the text would exceed 16,384 bytes. Continue a longer text in a
+	//     new message.
+	//   - NOT_ACCEPTED as for Send.
+	//
+	// Retry: possible without an operation ID, because text that the message
+	// already has is not added again.
+	AppendMessage(context.Context, *AppendMessageRequest) (*AppendMessageResponse, error)
+	// StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
+	// and its writer gets STREAM_ENDED. The call has no effect on a message that
+	// is not open.
+	//
+	// Callers: members of the room with the role in Rules.send.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//
+	// Retry: possible without an operation ID, because a message ends only once.
+	StopMessage(context.Context, *StopMessageRequest) (*StopMessageResponse, error)
 	// ListMessages lists the messages of a room. It omits the messages that the
 	// caller has hidden, and the messages of users whom the caller blocks. If the
 	// target is a direct room or a thread that does not exist yet, the list is
@@ -608,6 +704,12 @@ type UnimplementedMessageServiceServer struct{}
 func (UnimplementedMessageServiceServer) Send(context.Context, *SendRequest) (*SendResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Send not implemented")
 }
+func (UnimplementedMessageServiceServer) AppendMessage(context.Context, *AppendMessageRequest) (*AppendMessageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AppendMessage not implemented")
+}
+func (UnimplementedMessageServiceServer) StopMessage(context.Context, *StopMessageRequest) (*StopMessageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method StopMessage not implemented")
+}
 func (UnimplementedMessageServiceServer) ListMessages(context.Context, *ListMessagesRequest) (*ListMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListMessages not implemented")
 }
@@ -682,6 +784,42 @@ func _MessageService_Send_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(MessageServiceServer).Send(ctx, req.(*SendRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MessageService_AppendMessage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppendMessageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MessageServiceServer).AppendMessage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MessageService_AppendMessage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MessageServiceServer).AppendMessage(ctx, req.(*AppendMessageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MessageService_StopMessage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StopMessageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MessageServiceServer).StopMessage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: MessageService_StopMessage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MessageServiceServer).StopMessage(ctx, req.(*StopMessageRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -930,6 +1068,14 @@ var MessageService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Send",
 			Handler:    _MessageService_Send_Handler,
+		},
+		{
+			MethodName: "AppendMessage",
+			Handler:    _MessageService_AppendMessage_Handler,
+		},
+		{
+			MethodName: "StopMessage",
+			Handler:    _MessageService_StopMessage_Handler,
 		},
 		{
 			MethodName: "ListMessages",

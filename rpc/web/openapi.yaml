@@ -84,11 +84,11 @@ tags:
         - Texts are messages, and the reasons and resolutions of reports. The line
           ends of all systems become line feeds. Escape sequences of terminals, and
           control characters other than line feed and tab, are removed.
-        - Labels are display names, topics, the labels of sessions, and the names
-          and media types of attachments. They are cleaned like texts, and become
-          one line without spaces at its ends. Controls of the direction, and
-          invisible characters that neither a script nor an emoji needs, are
-          removed. A label without a visible character is empty.
+        - Labels are display names, topics, choices, the labels of sessions, and
+          the names and media types of attachments. They are cleaned like texts,
+          and become one line without spaces at its ends. Controls of the
+          direction, and invisible characters that neither a script nor an emoji
+          needs, are removed. A label without a visible character is empty.
 
       URIs and custom data are stored unchanged, and a text can override the
       direction. Clients must escape all strings for display.
@@ -856,6 +856,83 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/SendRequest'
+      tags:
+        - MessageService
+  /chat.v1.MessageService/AppendMessage:
+    post:
+      summary: |-
+        AppendMessage adds text to a message that was sent with SendRequest.stream,
+        or ends the message. Subscribers receive only the new text; see
+        MessageAppended. An append is not an edit, and changes neither the revision
+        nor update_time.
+      description: |-
+        Wait for each call before the next one for the same message, and join the
+        text of about 200 ms. A message that gets no text for a minute is marked as
+        interrupted. Sinks and notifications see the message once, at its end.
+
+        Callers: the sender of the message, while the rules allow it to send.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED).
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message. Stop writing.
+          - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
+            for example because a member has stopped it. Stop writing.
+          - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
+            or if the text would exceed 16,384 bytes. Continue a longer text in a
+            new message.
+          - NOT_ACCEPTED as for Send.
+
+        Retry: possible without an operation ID, because text that the message
+        already has is not added again.
+      operationId: MessageService_AppendMessage
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/AppendMessageResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/AppendMessageRequest'
+      tags:
+        - MessageService
+  /chat.v1.MessageService/StopMessage:
+    post:
+      summary: |-
+        StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
+        and its writer gets STREAM_ENDED. The call has no effect on a message that
+        is not open.
+      description: |-
+        Callers: members of the room with the role in Rules.send.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+
+        Retry: possible without an operation ID, because a message ends only once.
+      operationId: MessageService_StopMessage
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/StopMessageResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/StopMessageRequest'
       tags:
         - MessageService
   /chat.v1.MessageService/ListMessages:
@@ -2040,6 +2117,43 @@ definitions:
       PERSON.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
+  AppendMessageRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+      seq:
+        type: string
+        format: uint64
+      offset:
+        type: integer
+        format: int64
+        description: |-
+          The place of text in the message, in bytes of UTF-8: the size of all that
+          the writer has sent before.
+      text:
+        type: string
+        description: |-
+          Whole characters of UTF-8, or empty. The cluster does not clean the text,
+          because that would move the offsets. So a control character other than line
+          feed and tab is INVALID, and the writer must remove it.
+      finish:
+        type: boolean
+        description: Ends the message after this text, with STREAM_STATE_UNSPECIFIED.
+      interrupt:
+        type: boolean
+        description: |-
+          Ends the message after this text, with STREAM_STATE_INTERRUPTED. It cannot
+          be combined with finish.
+      choices:
+        type: array
+        items:
+          type: string
+        description: |-
+          Only with finish: the choices of the message, as in SendRequest. If the
+          list is empty, the message keeps its choices.
+  AppendMessageResponse:
+    type: object
   ArchiveRoomRequest:
     type: object
     properties:
@@ -2952,6 +3066,16 @@ definitions:
       system:
         type: boolean
         description: Whether the host program has posted the message without a sender.
+      streamState:
+        $ref: '#/definitions/StreamState'
+        description: Whether the text is still growing, or why it has ended early.
+      choices:
+        type: array
+        items:
+          type: string
+        description: |-
+          Labels that clients offer as buttons. A click sends the label as an
+          ordinary message whose reply_to is this message.
     description: Message is a message in a room.
   MessageFilter:
     type: string
@@ -3609,6 +3733,24 @@ definitions:
           See Message.type. At most 64 ASCII characters without spaces. A message
           with a type needs a text. The call fails with NOT_ALLOWED unless the caller
           is a bot, or the host program acts as the caller.
+      stream:
+        type: boolean
+        description: |-
+          Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
+          text may be empty. The same callers as for type can set it.
+
+          The writer counts the bytes of the text, so the cluster stores this text
+          exactly as it is. The text is not cleaned, and has the rules of
+          AppendMessageRequest.text instead. The host program (Options.BeforeCommit
+          in Go) sees it and can refuse the message, but cannot change the text. So
+          the first append always has the size of this text as its offset.
+      choices:
+        type: array
+        items:
+          type: string
+        description: |-
+          See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
+          that AccountService describes. The same callers as for type can set them.
   SendResponse:
     type: object
     properties:
@@ -3763,6 +3905,32 @@ definitions:
     description: |-
       Settings apply to the whole cluster. A duration of 0 means that there is no
       limit.
+  StopMessageRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+      seq:
+        type: string
+        format: uint64
+  StopMessageResponse:
+    type: object
+  StreamState:
+    type: string
+    enum:
+      - STREAM_STATE_UNSPECIFIED
+      - STREAM_STATE_OPEN
+      - STREAM_STATE_STOPPED
+      - STREAM_STATE_INTERRUPTED
+    default: STREAM_STATE_UNSPECIFIED
+    description: |-
+      StreamState is the state of a message that is written piece by piece; see
+      SendRequest.stream. A message that has ended never becomes open again.
+
+       - STREAM_STATE_UNSPECIFIED: An ordinary message, or one that its writer has finished.
+       - STREAM_STATE_OPEN: The writer can still append text.
+       - STREAM_STATE_STOPPED: A member has called StopMessage.
+       - STREAM_STATE_INTERRUPTED: The writer has failed, or has been silent for a minute.
   Target:
     type: object
     properties:

@@ -13,7 +13,7 @@ google.rpc"+
 domain (	";
 	RetryInfo.
 \vretry_delay (\v2.google.protobuf.Durationbproto3`),[me]),on=T(ci,0),rn=T(ci,1);var M=class extends Error{name="ChatError";reason;constructor(e,n,s){super(n,{cause:s}),this.reason=e}},V=t=>t instanceof M?t.reason:"",Q=t=>t instanceof M&&((pi[t.reason]??"refused")!=="refused"||ml.includes(t.reason)),ml=["BUCKET_UNAVAILABLE","TRANSFER_STALLED"],pi={NO_LEADER:"notDone",NO_TOKEN:"notDone",DRAINING:"notDone",NODE_REMOVED:"notDone",CLOSED:"notDone",FAULT:"notDone",DIVERGED:"notDone",UNKNOWN_OUTCOME:"outcomeUnknown",OVERLOADED:"overloaded"},fl=["SLOW_DOWN","RATE_LIMITED","OVERLOADED"];function we(t){let e=S.from(t),n=e.findDetails(on).find(r=>r.domain==="chat")?.reason,s=e.findDetails(rn)[0]?.retryDelay,o=n==="HOST_REFUSED";return{error:new M(n&&!o?n:li(e.code),e.rawMessage||li(e.code),t),errorClass:n?pi[n]??"refused":"outcomeUnknown",byChat:!!n&&!o,denied:e.code===R.Unauthenticated||e.code===R.PermissionDenied,retryDelay:n&&s&&fl.includes(n)?pa(s):0}}var an=2e3,ue=class{#e=0;update(e){return this.#e=e?this.#e||Date.now():0,this.#e&&Date.now()-this.#e}},li=t=>R[t].replace(/(?<=.)[A-Z]/g,"_$&").toUpperCase();var j=O(btoa(`
-chat/v1/message.proto\x07chat.v1"\xDC
+chat/v1/message.proto\x07chat.v1"\x99
 \x07Message
 \x07room_id (	\v
 seq (
@@ -37,7 +37,9 @@ google.rpc"+
 thread_replies (5
 thread_reply_time (\v2.google.protobuf.Timestamp\f
 type- (	
-system. (\b")
+system. (\b*
+\fstream_state/ (2.chat.v1.StreamState
+\x07choices0 (	")
 	MessageId
 \x07room_id (	\v
 seq ("\xA3
@@ -65,7 +67,7 @@ size_bytes (
 user (	H\0)
 \vthread_root (\v2.chat.v1.MessageIdH\0
 \broom_key- (	H\0B
-to"\xE7
+to"\x88
 \vSendRequest
 \foperation_id (	
 target (\v2.chat.v1.Target\f
@@ -76,9 +78,24 @@ size_bytes (
 silent\x07 (\b(
 \vattachments\b (\v2.chat.v1.Attachment\f
 data	 (	\f
-type- (	"1
+type- (	
+stream. (\b
+\x07choices/ (	"1
 \fSendResponse!
-\x07receipt (\v2.chat.v1.Receipt"k
+\x07receipt (\v2.chat.v1.Receipt"\x86
+AppendMessageRequest
+\x07room_id (	\v
+seq (
+offset (\r\f
+text (	
+finish (\b
+	interrupt (\b
+\x07choices\x07 (	"
+AppendMessageResponse"2
+StopMessageRequest
+\x07room_id (	\v
+seq ("
+StopMessageResponse"k
 \x07Receipt
 \x07room_id (	\v
 seq (/
@@ -201,7 +218,12 @@ page_token (	"X
 \foperation_id (	
 \x07room_id (	\v
 seq ("
-MarkReadResponse*\x81
+MarkReadResponse*z
+\vStreamState
+STREAM_STATE_UNSPECIFIED\0
+STREAM_STATE_OPEN
+STREAM_STATE_STOPPED
+STREAM_STATE_INTERRUPTED*\x81
 \rMessageFilter
 MESSAGE_FILTER_UNSPECIFIED\0
 MESSAGE_FILTER_PINNED
@@ -210,9 +232,11 @@ page_token (	"X
 Order
 ORDER_UNSPECIFIED\0
 ORDER_NEWEST_FIRST
-ORDER_OLDEST_FIRST2\xB4\b
+ORDER_OLDEST_FIRST2\xCE	
 MessageService3
-Send.chat.v1.SendRequest.chat.v1.SendResponseK
+Send.chat.v1.SendRequest.chat.v1.SendResponseN
+\rAppendMessage.chat.v1.AppendMessageRequest.chat.v1.AppendMessageResponseH
+\vStopMessage\x1B.chat.v1.StopMessageRequest.chat.v1.StopMessageResponseK
 \fListMessages.chat.v1.ListMessagesRequest.chat.v1.ListMessagesResponseW
 BatchGetMessages .chat.v1.BatchGetMessagesRequest!.chat.v1.BatchGetMessagesResponseQ
 SearchMessages.chat.v1.SearchMessagesRequest.chat.v1.SearchMessagesResponseN
@@ -653,7 +677,7 @@ ReadMarker
 target (\v2.chat.v1.Target\f
 name (	\f
 data (\f"
-SendSignalResponse"\xE4
+SendSignalResponse"\x9A
 Event
 cursor (	(
 time (\v2.google.protobuf.Timestamp#
@@ -667,7 +691,8 @@ ReadMarker
 settings_changed\f (\v2.chat.v1.SettingsChangedH\0+
 account_changed\r (\v2.chat.v1.AccountH\00
 blocks_changed (\v2.chat.v1.BlocksChangedH\02
-archive_changed (\v2.chat.v1.ArchiveChangedH\0+
+archive_changed (\v2.chat.v1.ArchiveChangedH\04
+message_appended (\v2.chat.v1.MessageAppendedH\0+
 message_reported (\v2.chat.v1.ReportH\0+
 account_deleted (\v2.chat.v1.AccountH\00
 events_skipped  (\v2.chat.v1.EventsSkippedH\0\x1B
@@ -676,7 +701,12 @@ ReadMarker
 kind"c
 MessageChanged!
 \x07message (\v2.chat.v1.Message.
-user_reactions (\v2.chat.v1.UserReactions"<
+user_reactions (\v2.chat.v1.UserReactions"M
+MessageAppended
+\x07room_id (	\v
+seq (
+offset (\r\f
+text (	"<
 \vRoomChanged\x1B
 room (\v2\r.chat.v1.Room
 \bimported (\b"A

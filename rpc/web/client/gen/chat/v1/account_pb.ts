@@ -1262,11 +1262,11 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *   - Texts are messages, and the reasons and resolutions of reports. The line
  *     ends of all systems become line feeds. Escape sequences of terminals, and
  *     control characters other than line feed and tab, are removed.
- *   - Labels are display names, topics, the labels of sessions, and the names
- *     and media types of attachments. They are cleaned like texts, and become
- *     one line without spaces at its ends. Controls of the direction, and
- *     invisible characters that neither a script nor an emoji needs, are
- *     removed. A label without a visible character is empty.
+ *   - Labels are display names, topics, choices, the labels of sessions, and
+ *     the names and media types of attachments. They are cleaned like texts,
+ *     and become one line without spaces at its ends. Controls of the
+ *     direction, and invisible characters that neither a script nor an emoji
+ *     needs, are removed. A label without a visible character is empty.
  *
  * URIs and custom data are stored unchanged, and a text can override the
  * direction. Clients must escape all strings for display.

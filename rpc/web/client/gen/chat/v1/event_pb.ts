@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/v1/event.proto.
  */
 export const file_chat_v1_event: GenFile = /*@__PURE__*/
-  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2Ui5AUKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIyCg9hcmNoaXZlX2NoYW5nZWQYDyABKAsyFy5jaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASKwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzIPLmNoYXQudjEuUmVwb3J0SAASKwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOZXZlbnRzX3NraXBwZWQYICABKAsyFi5jaGF0LnYxLkV2ZW50c1NraXBwZWRIABIbCgRyb29tGCEgASgLMg0uY2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJjCg5NZXNzYWdlQ2hhbmdlZBIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlEi4KDnVzZXJfcmVhY3Rpb25zGAIgASgLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zIjwKC1Jvb21DaGFuZ2VkEhsKBHJvb20YASABKAsyDS5jaGF0LnYxLlJvb20SEAoIaW1wb3J0ZWQYAiABKAgiQQoNTWVtYmVyQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEh8KBm1lbWJlchgCIAEoCzIPLmNoYXQudjEuTWVtYmVyIjMKDkFyY2hpdmVDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSEAoIYXJjaGl2ZWQYAiABKAgiYAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSPAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMh0uY2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg8KDUV2ZW50c1NraXBwZWQiKwoLTWFya2VyTW92ZWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiLwoOTWVzc2FnZXNIaWRkZW4SDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEMt0BCgxFdmVudFNlcnZpY2USRAoJU3Vic2NyaWJlEhkuY2hhdC52MS5TdWJzY3JpYmVSZXF1ZXN0GhouY2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZTABEkAKB0Nvbm5lY3QSFy5jaGF0LnYxLkNvbm5lY3RSZXF1ZXN0GhguY2hhdC52MS5Db25uZWN0UmVzcG9uc2UoATABEkUKClNlbmRTaWduYWwSGi5jaGF0LnYxLlNlbmRTaWduYWxSZXF1ZXN0GhsuY2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChNjaGF0L3YxL2V2ZW50LnByb3RvEgdjaGF0LnYxIjUKDkNvbm5lY3RSZXF1ZXN0EiMKBXNlbmRzGAEgAygLMhQuY2hhdC52MS5TZW5kUmVxdWVzdCJfCg9Db25uZWN0UmVzcG9uc2USJgoIb3V0Y29tZXMYASADKAsyFC5jaGF0LnYxLlNlbmRPdXRjb21lEg0KBWluZGV4GAIgASgEEhUKDW1heF9pbl9mbGlnaHQYAyABKA0icgoLU2VuZE91dGNvbWUSDgoGbnVtYmVyGAEgASgEEiMKB3JlY2VpcHQYAiABKAsyEC5jaGF0LnYxLlJlY2VpcHRIABIjCgdmYWlsdXJlGAMgASgLMhAuY2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSJoCgdGYWlsdXJlEgwKBGNvZGUYASABKAUSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkSLgoLcmV0cnlfZGVsYXkYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iXgoQU3Vic2NyaWJlUmVxdWVzdBIOCgZjdXJzb3IYASABKAkSFgoOcHJlc2VuY2VfdXNlcnMYAyADKAkSDAoEYXdheRgEIAEoCBIUCgxyb29tX3NpZ25hbHMYBSABKAgilgEKEVN1YnNjcmliZVJlc3BvbnNlEh4KBmV2ZW50cxgBIAMoCzIOLmNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIgCgdzaWduYWxzGAUgAygLMg8uY2hhdC52MS5TaWduYWwijwEKBlNpZ25hbBIlCghwcmVzZW5jZRgBIAEoCzIRLmNoYXQudjEuUHJlc2VuY2VIABIqCgt1c2VyX3NpZ25hbBgCIAEoCzITLmNoYXQudjEuVXNlclNpZ25hbEgAEioKC3JlYWRfbWFya2VyGAMgASgLMhMuY2hhdC52MS5SZWFkTWFya2VySABCBgoEa2luZCJHCgpVc2VyU2lnbmFsEg8KB3Jvb21faWQYASABKAkSDAoEdXNlchgCIAEoCRIMCgRuYW1lGAMgASgJEgwKBGRhdGEYBCABKAwiOAoKUmVhZE1hcmtlchIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSCwoDc2VxGAMgASgEIlAKEVNlbmRTaWduYWxSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBG5hbWUYAiABKAkSDAoEZGF0YRgDIAEoDCIUChJTZW5kU2lnbmFsUmVzcG9uc2UimgYKBUV2ZW50Eg4KBmN1cnNvchgBIAEoCRIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIjCgdtZXNzYWdlGAMgASgLMhAuY2hhdC52MS5NZXNzYWdlSAASLAoMbWFya2VyX21vdmVkGAYgASgLMhQuY2hhdC52MS5NYXJrZXJNb3ZlZEgAEjIKD21lc3NhZ2VzX2hpZGRlbhgHIAEoCzIXLmNoYXQudjEuTWVzc2FnZXNIaWRkZW5IABIyCg9tZXNzYWdlX2NoYW5nZWQYCCABKAsyFy5jaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASLAoMcm9vbV9jaGFuZ2VkGAogASgLMhQuY2hhdC52MS5Sb29tQ2hhbmdlZEgAEjAKDm1lbWJlcl9jaGFuZ2VkGAsgASgLMhYuY2hhdC52MS5NZW1iZXJDaGFuZ2VkSAASNAoQc2V0dGluZ3NfY2hhbmdlZBgMIAEoCzIYLmNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASKwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOYmxvY2tzX2NoYW5nZWQYDiABKAsyFi5jaGF0LnYxLkJsb2Nrc0NoYW5nZWRIABIyCg9hcmNoaXZlX2NoYW5nZWQYDyABKAsyFy5jaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASNAoQbWVzc2FnZV9hcHBlbmRlZBgQIAEoCzIYLmNoYXQudjEuTWVzc2FnZUFwcGVuZGVkSAASKwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzIPLmNoYXQudjEuUmVwb3J0SAASKwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhAuY2hhdC52MS5BY2NvdW50SAASMAoOZXZlbnRzX3NraXBwZWQYICABKAsyFi5jaGF0LnYxLkV2ZW50c1NraXBwZWRIABIbCgRyb29tGCEgASgLMg0uY2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJjCg5NZXNzYWdlQ2hhbmdlZBIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlEi4KDnVzZXJfcmVhY3Rpb25zGAIgASgLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zIk0KD01lc3NhZ2VBcHBlbmRlZBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIOCgZvZmZzZXQYAyABKA0SDAoEdGV4dBgEIAEoCSI8CgtSb29tQ2hhbmdlZBIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tEhAKCGltcG9ydGVkGAIgASgIIkEKDU1lbWJlckNoYW5nZWQSDwoHcm9vbV9pZBgBIAEoCRIfCgZtZW1iZXIYAiABKAsyDy5jaGF0LnYxLk1lbWJlciIzCg5BcmNoaXZlQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEhAKCGFyY2hpdmVkGAIgASgIImAKD1NldHRpbmdzQ2hhbmdlZBIPCgdyb29tX2lkGAEgASgJEjwKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgCIAEoCzIdLmNoYXQudjEuTm90aWZpY2F0aW9uU2V0dGluZ3MiDwoNQmxvY2tzQ2hhbmdlZCIPCg1FdmVudHNTa2lwcGVkIisKC01hcmtlck1vdmVkEg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEIi8KDk1lc3NhZ2VzSGlkZGVuEg8KB3Jvb21faWQYASABKAkSDAoEc2VxcxgCIAMoBDLdAQoMRXZlbnRTZXJ2aWNlEkQKCVN1YnNjcmliZRIZLmNoYXQudjEuU3Vic2NyaWJlUmVxdWVzdBoaLmNoYXQudjEuU3Vic2NyaWJlUmVzcG9uc2UwARJACgdDb25uZWN0EhcuY2hhdC52MS5Db25uZWN0UmVxdWVzdBoYLmNoYXQudjEuQ29ubmVjdFJlc3BvbnNlKAEwARJFCgpTZW5kU2lnbmFsEhouY2hhdC52MS5TZW5kU2lnbmFsUmVxdWVzdBobLmNoYXQudjEuU2VuZFNpZ25hbFJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_chat_v1_account, file_chat_v1_message, file_chat_v1_room, file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * ConnectRequest is a frame of the client.
@@ -471,9 +471,9 @@ export type Event = Message<"chat.v1.Event"> & {
   } | {
     /**
      * A message in a room of the caller was edited or deleted, or its
-     * reactions, its pin or the number of replies in its thread have changed.
-     * It is omitted for the messages of blocked users, and for messages that
-     * the caller has hidden.
+     * reactions, its pin, its stream_state or the number of replies in its
+     * thread have changed. It is omitted for the messages of blocked users, and
+     * for messages that the caller has hidden.
      *
      * @generated from field: chat.v1.MessageChanged message_changed = 8;
      */
@@ -538,6 +538,15 @@ export type Event = Message<"chat.v1.Event"> & {
      */
     value: ArchiveChanged;
     case: "archiveChanged";
+  } | {
+    /**
+     * An open message has grown. It is omitted like message_changed. Sinks do
+     * not receive this event.
+     *
+     * @generated from field: chat.v1.MessageAppended message_appended = 16;
+     */
+    value: MessageAppended;
+    case: "messageAppended";
   } | {
     /**
      * Only for sinks of the host program: a user has reported a message.
@@ -621,6 +630,51 @@ export const MessageChangedSchema: GenMessage<MessageChanged> = /*@__PURE__*/
   messageDesc(file_chat_v1_event, 12);
 
 /**
+ * MessageAppended has the new text of a message with STREAM_STATE_OPEN.
+ *
+ * Only a subscriber that is up to date receives it. A client that resumes or
+ * reads slowly receives the message as it is, in message or message_changed.
+ * The end of the message is always a message_changed with the whole text.
+ *
+ * A copy from a list can be newer than the event. So compare the offset with
+ * the size of the stored text in bytes of UTF-8, and add only the part beyond
+ * that size. If the offset is larger, read the message again. Skip the event if
+ * the stored message is not open.
+ *
+ * @generated from message chat.v1.MessageAppended
+ */
+export type MessageAppended = Message<"chat.v1.MessageAppended"> & {
+  /**
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * The size of the text before this append, in bytes of UTF-8.
+   *
+   * @generated from field: uint32 offset = 3;
+   */
+  offset: number;
+
+  /**
+   * @generated from field: string text = 4;
+   */
+  text: string;
+};
+
+/**
+ * Describes the message chat.v1.MessageAppended.
+ * Use `create(MessageAppendedSchema)` to create a new message.
+ */
+export const MessageAppendedSchema: GenMessage<MessageAppended> = /*@__PURE__*/
+  messageDesc(file_chat_v1_event, 13);
+
+/**
  * RoomChanged reports a change of the room itself.
  *
  * In a room of more than 1,000 members, it also stands for the member_changed
@@ -661,7 +715,7 @@ export type RoomChanged = Message<"chat.v1.RoomChanged"> & {
  * Use `create(RoomChangedSchema)` to create a new message.
  */
 export const RoomChangedSchema: GenMessage<RoomChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 13);
+  messageDesc(file_chat_v1_event, 14);
 
 /**
  * @generated from message chat.v1.MemberChanged
@@ -686,7 +740,7 @@ export type MemberChanged = Message<"chat.v1.MemberChanged"> & {
  * Use `create(MemberChangedSchema)` to create a new message.
  */
 export const MemberChangedSchema: GenMessage<MemberChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 14);
+  messageDesc(file_chat_v1_event, 15);
 
 /**
  * @generated from message chat.v1.ArchiveChanged
@@ -710,7 +764,7 @@ export type ArchiveChanged = Message<"chat.v1.ArchiveChanged"> & {
  * Use `create(ArchiveChangedSchema)` to create a new message.
  */
 export const ArchiveChangedSchema: GenMessage<ArchiveChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 15);
+  messageDesc(file_chat_v1_event, 16);
 
 /**
  * @generated from message chat.v1.SettingsChanged
@@ -734,7 +788,7 @@ export type SettingsChanged = Message<"chat.v1.SettingsChanged"> & {
  * Use `create(SettingsChangedSchema)` to create a new message.
  */
 export const SettingsChangedSchema: GenMessage<SettingsChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 16);
+  messageDesc(file_chat_v1_event, 17);
 
 /**
  * @generated from message chat.v1.BlocksChanged
@@ -747,7 +801,7 @@ export type BlocksChanged = Message<"chat.v1.BlocksChanged"> & {
  * Use `create(BlocksChangedSchema)` to create a new message.
  */
 export const BlocksChangedSchema: GenMessage<BlocksChanged> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 17);
+  messageDesc(file_chat_v1_event, 18);
 
 /**
  * @generated from message chat.v1.EventsSkipped
@@ -760,7 +814,7 @@ export type EventsSkipped = Message<"chat.v1.EventsSkipped"> & {
  * Use `create(EventsSkippedSchema)` to create a new message.
  */
 export const EventsSkippedSchema: GenMessage<EventsSkipped> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 18);
+  messageDesc(file_chat_v1_event, 19);
 
 /**
  * @generated from message chat.v1.MarkerMoved
@@ -782,7 +836,7 @@ export type MarkerMoved = Message<"chat.v1.MarkerMoved"> & {
  * Use `create(MarkerMovedSchema)` to create a new message.
  */
 export const MarkerMovedSchema: GenMessage<MarkerMoved> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 19);
+  messageDesc(file_chat_v1_event, 20);
 
 /**
  * @generated from message chat.v1.MessagesHidden
@@ -804,7 +858,7 @@ export type MessagesHidden = Message<"chat.v1.MessagesHidden"> & {
  * Use `create(MessagesHiddenSchema)` to create a new message.
  */
 export const MessagesHiddenSchema: GenMessage<MessagesHidden> = /*@__PURE__*/
-  messageDesc(file_chat_v1_event, 20);
+  messageDesc(file_chat_v1_event, 21);
 
 /**
  * EventService has the long-lived streams of a client: one for events, and one
@@ -826,7 +880,8 @@ export const EventService: GenService<{
    * keeps a correct copy with these rules:
    *
    *   - Replace the stored object, but keep the fields that events lack; see
-   *     MessageChanged and RoomChanged.
+   *     MessageChanged and RoomChanged. Only MessageAppended has a part of an
+   *     object.
    *   - After each member_changed for the caller, discard the room and its
    *     threads. Read them again if the role is INVITED or higher, even if the
    *     role is the same as before: the caller may have left and joined again.

@@ -12,7 +12,7 @@ import type { Message as Message$1 } from "@bufbuild/protobuf";
  * Describes the file chat/v1/message.proto.
  */
 export const file_chat_v1_message: GenFile = /*@__PURE__*/
-  fileDesc("ChVjaGF0L3YxL21lc3NhZ2UucHJvdG8SB2NoYXQudjEi3AQKB01lc3NhZ2USDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSDgoGc2VuZGVyGAMgASgJEgwKBHRleHQYBCABKAkSLwoLY3JlYXRlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJldmlzaW9uGAYgASgNEi8KC3VwZGF0ZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtkZWxldGVfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YCSABKAQSEAoIbWVudGlvbnMYCiADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYCyABKAgSDgoGc2lsZW50GAwgASgIEigKC2F0dGFjaG1lbnRzGA0gAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYDiABKAkSJAoJcmVhY3Rpb25zGA8gAygLMhEuY2hhdC52MS5SZWFjdGlvbhIsCghwaW5fdGltZRgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNb3duX3JlYWN0aW9ucxgRIAMoCRIRCgl0aHJlYWRfaWQYEiABKAkSFgoOdGhyZWFkX3JlcGxpZXMYEyABKAQSNQoRdGhyZWFkX3JlcGx5X3RpbWUYFCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHR5cGUYLSABKAkSDgoGc3lzdGVtGC4gASgIIikKCU1lc3NhZ2VJZBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBCKjAQoKQXR0YWNobWVudBILCgN1cmkYASABKAkSDAoEbmFtZRgCIAEoCRISCgptZWRpYV90eXBlGAMgASgJEhIKCnNpemVfYnl0ZXMYBCABKAQSDgoGc2hhMjU2GAUgASgMEgwKBGRhdGEYBiABKAkSFQoNdGh1bWJuYWlsX3VyaRgHIAEoCRINCgV3aWR0aBgIIAEoDRIOCgZoZWlnaHQYCSABKA0iJgoIUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBWNvdW50GAIgASgEIisKDVVzZXJSZWFjdGlvbnMSDAoEdXNlchgBIAEoCRIMCgRrZXlzGAIgAygJInAKBlRhcmdldBIRCgdyb29tX2lkGAEgASgJSAASDgoEdXNlchgCIAEoCUgAEikKC3RocmVhZF9yb290GAMgASgLMhIuY2hhdC52MS5NZXNzYWdlSWRIABISCghyb29tX2tleRgtIAEoCUgAQgQKAnRvIucBCgtTZW5kUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSHwoGdGFyZ2V0GAIgASgLMg8uY2hhdC52MS5UYXJnZXQSDAoEdGV4dBgDIAEoCRIQCghyZXBseV90bxgEIAEoBBIQCghtZW50aW9ucxgFIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgGIAEoCBIOCgZzaWxlbnQYByABKAgSKAoLYXR0YWNobWVudHMYCCADKAsyEy5jaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgJIAEoCRIMCgR0eXBlGC0gASgJIjEKDFNlbmRSZXNwb25zZRIhCgdyZWNlaXB0GAEgASgLMhAuY2hhdC52MS5SZWNlaXB0ImsKB1JlY2VpcHQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCWR1cGxpY2F0ZRgEIAEoCCLLAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIfCgZ0YXJnZXQYASABKAsyDy5jaGF0LnYxLlRhcmdldBIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIdCgVvcmRlchgEIAEoDjIOLmNoYXQudjEuT3JkZXISEQoJYWZ0ZXJfc2VxGAUgASgEEhIKCmJlZm9yZV9zZXEYBiABKAQSJgoGZmlsdGVyGAcgASgOMhYuY2hhdC52MS5NZXNzYWdlRmlsdGVyIn4KFExpc3RNZXNzYWdlc1Jlc3BvbnNlEiIKCG1lc3NhZ2VzGAEgAygLMhAuY2hhdC52MS5NZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIpCg9xdW90ZWRfbWVzc2FnZXMYAyADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiOAoXQmF0Y2hHZXRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIMCgRzZXFzGAIgAygEIj4KGEJhdGNoR2V0TWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZSLcAQoVU2VhcmNoTWVzc2FnZXNSZXF1ZXN0Eh8KBnRhcmdldBgBIAEoCzIPLmNoYXQudjEuVGFyZ2V0Eg0KBXdvcmRzGAIgASgJEg4KBnNlbmRlchgDIAEoCRIuCgpzdGFydF90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEQoJcGFnZV9zaXplGAYgASgFEhIKCnBhZ2VfdG9rZW4YByABKAkifgoWU2VhcmNoTWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSJwoKaGlnaGxpZ2h0cxgDIAMoCzITLmNoYXQudjEuSGlnaGxpZ2h0cyIwCgpIaWdobGlnaHRzEiIKBnJhbmdlcxgBIAMoCzISLmNoYXQudjEuVGV4dFJhbmdlIicKCVRleHRSYW5nZRINCgVzdGFydBgBIAEoDRILCgNlbmQYAiABKA0i4QEKFFVwZGF0ZU1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIMCgR0ZXh0GAQgASgJEhAKCG1lbnRpb25zGAUgAygJEhkKEW1lbnRpb25zX2V2ZXJ5b25lGAYgASgIEigKC2F0dGFjaG1lbnRzGAcgAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCCABKAkSFQoIcmV2aXNpb24YCSABKA1IAIgBAUILCglfcmV2aXNpb24iOgoVVXBkYXRlTWVzc2FnZVJlc3BvbnNlEiEKB21lc3NhZ2UYASABKAsyEC5jaGF0LnYxLk1lc3NhZ2UiTAoVRGVsZXRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJyCgxSZWFjdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEgsKA2tleRgEIAEoCRIOCgZyZW1vdmUYBSABKAgSEQoJZXZlcnlib2R5GAYgASgIIjIKDVJlYWN0UmVzcG9uc2USIQoHbWVzc2FnZRgBIAEoCzIQLmNoYXQudjEuTWVzc2FnZSJbChRMaXN0UmVhY3Rpb25zUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIRCglwYWdlX3NpemUYAyABKAUSEgoKcGFnZV90b2tlbhgEIAEoCSJXChVMaXN0UmVhY3Rpb25zUmVzcG9uc2USJQoFdXNlcnMYASADKAsyFi5jaGF0LnYxLlVzZXJSZWFjdGlvbnMSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlcKEVBpbk1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIOCgZyZW1vdmUYBCABKAgiFAoSUGluTWVzc2FnZVJlc3BvbnNlIlgKElNhdmVNZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDgoGcmVtb3ZlGAQgASgIIhUKE1NhdmVNZXNzYWdlUmVzcG9uc2UiWgoUUmVwb3J0TWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEg4KBnJlYXNvbhgEIAEoCSIXChVSZXBvcnRNZXNzYWdlUmVzcG9uc2UifAoGUmVwb3J0EgoKAmlkGAEgASgJEhAKCHJlcG9ydGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIhCgdtZXNzYWdlGAQgASgLMhAuY2hhdC52MS5NZXNzYWdlEiEKB2NvbnRleHQYBSADKAsyEC5jaGF0LnYxLk1lc3NhZ2UiQQoYTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlgKGUxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USIgoIbWVzc2FnZXMYASADKAsyEC5jaGF0LnYxLk1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkoKE0hpZGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBCIWChRIaWRlTWVzc2FnZXNSZXNwb25zZSJFCg9NYXJrUmVhZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEIhIKEE1hcmtSZWFkUmVzcG9uc2UqgQEKDU1lc3NhZ2VGaWx0ZXISHgoaTUVTU0FHRV9GSUxURVJfVU5TUEVDSUZJRUQQABIZChVNRVNTQUdFX0ZJTFRFUl9QSU5ORUQQARIYChRNRVNTQUdFX0ZJTFRFUl9GSUxFUxACEhsKF01FU1NBR0VfRklMVEVSX01FTlRJT05TEAMqTgoFT3JkZXISFQoRT1JERVJfVU5TUEVDSUZJRUQQABIWChJPUkRFUl9ORVdFU1RfRklSU1QQARIWChJPUkRFUl9PTERFU1RfRklSU1QQAjK0CAoOTWVzc2FnZVNlcnZpY2USMwoEU2VuZBIULmNoYXQudjEuU2VuZFJlcXVlc3QaFS5jaGF0LnYxLlNlbmRSZXNwb25zZRJLCgxMaXN0TWVzc2FnZXMSHC5jaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElcKEEJhdGNoR2V0TWVzc2FnZXMSIC5jaGF0LnYxLkJhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldE1lc3NhZ2VzUmVzcG9uc2USUQoOU2VhcmNoTWVzc2FnZXMSHi5jaGF0LnYxLlNlYXJjaE1lc3NhZ2VzUmVxdWVzdBofLmNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXNwb25zZRJOCg1VcGRhdGVNZXNzYWdlEh0uY2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlTWVzc2FnZVJlc3BvbnNlElEKDkRlbGV0ZU1lc3NhZ2VzEh4uY2hhdC52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaHy5jaGF0LnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USNgoFUmVhY3QSFS5jaGF0LnYxLlJlYWN0UmVxdWVzdBoWLmNoYXQudjEuUmVhY3RSZXNwb25zZRJOCg1MaXN0UmVhY3Rpb25zEh0uY2hhdC52MS5MaXN0UmVhY3Rpb25zUmVxdWVzdBoeLmNoYXQudjEuTGlzdFJlYWN0aW9uc1Jlc3BvbnNlEkUKClBpbk1lc3NhZ2USGi5jaGF0LnYxLlBpbk1lc3NhZ2VSZXF1ZXN0GhsuY2hhdC52MS5QaW5NZXNzYWdlUmVzcG9uc2USSAoLU2F2ZU1lc3NhZ2USGy5jaGF0LnYxLlNhdmVNZXNzYWdlUmVxdWVzdBocLmNoYXQudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJaChFMaXN0U2F2ZWRNZXNzYWdlcxIhLmNoYXQudjEuTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0GiIuY2hhdC52MS5MaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlEk4KDVJlcG9ydE1lc3NhZ2USHS5jaGF0LnYxLlJlcG9ydE1lc3NhZ2VSZXF1ZXN0Gh4uY2hhdC52MS5SZXBvcnRNZXNzYWdlUmVzcG9uc2USSwoMSGlkZU1lc3NhZ2VzEhwuY2hhdC52MS5IaWRlTWVzc2FnZXNSZXF1ZXN0Gh0uY2hhdC52MS5IaWRlTWVzc2FnZXNSZXNwb25zZRI/CghNYXJrUmVhZBIYLmNoYXQudjEuTWFya1JlYWRSZXF1ZXN0GhkuY2hhdC52MS5NYXJrUmVhZFJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChVjaGF0L3YxL21lc3NhZ2UucHJvdG8SB2NoYXQudjEimQUKB01lc3NhZ2USDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSDgoGc2VuZGVyGAMgASgJEgwKBHRleHQYBCABKAkSLwoLY3JlYXRlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJldmlzaW9uGAYgASgNEi8KC3VwZGF0ZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtkZWxldGVfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YCSABKAQSEAoIbWVudGlvbnMYCiADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYCyABKAgSDgoGc2lsZW50GAwgASgIEigKC2F0dGFjaG1lbnRzGA0gAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYDiABKAkSJAoJcmVhY3Rpb25zGA8gAygLMhEuY2hhdC52MS5SZWFjdGlvbhIsCghwaW5fdGltZRgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNb3duX3JlYWN0aW9ucxgRIAMoCRIRCgl0aHJlYWRfaWQYEiABKAkSFgoOdGhyZWFkX3JlcGxpZXMYEyABKAQSNQoRdGhyZWFkX3JlcGx5X3RpbWUYFCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHR5cGUYLSABKAkSDgoGc3lzdGVtGC4gASgIEioKDHN0cmVhbV9zdGF0ZRgvIAEoDjIULmNoYXQudjEuU3RyZWFtU3RhdGUSDwoHY2hvaWNlcxgwIAMoCSIpCglNZXNzYWdlSWQSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiowEKCkF0dGFjaG1lbnQSCwoDdXJpGAEgASgJEgwKBG5hbWUYAiABKAkSEgoKbWVkaWFfdHlwZRgDIAEoCRISCgpzaXplX2J5dGVzGAQgASgEEg4KBnNoYTI1NhgFIAEoDBIMCgRkYXRhGAYgASgJEhUKDXRodW1ibmFpbF91cmkYByABKAkSDQoFd2lkdGgYCCABKA0SDgoGaGVpZ2h0GAkgASgNIiYKCFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoBCIrCg1Vc2VyUmVhY3Rpb25zEgwKBHVzZXIYASABKAkSDAoEa2V5cxgCIAMoCSJwCgZUYXJnZXQSEQoHcm9vbV9pZBgBIAEoCUgAEg4KBHVzZXIYAiABKAlIABIpCgt0aHJlYWRfcm9vdBgDIAEoCzISLmNoYXQudjEuTWVzc2FnZUlkSAASEgoIcm9vbV9rZXkYLSABKAlIAEIECgJ0byKIAgoLU2VuZFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEh8KBnRhcmdldBgCIAEoCzIPLmNoYXQudjEuVGFyZ2V0EgwKBHRleHQYAyABKAkSEAoIcmVwbHlfdG8YBCABKAQSEAoIbWVudGlvbnMYBSADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYBiABKAgSDgoGc2lsZW50GAcgASgIEigKC2F0dGFjaG1lbnRzGAggAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCSABKAkSDAoEdHlwZRgtIAEoCRIOCgZzdHJlYW0YLiABKAgSDwoHY2hvaWNlcxgvIAMoCSIxCgxTZW5kUmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCKGAQoUQXBwZW5kTWVzc2FnZVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSDgoGb2Zmc2V0GAMgASgNEgwKBHRleHQYBCABKAkSDgoGZmluaXNoGAUgASgIEhEKCWludGVycnVwdBgGIAEoCBIPCgdjaG9pY2VzGAcgAygJIhcKFUFwcGVuZE1lc3NhZ2VSZXNwb25zZSIyChJTdG9wTWVzc2FnZVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiFQoTU3RvcE1lc3NhZ2VSZXNwb25zZSJrCgdSZWNlaXB0Eg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCglkdXBsaWNhdGUYBCABKAgiywEKE0xpc3RNZXNzYWdlc1JlcXVlc3QSHwoGdGFyZ2V0GAEgASgLMg8uY2hhdC52MS5UYXJnZXQSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSHQoFb3JkZXIYBCABKA4yDi5jaGF0LnYxLk9yZGVyEhEKCWFmdGVyX3NlcRgFIAEoBBISCgpiZWZvcmVfc2VxGAYgASgEEiYKBmZpbHRlchgHIAEoDjIWLmNoYXQudjEuTWVzc2FnZUZpbHRlciJ+ChRMaXN0TWVzc2FnZXNSZXNwb25zZRIiCghtZXNzYWdlcxgBIAMoCzIQLmNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSKQoPcXVvdGVkX21lc3NhZ2VzGAMgAygLMhAuY2hhdC52MS5NZXNzYWdlIjgKF0JhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSDAoEc2VxcxgCIAMoBCI+ChhCYXRjaEdldE1lc3NhZ2VzUmVzcG9uc2USIgoIbWVzc2FnZXMYASADKAsyEC5jaGF0LnYxLk1lc3NhZ2Ui3AEKFVNlYXJjaE1lc3NhZ2VzUmVxdWVzdBIfCgZ0YXJnZXQYASABKAsyDy5jaGF0LnYxLlRhcmdldBINCgV3b3JkcxgCIAEoCRIOCgZzZW5kZXIYAyABKAkSLgoKc3RhcnRfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoIZW5kX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCXBhZ2Vfc2l6ZRgGIAEoBRISCgpwYWdlX3Rva2VuGAcgASgJIn4KFlNlYXJjaE1lc3NhZ2VzUmVzcG9uc2USIgoIbWVzc2FnZXMYASADKAsyEC5jaGF0LnYxLk1lc3NhZ2USFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEicKCmhpZ2hsaWdodHMYAyADKAsyEy5jaGF0LnYxLkhpZ2hsaWdodHMiMAoKSGlnaGxpZ2h0cxIiCgZyYW5nZXMYASADKAsyEi5jaGF0LnYxLlRleHRSYW5nZSInCglUZXh0UmFuZ2USDQoFc3RhcnQYASABKA0SCwoDZW5kGAIgASgNIuEBChRVcGRhdGVNZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDAoEdGV4dBgEIAEoCRIQCghtZW50aW9ucxgFIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgGIAEoCBIoCgthdHRhY2htZW50cxgHIAMoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAggASgJEhUKCHJldmlzaW9uGAkgASgNSACIAQFCCwoJX3JldmlzaW9uIjoKFVVwZGF0ZU1lc3NhZ2VSZXNwb25zZRIhCgdtZXNzYWdlGAEgASgLMhAuY2hhdC52MS5NZXNzYWdlIkwKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEIhgKFkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UicgoMUmVhY3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBILCgNrZXkYBCABKAkSDgoGcmVtb3ZlGAUgASgIEhEKCWV2ZXJ5Ym9keRgGIAEoCCIyCg1SZWFjdFJlc3BvbnNlEiEKB21lc3NhZ2UYASABKAsyEC5jaGF0LnYxLk1lc3NhZ2UiWwoUTGlzdFJlYWN0aW9uc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSEQoJcGFnZV9zaXplGAMgASgFEhIKCnBhZ2VfdG9rZW4YBCABKAkiVwoVTGlzdFJlYWN0aW9uc1Jlc3BvbnNlEiUKBXVzZXJzGAEgAygLMhYuY2hhdC52MS5Vc2VyUmVhY3Rpb25zEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJXChFQaW5NZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDgoGcmVtb3ZlGAQgASgIIhQKElBpbk1lc3NhZ2VSZXNwb25zZSJYChJTYXZlTWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEg4KBnJlbW92ZRgEIAEoCCIVChNTYXZlTWVzc2FnZVJlc3BvbnNlIloKFFJlcG9ydE1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIOCgZyZWFzb24YBCABKAkiFwoVUmVwb3J0TWVzc2FnZVJlc3BvbnNlInwKBlJlcG9ydBIKCgJpZBgBIAEoCRIQCghyZXBvcnRlchgCIAEoCRIOCgZyZWFzb24YAyABKAkSIQoHbWVzc2FnZRgEIAEoCzIQLmNoYXQudjEuTWVzc2FnZRIhCgdjb250ZXh0GAUgAygLMhAuY2hhdC52MS5NZXNzYWdlIkEKGExpc3RTYXZlZE1lc3NhZ2VzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJYChlMaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlEiIKCG1lc3NhZ2VzGAEgAygLMhAuY2hhdC52MS5NZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJKChNIaWRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQiFgoUSGlkZU1lc3NhZ2VzUmVzcG9uc2UiRQoPTWFya1JlYWRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBCISChBNYXJrUmVhZFJlc3BvbnNlKnoKC1N0cmVhbVN0YXRlEhwKGFNUUkVBTV9TVEFURV9VTlNQRUNJRklFRBAAEhUKEVNUUkVBTV9TVEFURV9PUEVOEAESGAoUU1RSRUFNX1NUQVRFX1NUT1BQRUQQAhIcChhTVFJFQU1fU1RBVEVfSU5URVJSVVBURUQQAyqBAQoNTWVzc2FnZUZpbHRlchIeChpNRVNTQUdFX0ZJTFRFUl9VTlNQRUNJRklFRBAAEhkKFU1FU1NBR0VfRklMVEVSX1BJTk5FRBABEhgKFE1FU1NBR0VfRklMVEVSX0ZJTEVTEAISGwoXTUVTU0FHRV9GSUxURVJfTUVOVElPTlMQAypOCgVPcmRlchIVChFPUkRFUl9VTlNQRUNJRklFRBAAEhYKEk9SREVSX05FV0VTVF9GSVJTVBABEhYKEk9SREVSX09MREVTVF9GSVJTVBACMs4JCg5NZXNzYWdlU2VydmljZRIzCgRTZW5kEhQuY2hhdC52MS5TZW5kUmVxdWVzdBoVLmNoYXQudjEuU2VuZFJlc3BvbnNlEk4KDUFwcGVuZE1lc3NhZ2USHS5jaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0Gh4uY2hhdC52MS5BcHBlbmRNZXNzYWdlUmVzcG9uc2USSAoLU3RvcE1lc3NhZ2USGy5jaGF0LnYxLlN0b3BNZXNzYWdlUmVxdWVzdBocLmNoYXQudjEuU3RvcE1lc3NhZ2VSZXNwb25zZRJLCgxMaXN0TWVzc2FnZXMSHC5jaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElcKEEJhdGNoR2V0TWVzc2FnZXMSIC5jaGF0LnYxLkJhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0GiEuY2hhdC52MS5CYXRjaEdldE1lc3NhZ2VzUmVzcG9uc2USUQoOU2VhcmNoTWVzc2FnZXMSHi5jaGF0LnYxLlNlYXJjaE1lc3NhZ2VzUmVxdWVzdBofLmNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXNwb25zZRJOCg1VcGRhdGVNZXNzYWdlEh0uY2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdBoeLmNoYXQudjEuVXBkYXRlTWVzc2FnZVJlc3BvbnNlElEKDkRlbGV0ZU1lc3NhZ2VzEh4uY2hhdC52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaHy5jaGF0LnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2USNgoFUmVhY3QSFS5jaGF0LnYxLlJlYWN0UmVxdWVzdBoWLmNoYXQudjEuUmVhY3RSZXNwb25zZRJOCg1MaXN0UmVhY3Rpb25zEh0uY2hhdC52MS5MaXN0UmVhY3Rpb25zUmVxdWVzdBoeLmNoYXQudjEuTGlzdFJlYWN0aW9uc1Jlc3BvbnNlEkUKClBpbk1lc3NhZ2USGi5jaGF0LnYxLlBpbk1lc3NhZ2VSZXF1ZXN0GhsuY2hhdC52MS5QaW5NZXNzYWdlUmVzcG9uc2USSAoLU2F2ZU1lc3NhZ2USGy5jaGF0LnYxLlNhdmVNZXNzYWdlUmVxdWVzdBocLmNoYXQudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJaChFMaXN0U2F2ZWRNZXNzYWdlcxIhLmNoYXQudjEuTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0GiIuY2hhdC52MS5MaXN0U2F2ZWRNZXNzYWdlc1Jlc3BvbnNlEk4KDVJlcG9ydE1lc3NhZ2USHS5jaGF0LnYxLlJlcG9ydE1lc3NhZ2VSZXF1ZXN0Gh4uY2hhdC52MS5SZXBvcnRNZXNzYWdlUmVzcG9uc2USSwoMSGlkZU1lc3NhZ2VzEhwuY2hhdC52MS5IaWRlTWVzc2FnZXNSZXF1ZXN0Gh0uY2hhdC52MS5IaWRlTWVzc2FnZXNSZXNwb25zZRI/CghNYXJrUmVhZBIYLmNoYXQudjEuTWFya1JlYWRSZXF1ZXN0GhkuY2hhdC52MS5NYXJrUmVhZFJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * Message is a message in a room.
@@ -171,6 +171,21 @@ export type Message = Message$1<"chat.v1.Message"> & {
    * @generated from field: bool system = 46;
    */
   system: boolean;
+
+  /**
+   * Whether the text is still growing, or why it has ended early.
+   *
+   * @generated from field: chat.v1.StreamState stream_state = 47;
+   */
+  streamState: StreamState;
+
+  /**
+   * Labels that clients offer as buttons. A click sends the label as an
+   * ordinary message whose reply_to is this message.
+   *
+   * @generated from field: repeated string choices = 48;
+   */
+  choices: string[];
 };
 
 /**
@@ -466,6 +481,28 @@ export type SendRequest = Message$1<"chat.v1.SendRequest"> & {
    * @generated from field: string type = 45;
    */
   type: string;
+
+  /**
+   * Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
+   * text may be empty. The same callers as for type can set it.
+   *
+   * The writer counts the bytes of the text, so the cluster stores this text
+   * exactly as it is. The text is not cleaned, and has the rules of
+   * AppendMessageRequest.text instead. The host program (Options.BeforeCommit
+   * in Go) sees it and can refuse the message, but cannot change the text. So
+   * the first append always has the size of this text as its offset.
+   *
+   * @generated from field: bool stream = 46;
+   */
+  stream: boolean;
+
+  /**
+   * See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
+   * that AccountService describes. The same callers as for type can set them.
+   *
+   * @generated from field: repeated string choices = 47;
+   */
+  choices: string[];
 };
 
 /**
@@ -491,6 +528,116 @@ export type SendResponse = Message$1<"chat.v1.SendResponse"> & {
  */
 export const SendResponseSchema: GenMessage<SendResponse> = /*@__PURE__*/
   messageDesc(file_chat_v1_message, 7);
+
+/**
+ * @generated from message chat.v1.AppendMessageRequest
+ */
+export type AppendMessageRequest = Message$1<"chat.v1.AppendMessageRequest"> & {
+  /**
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+
+  /**
+   * The place of text in the message, in bytes of UTF-8: the size of all that
+   * the writer has sent before.
+   *
+   * @generated from field: uint32 offset = 3;
+   */
+  offset: number;
+
+  /**
+   * Whole characters of UTF-8, or empty. The cluster does not clean the text,
+   * because that would move the offsets. So a control character other than line
+   * feed and tab is INVALID, and the writer must remove it.
+   *
+   * @generated from field: string text = 4;
+   */
+  text: string;
+
+  /**
+   * Ends the message after this text, with STREAM_STATE_UNSPECIFIED.
+   *
+   * @generated from field: bool finish = 5;
+   */
+  finish: boolean;
+
+  /**
+   * Ends the message after this text, with STREAM_STATE_INTERRUPTED. It cannot
+   * be combined with finish.
+   *
+   * @generated from field: bool interrupt = 6;
+   */
+  interrupt: boolean;
+
+  /**
+   * Only with finish: the choices of the message, as in SendRequest. If the
+   * list is empty, the message keeps its choices.
+   *
+   * @generated from field: repeated string choices = 7;
+   */
+  choices: string[];
+};
+
+/**
+ * Describes the message chat.v1.AppendMessageRequest.
+ * Use `create(AppendMessageRequestSchema)` to create a new message.
+ */
+export const AppendMessageRequestSchema: GenMessage<AppendMessageRequest> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 8);
+
+/**
+ * @generated from message chat.v1.AppendMessageResponse
+ */
+export type AppendMessageResponse = Message$1<"chat.v1.AppendMessageResponse"> & {
+};
+
+/**
+ * Describes the message chat.v1.AppendMessageResponse.
+ * Use `create(AppendMessageResponseSchema)` to create a new message.
+ */
+export const AppendMessageResponseSchema: GenMessage<AppendMessageResponse> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 9);
+
+/**
+ * @generated from message chat.v1.StopMessageRequest
+ */
+export type StopMessageRequest = Message$1<"chat.v1.StopMessageRequest"> & {
+  /**
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+};
+
+/**
+ * Describes the message chat.v1.StopMessageRequest.
+ * Use `create(StopMessageRequestSchema)` to create a new message.
+ */
+export const StopMessageRequestSchema: GenMessage<StopMessageRequest> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 10);
+
+/**
+ * @generated from message chat.v1.StopMessageResponse
+ */
+export type StopMessageResponse = Message$1<"chat.v1.StopMessageResponse"> & {
+};
+
+/**
+ * Describes the message chat.v1.StopMessageResponse.
+ * Use `create(StopMessageResponseSchema)` to create a new message.
+ */
+export const StopMessageResponseSchema: GenMessage<StopMessageResponse> = /*@__PURE__*/
+  messageDesc(file_chat_v1_message, 11);
 
 /**
  * Receipt describes a message that was sent.
@@ -527,7 +674,7 @@ export type Receipt = Message$1<"chat.v1.Receipt"> & {
  * Use `create(ReceiptSchema)` to create a new message.
  */
 export const ReceiptSchema: GenMessage<Receipt> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 8);
+  messageDesc(file_chat_v1_message, 12);
 
 /**
  * @generated from message chat.v1.ListMessagesRequest
@@ -580,7 +727,7 @@ export type ListMessagesRequest = Message$1<"chat.v1.ListMessagesRequest"> & {
  * Use `create(ListMessagesRequestSchema)` to create a new message.
  */
 export const ListMessagesRequestSchema: GenMessage<ListMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 9);
+  messageDesc(file_chat_v1_message, 13);
 
 /**
  * @generated from message chat.v1.ListMessagesResponse
@@ -614,7 +761,7 @@ export type ListMessagesResponse = Message$1<"chat.v1.ListMessagesResponse"> & {
  * Use `create(ListMessagesResponseSchema)` to create a new message.
  */
 export const ListMessagesResponseSchema: GenMessage<ListMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 10);
+  messageDesc(file_chat_v1_message, 14);
 
 /**
  * @generated from message chat.v1.BatchGetMessagesRequest
@@ -638,7 +785,7 @@ export type BatchGetMessagesRequest = Message$1<"chat.v1.BatchGetMessagesRequest
  * Use `create(BatchGetMessagesRequestSchema)` to create a new message.
  */
 export const BatchGetMessagesRequestSchema: GenMessage<BatchGetMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 11);
+  messageDesc(file_chat_v1_message, 15);
 
 /**
  * @generated from message chat.v1.BatchGetMessagesResponse
@@ -655,7 +802,7 @@ export type BatchGetMessagesResponse = Message$1<"chat.v1.BatchGetMessagesRespon
  * Use `create(BatchGetMessagesResponseSchema)` to create a new message.
  */
 export const BatchGetMessagesResponseSchema: GenMessage<BatchGetMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 12);
+  messageDesc(file_chat_v1_message, 16);
 
 /**
  * @generated from message chat.v1.SearchMessagesRequest
@@ -736,7 +883,7 @@ export type SearchMessagesRequest = Message$1<"chat.v1.SearchMessagesRequest"> &
  * Use `create(SearchMessagesRequestSchema)` to create a new message.
  */
 export const SearchMessagesRequestSchema: GenMessage<SearchMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 13);
+  messageDesc(file_chat_v1_message, 17);
 
 /**
  * @generated from message chat.v1.SearchMessagesResponse
@@ -771,7 +918,7 @@ export type SearchMessagesResponse = Message$1<"chat.v1.SearchMessagesResponse">
  * Use `create(SearchMessagesResponseSchema)` to create a new message.
  */
 export const SearchMessagesResponseSchema: GenMessage<SearchMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 14);
+  messageDesc(file_chat_v1_message, 18);
 
 /**
  * Highlights says where a search has found its terms in the text of a message.
@@ -794,7 +941,7 @@ export type Highlights = Message$1<"chat.v1.Highlights"> & {
  * Use `create(HighlightsSchema)` to create a new message.
  */
 export const HighlightsSchema: GenMessage<Highlights> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 15);
+  messageDesc(file_chat_v1_message, 19);
 
 /**
  * TextRange is a part of a text. Its bounds count Unicode code points from 0,
@@ -821,7 +968,7 @@ export type TextRange = Message$1<"chat.v1.TextRange"> & {
  * Use `create(TextRangeSchema)` to create a new message.
  */
 export const TextRangeSchema: GenMessage<TextRange> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 16);
+  messageDesc(file_chat_v1_message, 20);
 
 /**
  * UpdateMessageRequest has the content and the limits of SendRequest.
@@ -884,7 +1031,7 @@ export type UpdateMessageRequest = Message$1<"chat.v1.UpdateMessageRequest"> & {
  * Use `create(UpdateMessageRequestSchema)` to create a new message.
  */
 export const UpdateMessageRequestSchema: GenMessage<UpdateMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 17);
+  messageDesc(file_chat_v1_message, 21);
 
 /**
  * @generated from message chat.v1.UpdateMessageResponse
@@ -901,7 +1048,7 @@ export type UpdateMessageResponse = Message$1<"chat.v1.UpdateMessageResponse"> &
  * Use `create(UpdateMessageResponseSchema)` to create a new message.
  */
 export const UpdateMessageResponseSchema: GenMessage<UpdateMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 18);
+  messageDesc(file_chat_v1_message, 22);
 
 /**
  * @generated from message chat.v1.DeleteMessagesRequest
@@ -930,7 +1077,7 @@ export type DeleteMessagesRequest = Message$1<"chat.v1.DeleteMessagesRequest"> &
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 19);
+  messageDesc(file_chat_v1_message, 23);
 
 /**
  * @generated from message chat.v1.DeleteMessagesResponse
@@ -943,7 +1090,7 @@ export type DeleteMessagesResponse = Message$1<"chat.v1.DeleteMessagesResponse">
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 20);
+  messageDesc(file_chat_v1_message, 24);
 
 /**
  * @generated from message chat.v1.ReactRequest
@@ -994,7 +1141,7 @@ export type ReactRequest = Message$1<"chat.v1.ReactRequest"> & {
  * Use `create(ReactRequestSchema)` to create a new message.
  */
 export const ReactRequestSchema: GenMessage<ReactRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 21);
+  messageDesc(file_chat_v1_message, 25);
 
 /**
  * @generated from message chat.v1.ReactResponse
@@ -1011,7 +1158,7 @@ export type ReactResponse = Message$1<"chat.v1.ReactResponse"> & {
  * Use `create(ReactResponseSchema)` to create a new message.
  */
 export const ReactResponseSchema: GenMessage<ReactResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 22);
+  messageDesc(file_chat_v1_message, 26);
 
 /**
  * @generated from message chat.v1.ListReactionsRequest
@@ -1043,7 +1190,7 @@ export type ListReactionsRequest = Message$1<"chat.v1.ListReactionsRequest"> & {
  * Use `create(ListReactionsRequestSchema)` to create a new message.
  */
 export const ListReactionsRequestSchema: GenMessage<ListReactionsRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 23);
+  messageDesc(file_chat_v1_message, 27);
 
 /**
  * @generated from message chat.v1.ListReactionsResponse
@@ -1065,7 +1212,7 @@ export type ListReactionsResponse = Message$1<"chat.v1.ListReactionsResponse"> &
  * Use `create(ListReactionsResponseSchema)` to create a new message.
  */
 export const ListReactionsResponseSchema: GenMessage<ListReactionsResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 24);
+  messageDesc(file_chat_v1_message, 28);
 
 /**
  * @generated from message chat.v1.PinMessageRequest
@@ -1097,7 +1244,7 @@ export type PinMessageRequest = Message$1<"chat.v1.PinMessageRequest"> & {
  * Use `create(PinMessageRequestSchema)` to create a new message.
  */
 export const PinMessageRequestSchema: GenMessage<PinMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 25);
+  messageDesc(file_chat_v1_message, 29);
 
 /**
  * @generated from message chat.v1.PinMessageResponse
@@ -1110,7 +1257,7 @@ export type PinMessageResponse = Message$1<"chat.v1.PinMessageResponse"> & {
  * Use `create(PinMessageResponseSchema)` to create a new message.
  */
 export const PinMessageResponseSchema: GenMessage<PinMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 26);
+  messageDesc(file_chat_v1_message, 30);
 
 /**
  * @generated from message chat.v1.SaveMessageRequest
@@ -1142,7 +1289,7 @@ export type SaveMessageRequest = Message$1<"chat.v1.SaveMessageRequest"> & {
  * Use `create(SaveMessageRequestSchema)` to create a new message.
  */
 export const SaveMessageRequestSchema: GenMessage<SaveMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 27);
+  messageDesc(file_chat_v1_message, 31);
 
 /**
  * @generated from message chat.v1.SaveMessageResponse
@@ -1155,7 +1302,7 @@ export type SaveMessageResponse = Message$1<"chat.v1.SaveMessageResponse"> & {
  * Use `create(SaveMessageResponseSchema)` to create a new message.
  */
 export const SaveMessageResponseSchema: GenMessage<SaveMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 28);
+  messageDesc(file_chat_v1_message, 32);
 
 /**
  * @generated from message chat.v1.ReportMessageRequest
@@ -1189,7 +1336,7 @@ export type ReportMessageRequest = Message$1<"chat.v1.ReportMessageRequest"> & {
  * Use `create(ReportMessageRequestSchema)` to create a new message.
  */
 export const ReportMessageRequestSchema: GenMessage<ReportMessageRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 29);
+  messageDesc(file_chat_v1_message, 33);
 
 /**
  * @generated from message chat.v1.ReportMessageResponse
@@ -1202,7 +1349,7 @@ export type ReportMessageResponse = Message$1<"chat.v1.ReportMessageResponse"> &
  * Use `create(ReportMessageResponseSchema)` to create a new message.
  */
 export const ReportMessageResponseSchema: GenMessage<ReportMessageResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 30);
+  messageDesc(file_chat_v1_message, 34);
 
 /**
  * Report is a complaint about a message. The cluster keeps it for 30 days.
@@ -1256,7 +1403,7 @@ export type Report = Message$1<"chat.v1.Report"> & {
  * Use `create(ReportSchema)` to create a new message.
  */
 export const ReportSchema: GenMessage<Report> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 31);
+  messageDesc(file_chat_v1_message, 35);
 
 /**
  * @generated from message chat.v1.ListSavedMessagesRequest
@@ -1278,7 +1425,7 @@ export type ListSavedMessagesRequest = Message$1<"chat.v1.ListSavedMessagesReque
  * Use `create(ListSavedMessagesRequestSchema)` to create a new message.
  */
 export const ListSavedMessagesRequestSchema: GenMessage<ListSavedMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 32);
+  messageDesc(file_chat_v1_message, 36);
 
 /**
  * @generated from message chat.v1.ListSavedMessagesResponse
@@ -1303,7 +1450,7 @@ export type ListSavedMessagesResponse = Message$1<"chat.v1.ListSavedMessagesResp
  * Use `create(ListSavedMessagesResponseSchema)` to create a new message.
  */
 export const ListSavedMessagesResponseSchema: GenMessage<ListSavedMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 33);
+  messageDesc(file_chat_v1_message, 37);
 
 /**
  * @generated from message chat.v1.HideMessagesRequest
@@ -1332,7 +1479,7 @@ export type HideMessagesRequest = Message$1<"chat.v1.HideMessagesRequest"> & {
  * Use `create(HideMessagesRequestSchema)` to create a new message.
  */
 export const HideMessagesRequestSchema: GenMessage<HideMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 34);
+  messageDesc(file_chat_v1_message, 38);
 
 /**
  * @generated from message chat.v1.HideMessagesResponse
@@ -1345,7 +1492,7 @@ export type HideMessagesResponse = Message$1<"chat.v1.HideMessagesResponse"> & {
  * Use `create(HideMessagesResponseSchema)` to create a new message.
  */
 export const HideMessagesResponseSchema: GenMessage<HideMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 35);
+  messageDesc(file_chat_v1_message, 39);
 
 /**
  * @generated from message chat.v1.MarkReadRequest
@@ -1375,7 +1522,7 @@ export type MarkReadRequest = Message$1<"chat.v1.MarkReadRequest"> & {
  * Use `create(MarkReadRequestSchema)` to create a new message.
  */
 export const MarkReadRequestSchema: GenMessage<MarkReadRequest> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 36);
+  messageDesc(file_chat_v1_message, 40);
 
 /**
  * @generated from message chat.v1.MarkReadResponse
@@ -1388,7 +1535,49 @@ export type MarkReadResponse = Message$1<"chat.v1.MarkReadResponse"> & {
  * Use `create(MarkReadResponseSchema)` to create a new message.
  */
 export const MarkReadResponseSchema: GenMessage<MarkReadResponse> = /*@__PURE__*/
-  messageDesc(file_chat_v1_message, 37);
+  messageDesc(file_chat_v1_message, 41);
+
+/**
+ * StreamState is the state of a message that is written piece by piece; see
+ * SendRequest.stream. A message that has ended never becomes open again.
+ *
+ * @generated from enum chat.v1.StreamState
+ */
+export enum StreamState {
+  /**
+   * An ordinary message, or one that its writer has finished.
+   *
+   * @generated from enum value: STREAM_STATE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The writer can still append text.
+   *
+   * @generated from enum value: STREAM_STATE_OPEN = 1;
+   */
+  OPEN = 1,
+
+  /**
+   * A member has called StopMessage.
+   *
+   * @generated from enum value: STREAM_STATE_STOPPED = 2;
+   */
+  STOPPED = 2,
+
+  /**
+   * The writer has failed, or has been silent for a minute.
+   *
+   * @generated from enum value: STREAM_STATE_INTERRUPTED = 3;
+   */
+  INTERRUPTED = 3,
+}
+
+/**
+ * Describes the enum chat.v1.StreamState.
+ */
+export const StreamStateSchema: GenEnum<StreamState> = /*@__PURE__*/
+  enumDesc(file_chat_v1_message, 0);
 
 /**
  * MessageFilter selects the messages of a room that ListMessages returns.
@@ -1428,7 +1617,7 @@ export enum MessageFilter {
  * Describes the enum chat.v1.MessageFilter.
  */
 export const MessageFilterSchema: GenEnum<MessageFilter> = /*@__PURE__*/
-  enumDesc(file_chat_v1_message, 0);
+  enumDesc(file_chat_v1_message, 1);
 
 /**
  * Order is the order of listed messages.
@@ -1458,7 +1647,7 @@ export enum Order {
  * Describes the enum chat.v1.Order.
  */
 export const OrderSchema: GenEnum<Order> = /*@__PURE__*/
-  enumDesc(file_chat_v1_message, 1);
+  enumDesc(file_chat_v1_message, 2);
 
 /**
  * MessageService sends and reads messages. AccountService documents the rules
@@ -1495,6 +1684,59 @@ export const MessageService: GenService<{
     methodKind: "unary";
     input: typeof SendRequestSchema;
     output: typeof SendResponseSchema;
+  },
+  /**
+   * AppendMessage adds text to a message that was sent with SendRequest.stream,
+   * or ends the message. Subscribers receive only the new text; see
+   * MessageAppended. An append is not an edit, and changes neither the revision
+   * nor update_time.
+   *
+   * Wait for each call before the next one for the same message, and join the
+   * text of about 200 ms. A message that gets no text for a minute is marked as
+   * interrupted. Sinks and notifications see the message once, at its end.
+   *
+   * Callers: the sender of the message, while the rules allow it to send.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+   *     (PERMISSION_DENIED).
+   *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message. Stop writing.
+   *   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
+   *     for example because a member has stopped it. Stop writing.
+   *   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
+   *     or if the text would exceed 16,384 bytes. Continue a longer text in a
+   *     new message.
+   *   - NOT_ACCEPTED as for Send.
+   *
+   * Retry: possible without an operation ID, because text that the message
+   * already has is not added again.
+   *
+   * @generated from rpc chat.v1.MessageService.AppendMessage
+   */
+  appendMessage: {
+    methodKind: "unary";
+    input: typeof AppendMessageRequestSchema;
+    output: typeof AppendMessageResponseSchema;
+  },
+  /**
+   * StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
+   * and its writer gets STREAM_ENDED. The call has no effect on a message that
+   * is not open.
+   *
+   * Callers: members of the room with the role in Rules.send.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+   *
+   * Retry: possible without an operation ID, because a message ends only once.
+   *
+   * @generated from rpc chat.v1.MessageService.StopMessage
+   */
+  stopMessage: {
+    methodKind: "unary";
+    input: typeof StopMessageRequestSchema;
+    output: typeof StopMessageResponseSchema;
   },
   /**
    * ListMessages lists the messages of a room. It omits the messages that the

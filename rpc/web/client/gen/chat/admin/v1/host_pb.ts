@@ -4,7 +4,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest, UpdateMessageRequest } from "../../v1/message_pb.ts";
+import type { AppendMessageRequest, Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest, UpdateMessageRequest } from "../../v1/message_pb.ts";
 import { file_chat_v1_message } from "../../v1/message_pb.ts";
 import type { Room, Rules } from "../../v1/room_pb.ts";
 import { file_chat_v1_room } from "../../v1/room_pb.ts";
@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/host.proto.
  */
 export const file_chat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIkkKEFJlYWRGaWxlUmVzcG9uc2USJwoKYXR0YWNobWVudBgBIAEoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzKiBQoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpVcGRhdGVQb3N0EiAuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USSwoIUmVhZEZpbGUSHi5jaGF0LmFkbWluLnYxLlJlYWRGaWxlUmVxdWVzdBofLmNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJdCg5JbXBvcnRNZXNzYWdlcxIkLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
+  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFBcHBlbmRQb3N0UmVxdWVzdBItCgZhcHBlbmQYASABKAsyHS5jaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIkkKEFJlYWRGaWxlUmVzcG9uc2USJwoKYXR0YWNobWVudBgBIAEoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIuYCChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzL1BQoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpBcHBlbmRQb3N0EiAuY2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElEKClVwZGF0ZVBvc3QSIC5jaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXF1ZXN0GiEuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USVwoMUmVhZE1lc3NhZ2VzEiIuY2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GiMuY2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXNwb25zZRJLCghSZWFkRmlsZRIeLmNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEl0KDkltcG9ydE1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message chat.admin.v1.EnsureRoomRequest
@@ -225,6 +225,36 @@ export const PostResponseSchema: GenMessage<PostResponse> = /*@__PURE__*/
   messageDesc(file_chat_admin_v1_host, 7);
 
 /**
+ * @generated from message chat.admin.v1.AppendPostRequest
+ */
+export type AppendPostRequest = Message<"chat.admin.v1.AppendPostRequest"> & {
+  /**
+   * @generated from field: chat.v1.AppendMessageRequest append = 1;
+   */
+  append?: AppendMessageRequest | undefined;
+};
+
+/**
+ * Describes the message chat.admin.v1.AppendPostRequest.
+ * Use `create(AppendPostRequestSchema)` to create a new message.
+ */
+export const AppendPostRequestSchema: GenMessage<AppendPostRequest> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 8);
+
+/**
+ * @generated from message chat.admin.v1.AppendPostResponse
+ */
+export type AppendPostResponse = Message<"chat.admin.v1.AppendPostResponse"> & {
+};
+
+/**
+ * Describes the message chat.admin.v1.AppendPostResponse.
+ * Use `create(AppendPostResponseSchema)` to create a new message.
+ */
+export const AppendPostResponseSchema: GenMessage<AppendPostResponse> = /*@__PURE__*/
+  messageDesc(file_chat_admin_v1_host, 9);
+
+/**
  * @generated from message chat.admin.v1.UpdatePostRequest
  */
 export type UpdatePostRequest = Message<"chat.admin.v1.UpdatePostRequest"> & {
@@ -239,7 +269,7 @@ export type UpdatePostRequest = Message<"chat.admin.v1.UpdatePostRequest"> & {
  * Use `create(UpdatePostRequestSchema)` to create a new message.
  */
 export const UpdatePostRequestSchema: GenMessage<UpdatePostRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 8);
+  messageDesc(file_chat_admin_v1_host, 10);
 
 /**
  * @generated from message chat.admin.v1.UpdatePostResponse
@@ -252,7 +282,7 @@ export type UpdatePostResponse = Message<"chat.admin.v1.UpdatePostResponse"> & {
  * Use `create(UpdatePostResponseSchema)` to create a new message.
  */
 export const UpdatePostResponseSchema: GenMessage<UpdatePostResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 9);
+  messageDesc(file_chat_admin_v1_host, 11);
 
 /**
  * @generated from message chat.admin.v1.ReadMessagesRequest
@@ -271,7 +301,7 @@ export type ReadMessagesRequest = Message<"chat.admin.v1.ReadMessagesRequest"> &
  * Use `create(ReadMessagesRequestSchema)` to create a new message.
  */
 export const ReadMessagesRequestSchema: GenMessage<ReadMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 10);
+  messageDesc(file_chat_admin_v1_host, 12);
 
 /**
  * @generated from message chat.admin.v1.ReadMessagesResponse
@@ -288,7 +318,7 @@ export type ReadMessagesResponse = Message<"chat.admin.v1.ReadMessagesResponse">
  * Use `create(ReadMessagesResponseSchema)` to create a new message.
  */
 export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 11);
+  messageDesc(file_chat_admin_v1_host, 13);
 
 /**
  * @generated from message chat.admin.v1.ReadFileRequest
@@ -314,7 +344,7 @@ export type ReadFileRequest = Message<"chat.admin.v1.ReadFileRequest"> & {
  * Use `create(ReadFileRequestSchema)` to create a new message.
  */
 export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 12);
+  messageDesc(file_chat_admin_v1_host, 14);
 
 /**
  * @generated from message chat.admin.v1.ReadFileResponse
@@ -340,7 +370,7 @@ export type ReadFileResponse = Message<"chat.admin.v1.ReadFileResponse"> & {
  * Use `create(ReadFileResponseSchema)` to create a new message.
  */
 export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 13);
+  messageDesc(file_chat_admin_v1_host, 15);
 
 /**
  * ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
@@ -431,7 +461,7 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
  * Use `create(ImportMessagesRequestSchema)` to create a new message.
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 14);
+  messageDesc(file_chat_admin_v1_host, 16);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -532,7 +562,7 @@ export type ImportedMessage = Message<"chat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 15);
+  messageDesc(file_chat_admin_v1_host, 17);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -558,7 +588,7 @@ export type ImportedReaction = Message<"chat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 16);
+  messageDesc(file_chat_admin_v1_host, 18);
 
 /**
  * @generated from message chat.admin.v1.ImportMessagesResponse
@@ -599,7 +629,7 @@ export type ImportMessagesResponse = Message<"chat.admin.v1.ImportMessagesRespon
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 17);
+  messageDesc(file_chat_admin_v1_host, 19);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -632,7 +662,7 @@ export type ImportNote = Message<"chat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_chat_admin_v1_host, 18);
+  messageDesc(file_chat_admin_v1_host, 20);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -757,6 +787,23 @@ export const HostService: GenService<{
     methodKind: "unary";
     input: typeof PostRequestSchema;
     output: typeof PostResponseSchema;
+  },
+  /**
+   * AppendPost continues or ends a message that Post has begun with stream, as
+   * chat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+   * apply.
+   *
+   * Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+   * (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
+   *
+   * Retry: possible without an operation ID.
+   *
+   * @generated from rpc chat.admin.v1.HostService.AppendPost
+   */
+  appendPost: {
+    methodKind: "unary";
+    input: typeof AppendPostRequestSchema;
+    output: typeof AppendPostResponseSchema;
   },
   /**
    * UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
