@@ -4,82 +4,13 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"example.com/chat/internal/text/control"
 )
 
 // CleanText returns a text of several lines, such as a message, without control
-// characters other than line feeds and tabs.
-//
-// People paste texts from other systems and from terminals, and cannot see what
-// is wrong with them. So the line ends of all systems become line feeds, and
-// the escape sequences of terminals, such as colors, are removed as a whole.
-//
-// A text that needs no change costs no allocation. A text that is not UTF-8 is
-// returned unchanged, and the caller must refuse it.
-func CleanText(s string) string {
-	if !mayHaveControl(s) || !utf8.ValidString(s) {
-		return s
-	}
-	var b strings.Builder
-	b.Grow(len(s))
-	for s != "" {
-		r, size := utf8.DecodeRuneInString(s)
-		switch {
-		case r == '\t' || !unicode.IsControl(r):
-			b.WriteString(s[:size])
-		case r == '\r' && strings.HasPrefix(s[size:], "\n"): // the line feed ends the line
-		case unicode.IsSpace(r):
-			b.WriteByte('\n')
-		default:
-			size = max(size, escapeSize(s))
-		}
-		s = s[size:]
-	}
-	return b.String()
-}
-
-// mayHaveControl reports whether CleanText has to examine a text. Every message
-// passes this loop, and bytes are faster than runes. The control characters
-// U+0080 to U+009F begin with the byte 0xc2.
-func mayHaveControl(s string) bool {
-	for i := range len(s) {
-		b := s[i]
-		if b < ' ' && b != '\n' && b != '\t' || b == 0x7f || b == 0xc2 && i+1 < len(s) && s[i+1] < 0xa0 {
-			return true
-		}
-	}
-	return false
-}
-
-// escapeSize returns the size in bytes of the escape sequence (ECMA-48) at the
-// start of s. It returns 0 if there is none, or if the sequence is incomplete,
-// so that a stray escape character does not take words with it.
-func escapeSize(s string) int {
-	// skip returns the position after the bytes from low to high at position i.
-	skip := func(i int, low, high byte) int {
-		for i < len(s) && low <= s[i] && s[i] <= high {
-			i++
-		}
-		return i
-	}
-	switch {
-	case strings.HasPrefix(s, "\x1b["), strings.HasPrefix(s, "\u009b"): // colors and movements
-		if i := skip(2, '0', '?'); skip(i, '@', '~') > i {
-			return i + 1
-		}
-	case strings.HasPrefix(s, "\x1b]"): // titles and links
-		i := skip(2, ' ', 0xff)
-		for _, end := range []string{"\a", "\x1b\\"} {
-			if strings.HasPrefix(s[i:], end) {
-				return i + len(end)
-			}
-		}
-	case strings.HasPrefix(s, "\x1b("), strings.HasPrefix(s, "\x1b)"): // character sets
-		if skip(2, '0', '~') > 2 {
-			return 3
-		}
-	}
-	return 0
-}
+// characters other than line feeds and tabs; see [control.Clean].
+func CleanText(s string) string { return control.Clean(s) }
 
 // CleanLabel returns a label of one line, such as a display name or the name of
 // a file, with only the characters that its reader can see.

@@ -117,14 +117,35 @@ func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (clien
 // Errors: those of Post, and [client.ErrNoSuchUser].
 func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d client.Draft) (client.Receipt, error) {
 	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
-	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: d.Proto(to), Sender: sender})
+	return c.post(ctx, sender, d.Proto(to))
+}
+
+func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest) (client.Receipt, error) {
+	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: m, Sender: sender})
 	if err != nil {
-		return client.Receipt{OperationID: d.OperationID}, describe("post", err)
+		return client.Receipt{OperationID: m.OperationId}, describe("post", err)
 	}
 	r := resp.Receipt
 	return client.Receipt{
-		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: d.OperationID,
+		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: m.OperationId,
 	}, nil
+}
+
+// Stream is [Client.PostAs] for a message whose text grows, such as the answer
+// of a language model. An empty sender posts without one. The caller must
+// close the writer, which [client.Client.Stream] describes.
+func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d client.Draft) *client.MessageWriter {
+	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
+	return client.NewMessageWriter(ctx, d,
+		func(ctx context.Context, d client.Draft) (client.Receipt, error) {
+			req := d.Proto(to)
+			req.Stream = true
+			return c.post(ctx, sender, req)
+		},
+		func(ctx context.Context, req *chatpb.AppendMessageRequest) error {
+			_, err := c.host.AppendPost(ctx, &adminpb.AppendPostRequest{Append: req})
+			return describe("append", err)
+		})
 }
 
 // Edit replaces the text, mentions, attachments and data of any message, for

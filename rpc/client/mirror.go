@@ -459,6 +459,10 @@ func (m *Mirror) apply(e *Event) {
 	case MessageChanged:
 		r.replaceMessage(e.Message, e.Reactions, m.user)
 		isStale = r.mayChangeCounts(e, m.user)
+	case MessageAppended:
+		if i, ok := r.find(e.Appended.Seq); ok && !r.messages[i].Append(e.Appended) {
+			m.stale[e.RoomID] = true
+		}
 	case MarkerMoved:
 		if seq := e.Seqs[0]; seq > r.ReadSeq && seq >= r.LastSeq {
 			r.markRead(seq)

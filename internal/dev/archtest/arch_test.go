@@ -36,7 +36,7 @@ var allowedImports = map[string][]string{
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit", "internal/transport", "internal/mediatype"},
 	"rpc/web/ui":           {"rpc/web"},
-	"rpc/client":           {"rpc/chatpb", "internal/text/caseless", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
+	"rpc/client":           {"rpc/chatpb", "internal/text/caseless", "internal/text/control", "internal/grpcdial", "internal/grpcerr", "internal/cursor"},
 	"internal/peer":        {"internal/peer/peerpb", "internal/guard", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
 	"membership":           {"internal/clock", "internal/node"},
@@ -80,9 +80,10 @@ var allowedImports = map[string][]string{
 	"internal/zaplog":      {},
 	"internal/node":        {},
 	"internal/cursor":      {},
-	"internal/text":        {},
+	"internal/text":        {"internal/text/control"},
 
 	"internal/text/caseless": {},
+	"internal/text/control":  {},
 
 	"internal/bucketowner":  {"fsm/bucket", "fsm/state", "internal/node"},
 	"fsm/bucket":            {},
