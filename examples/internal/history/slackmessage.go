@@ -6,13 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"go.mau.fi/util/emojishortcodes"
-	"go.mau.fi/util/variationselector"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"example.com/chat/examples/internal/shortcode"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -98,7 +96,7 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 		for i, id := range r.Users {
 			r.Users[i] = e.name(id)
 		}
-		m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: emoji(":" + name + ":"), Users: r.Users})
+		m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: shortcode.Emoji(":" + name + ":"), Users: r.Users})
 	}
 	if m.Text == "" && len(m.Attachments) == 0 && len(s.Blocks) > len("null") {
 		return record{note: "the message has only blocks, which are not imported; add a text to it", kind: refused}
@@ -133,7 +131,7 @@ func (e *slackExport) convertText(text string) (plain string, mentions []string)
 			return markup
 		case ':':
 			name, _, _ := strings.Cut(markup, ":skin-tone-")
-			return emoji(name)
+			return shortcode.Emoji(name)
 		}
 		target, label, _ := strings.Cut(markup[1:len(markup)-1], "|")
 		switch {
@@ -155,15 +153,3 @@ func (e *slackExport) convertText(text string) (plain string, mentions []string)
 	})
 	return slackEscapes.Replace(text), mentions
 }
-
-// emoji returns the emoji for a name such as ":tada:", or else the name.
-func emoji(name string) string { return cmp.Or(emojiByName()[name], name) }
-
-var emojiByName = sync.OnceValue(func() map[string]string {
-	byName := map[string]string{":thumbsup:": "👍", ":thumbsdown:": "👎", ":simple_smile:": "🙂"}
-	for e, name := range emojishortcodes.GetMap() {
-		// If two emoji have one name, the choice must not depend on the order.
-		byName[":"+name+":"] = max(byName[":"+name+":"], variationselector.FullyQualify(e))
-	}
-	return byName
-})

@@ -100,7 +100,7 @@ var allowedImports = map[string][]string{
 		"", "rpc/client", "rpc/chatpb", "rpc/adminpb", "examples/internal/cli", "examples/internal/config",
 		"examples/internal/nearest", "examples/internal/history", "examples/internal/bucketurl",
 	},
-	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client"},
+	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client", "examples/internal/shortcode"},
 	"examples/internal/demo": {
 		"rpc/admin",
 		"", "rpc/client", "rpc/web", "rpc/web/ui", "examples/page", "examples/internal/cli", "examples/internal/ctl",
@@ -116,6 +116,12 @@ var allowedImports = map[string][]string{
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},
+
+	// These examples show what the public client is enough for.
+	"examples/slackhook":          {"rpc/client", "examples/internal/shortcode"},
+	"examples/slackhook/serve":    {"rpc/client", "examples/slackhook", "examples/internal/connect"},
+	"examples/internal/connect":   {"rpc/client", "examples/internal/config"},
+	"examples/internal/shortcode": {},
 
 	// Tests and measurements.
 	"internal/dev/bench":         {"internal/dev/bench/harness"},
