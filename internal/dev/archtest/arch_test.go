@@ -5,6 +5,7 @@ package archtest
 
 import (
 	"fmt"
+	"go/build"
 	"os"
 	"os/exec"
 	"regexp"
@@ -118,6 +119,7 @@ var allowedImports = map[string][]string{
 	"examples/internal/nearest": {},
 
 	// These examples show what the public client is enough for.
+	"examples/mcp":                {"rpc/client", "examples/internal/connect"},
 	"examples/slackhook":          {"rpc/client", "examples/internal/shortcode"},
 	"examples/slackhook/serve":    {"rpc/client", "examples/slackhook", "examples/internal/connect"},
 	"examples/internal/connect":   {"rpc/client", "examples/internal/config"},
@@ -221,6 +223,13 @@ func goList(t *testing.T, args ...string) string {
 
 func TestImports(t *testing.T) {
 	list := goList(t, "-f", `{{.ImportPath}}|{{join .Imports " "}}|{{join .Deps " "}}`, module+"/...")
+	// This example is a module of its own, for which go list would download the
+	// dependencies.
+	mcp, err := build.ImportDir("../../../examples/mcp", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	list += module + "/examples/mcp|" + strings.Join(mcp.Imports, " ") + "|\n"
 	for _, v := range findViolations(list) {
 		t.Error(v)
 	}
@@ -229,6 +238,18 @@ func TestImports(t *testing.T) {
 		if !strings.Contains(list, path+"|") {
 			t.Errorf("%q is listed in allowedImports, but is no package", pkg)
 		}
+	}
+}
+
+// TestModule_NoMCP expects that the SDK of examples/mcp stays out of go.mod,
+// from where it would reach the module graph of each host program.
+func TestModule_NoMCP(t *testing.T) {
+	text, err := os.ReadFile("../../../go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(text), "modelcontextprotocol") {
+		t.Error("go.mod requires the SDK for MCP; use it only in the module examples/mcp")
 	}
 }
 
