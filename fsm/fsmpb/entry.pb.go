@@ -101,6 +101,10 @@ const (
 	Kind_KIND_ABANDON_FILES                Kind = 92
 	Kind_KIND_QUEUE_ORPHAN_FILES           Kind = 93
 	Kind_KIND_FORGET_FILES                 Kind = 94
+	Kind_KIND_APPEND_MESSAGE               Kind = 95
+	Kind_KIND_APPEND_POST                  Kind = 96
+	Kind_KIND_STOP_MESSAGE                 Kind = 97
+	Kind_KIND_INTERRUPT_MESSAGES           Kind = 98
 )
 
 // Enum value maps for Kind.
@@ -178,6 +182,10 @@ var (
 		92: "KIND_ABANDON_FILES",
 		93: "KIND_QUEUE_ORPHAN_FILES",
 		94: "KIND_FORGET_FILES",
+		95: "KIND_APPEND_MESSAGE",
+		96: "KIND_APPEND_POST",
+		97: "KIND_STOP_MESSAGE",
+		98: "KIND_INTERRUPT_MESSAGES",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -252,6 +260,10 @@ var (
 		"KIND_ABANDON_FILES":                92,
 		"KIND_QUEUE_ORPHAN_FILES":           93,
 		"KIND_FORGET_FILES":                 94,
+		"KIND_APPEND_MESSAGE":               95,
+		"KIND_APPEND_POST":                  96,
+		"KIND_STOP_MESSAGE":                 97,
+		"KIND_INTERRUPT_MESSAGES":           98,
 	}
 )
 
@@ -638,6 +650,11 @@ const (
 	Reason_REASON_DAILY_UPLOADS_EXCEEDED Reason = 29
 	Reason_REASON_TOO_MANY_UNUSED_FILES  Reason = 30
 	Reason_REASON_BAD_AVATAR             Reason = 31
+	Reason_REASON_STREAM_ENDED           Reason = 32
+	Reason_REASON_STREAM_OPEN            Reason = 33
+	Reason_REASON_WRONG_OFFSET           Reason = 34
+	Reason_REASON_TEXT_TOO_LONG          Reason = 35
+	Reason_REASON_TOO_MANY_STREAMS       Reason = 36
 )
 
 // Enum value maps for Reason.
@@ -675,6 +692,11 @@ var (
 		29: "REASON_DAILY_UPLOADS_EXCEEDED",
 		30: "REASON_TOO_MANY_UNUSED_FILES",
 		31: "REASON_BAD_AVATAR",
+		32: "REASON_STREAM_ENDED",
+		33: "REASON_STREAM_OPEN",
+		34: "REASON_WRONG_OFFSET",
+		35: "REASON_TEXT_TOO_LONG",
+		36: "REASON_TOO_MANY_STREAMS",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":            0,
@@ -709,6 +731,11 @@ var (
 		"REASON_DAILY_UPLOADS_EXCEEDED": 29,
 		"REASON_TOO_MANY_UNUSED_FILES":  30,
 		"REASON_BAD_AVATAR":             31,
+		"REASON_STREAM_ENDED":           32,
+		"REASON_STREAM_OPEN":            33,
+		"REASON_WRONG_OFFSET":           34,
+		"REASON_TEXT_TOO_LONG":          35,
+		"REASON_TOO_MANY_STREAMS":       36,
 	}
 )
 
@@ -2965,7 +2992,12 @@ type SendMessage struct {
 	// which is created if necessary.
 	ThreadRoot uint64 `protobuf:"varint,10,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
 	// How clients show the data. Only the host program and its bots may set it.
-	Type          string `protobuf:"bytes,46,opt,name=type,proto3" json:"type,omitempty"`
+	Type string `protobuf:"bytes,46,opt,name=type,proto3" json:"type,omitempty"`
+	// Whether the message is open for AppendMessage. Its text may then be empty.
+	// Only the host program and bots may set this field and the next one.
+	Stream bool `protobuf:"varint,11,opt,name=stream,proto3" json:"stream,omitempty"`
+	// Labels that a reader can send as a reply.
+	Choices       []string `protobuf:"bytes,12,rep,name=choices,proto3" json:"choices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3097,6 +3129,20 @@ func (x *SendMessage) GetType() string {
 	return ""
 }
 
+func (x *SendMessage) GetStream() bool {
+	if x != nil {
+		return x.Stream
+	}
+	return false
+}
+
+func (x *SendMessage) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
 type isSendMessage_Target interface {
 	isSendMessage_Target()
 }
@@ -3122,6 +3168,206 @@ func (*SendMessage_Name) isSendMessage_Target() {}
 
 func (*SendMessage_RoomKey) isSendMessage_Target() {}
 
+// AppendMessage adds text to an open message of the caller, or ends the
+// message. The command needs no operation ID, because it skips the text that
+// the message already has.
+type AppendMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq   uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Number of bytes of the message that come before the text.
+	Offset uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Text   string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// Whether the message ends after the text.
+	Finish bool `protobuf:"varint,5,opt,name=finish,proto3" json:"finish,omitempty"`
+	// Whether the message ends as interrupted, with or without finish.
+	Interrupt bool `protobuf:"varint,6,opt,name=interrupt,proto3" json:"interrupt,omitempty"`
+	// If there are any, they replace the choices of the message. They need
+	// finish.
+	Choices       []string `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendMessage) Reset() {
+	*x = AppendMessage{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendMessage) ProtoMessage() {}
+
+func (x *AppendMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
+func (*AppendMessage) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *AppendMessage) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *AppendMessage) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *AppendMessage) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *AppendMessage) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *AppendMessage) GetFinish() bool {
+	if x != nil {
+		return x.Finish
+	}
+	return false
+}
+
+func (x *AppendMessage) GetInterrupt() bool {
+	if x != nil {
+		return x.Interrupt
+	}
+	return false
+}
+
+func (x *AppendMessage) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+// StopMessage ends an open message of any sender. It ignores other messages.
+type StopMessage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StopMessage) Reset() {
+	*x = StopMessage{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StopMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StopMessage) ProtoMessage() {}
+
+func (x *StopMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StopMessage.ProtoReflect.Descriptor instead.
+func (*StopMessage) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *StopMessage) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *StopMessage) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+// InterruptMessages ends open messages as interrupted. The leader proposes it
+// when their writers are silent. It ignores a message that has ended or grown
+// in the meantime.
+type InterruptMessages struct {
+	state         protoimpl.MessageState       `protogen:"open.v1"`
+	Messages      []*InterruptMessages_Message `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InterruptMessages) Reset() {
+	*x = InterruptMessages{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InterruptMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InterruptMessages) ProtoMessage() {}
+
+func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InterruptMessages.ProtoReflect.Descriptor instead.
+func (*InterruptMessages) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *InterruptMessages) GetMessages() []*InterruptMessages_Message {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
 // Attachment is a file to which a message refers. If uri names a stored file,
 // the state replaces media_type, size_bytes, sha256 and an empty name by those
 // of the File record.
@@ -3143,7 +3389,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3401,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3414,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Attachment) GetUri() string {
@@ -3251,7 +3497,7 @@ type ReserveFile struct {
 
 func (x *ReserveFile) Reset() {
 	*x = ReserveFile{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3263,7 +3509,7 @@ func (x *ReserveFile) String() string {
 func (*ReserveFile) ProtoMessage() {}
 
 func (x *ReserveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3276,7 +3522,7 @@ func (x *ReserveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveFile.ProtoReflect.Descriptor instead.
 func (*ReserveFile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReserveFile) GetId() string {
@@ -3321,7 +3567,7 @@ type ConfirmFile struct {
 
 func (x *ConfirmFile) Reset() {
 	*x = ConfirmFile{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3333,7 +3579,7 @@ func (x *ConfirmFile) String() string {
 func (*ConfirmFile) ProtoMessage() {}
 
 func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3346,7 +3592,7 @@ func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmFile.ProtoReflect.Descriptor instead.
 func (*ConfirmFile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ConfirmFile) GetId() string {
@@ -3382,7 +3628,7 @@ type AbandonFiles struct {
 
 func (x *AbandonFiles) Reset() {
 	*x = AbandonFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3640,7 @@ func (x *AbandonFiles) String() string {
 func (*AbandonFiles) ProtoMessage() {}
 
 func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3653,7 @@ func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonFiles.ProtoReflect.Descriptor instead.
 func (*AbandonFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AbandonFiles) GetIds() []string {
@@ -3428,7 +3674,7 @@ type QueueOrphanFiles struct {
 
 func (x *QueueOrphanFiles) Reset() {
 	*x = QueueOrphanFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3440,7 +3686,7 @@ func (x *QueueOrphanFiles) String() string {
 func (*QueueOrphanFiles) ProtoMessage() {}
 
 func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3453,7 +3699,7 @@ func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueOrphanFiles.ProtoReflect.Descriptor instead.
 func (*QueueOrphanFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *QueueOrphanFiles) GetIds() []string {
@@ -3474,7 +3720,7 @@ type ForgetFiles struct {
 
 func (x *ForgetFiles) Reset() {
 	*x = ForgetFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +3732,7 @@ func (x *ForgetFiles) String() string {
 func (*ForgetFiles) ProtoMessage() {}
 
 func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3745,7 @@ func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetFiles.ProtoReflect.Descriptor instead.
 func (*ForgetFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ForgetFiles) GetIds() []string {
@@ -3528,7 +3774,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3540,7 +3786,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3553,7 +3799,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -3626,7 +3872,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +3884,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +3897,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -3691,7 +3937,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3703,7 +3949,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3716,7 +3962,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -3766,7 +4012,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3778,7 +4024,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3791,7 +4037,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -3828,7 +4074,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3840,7 +4086,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3853,7 +4099,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -3889,7 +4135,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +4147,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +4160,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -3948,7 +4194,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3960,7 +4206,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3973,7 +4219,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -3996,7 +4242,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4008,7 +4254,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4021,7 +4267,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -4051,7 +4297,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4063,7 +4309,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4076,7 +4322,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -4116,7 +4362,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +4374,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +4387,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -4181,7 +4427,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4193,7 +4439,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4206,7 +4452,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -4221,7 +4467,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4233,7 +4479,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4246,7 +4492,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -4261,7 +4507,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4273,7 +4519,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4286,7 +4532,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -4315,7 +4561,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4327,7 +4573,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4340,7 +4586,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -4368,7 +4614,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +4626,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4639,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -4412,7 +4658,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4670,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4683,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -4453,7 +4699,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4711,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4724,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -4510,7 +4756,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4768,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4781,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -4563,7 +4809,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4575,7 +4821,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4588,7 +4834,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -4611,7 +4857,7 @@ type ReplaceBucketMark struct {
 
 func (x *ReplaceBucketMark) Reset() {
 	*x = ReplaceBucketMark{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4623,7 +4869,7 @@ func (x *ReplaceBucketMark) String() string {
 func (*ReplaceBucketMark) ProtoMessage() {}
 
 func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4636,7 +4882,7 @@ func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBucketMark.ProtoReflect.Descriptor instead.
 func (*ReplaceBucketMark) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReplaceBucketMark) GetOldName() string {
@@ -4670,7 +4916,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4928,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +4941,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -4744,7 +4990,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4756,7 +5002,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4769,7 +5015,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -4783,7 +5029,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4795,7 +5041,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4808,7 +5054,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -4830,7 +5076,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +5088,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +5101,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -4892,7 +5138,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4904,7 +5150,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4917,7 +5163,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5009,7 +5255,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5267,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5280,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5069,7 +5315,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5081,7 +5327,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5094,7 +5340,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5123,7 +5369,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5135,7 +5381,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5148,7 +5394,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5171,7 +5417,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5183,7 +5429,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5196,7 +5442,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5237,7 +5483,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5249,7 +5495,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5262,7 +5508,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5285,7 +5531,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5297,7 +5543,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5310,7 +5556,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5345,7 +5591,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5357,7 +5603,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5370,7 +5616,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -5397,7 +5643,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5409,7 +5655,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5422,7 +5668,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5451,7 +5697,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5709,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5722,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5533,7 +5779,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5545,7 +5791,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5558,7 +5804,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5588,7 +5834,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5600,7 +5846,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5613,7 +5859,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5640,7 +5886,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5898,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,12 +5911,57 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
 	if x != nil {
 		return x.Update
+	}
+	return nil
+}
+
+// AppendPost appends to any open message, whatever the rules of its room are.
+type AppendPost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Append        *AppendMessage         `protobuf:"bytes,1,opt,name=append,proto3" json:"append,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendPost) Reset() {
+	*x = AppendPost{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendPost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendPost) ProtoMessage() {}
+
+func (x *AppendPost) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
+func (*AppendPost) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *AppendPost) GetAppend() *AppendMessage {
+	if x != nil {
+		return x.Append
 	}
 	return nil
 }
@@ -5701,7 +5992,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5713,7 +6004,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5726,7 +6017,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -5838,7 +6129,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5850,7 +6141,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5863,7 +6154,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Result) GetReason() Reason {
@@ -5976,7 +6267,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5988,7 +6279,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6052,7 +6343,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6064,7 +6355,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6189,7 +6480,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6201,7 +6492,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6229,6 +6520,67 @@ func (x *ImportMessages_Reaction) GetUsers() []uint32 {
 		return x.Users
 	}
 	return nil
+}
+
+// Message is an open message as the leader has seen it.
+type InterruptMessages_Message struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	TextBytes     uint32                 `protobuf:"varint,3,opt,name=text_bytes,json=textBytes,proto3" json:"text_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InterruptMessages_Message) Reset() {
+	*x = InterruptMessages_Message{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InterruptMessages_Message) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InterruptMessages_Message) ProtoMessage() {}
+
+func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InterruptMessages_Message.ProtoReflect.Descriptor instead.
+func (*InterruptMessages_Message) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35, 0}
+}
+
+func (x *InterruptMessages_Message) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *InterruptMessages_Message) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *InterruptMessages_Message) GetTextBytes() uint32 {
+	if x != nil {
+		return x.TextBytes
+	}
+	return 0
 }
 
 var File_chat_fsm_v1_entry_proto protoreflect.FileDescriptor
@@ -6438,7 +6790,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x11.chat.fsm.v1.RoleR\vthreadReply\x12%\n" +
 	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowedB\x0f\n" +
-	"\r_retention_ms\"\xf4\x02\n" +
+	"\r_retention_ms\"\xa6\x03\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x04room\x18\x01 \x01(\x04H\x00R\x04room\x12\x14\n" +
 	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x1b\n" +
@@ -6453,8 +6805,28 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vthread_root\x18\n" +
 	" \x01(\x04R\n" +
 	"threadRoot\x12\x12\n" +
-	"\x04type\x18. \x01(\tR\x04typeB\b\n" +
-	"\x06target\"\xef\x01\n" +
+	"\x04type\x18. \x01(\tR\x04type\x12\x16\n" +
+	"\x06stream\x18\v \x01(\bR\x06stream\x12\x18\n" +
+	"\achoices\x18\f \x03(\tR\achoicesB\b\n" +
+	"\x06target\"\xb1\x01\n" +
+	"\rAppendMessage\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x16\n" +
+	"\x06finish\x18\x05 \x01(\bR\x06finish\x12\x1c\n" +
+	"\tinterrupt\x18\x06 \x01(\bR\tinterrupt\x12\x18\n" +
+	"\achoices\x18\a \x03(\tR\achoices\"3\n" +
+	"\vStopMessage\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xa7\x01\n" +
+	"\x11InterruptMessages\x12B\n" +
+	"\bmessages\x18\x01 \x03(\v2&.chat.fsm.v1.InterruptMessages.MessageR\bmessages\x1aN\n" +
+	"\aMessage\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
+	"\n" +
+	"text_bytes\x18\x03 \x01(\rR\ttextBytes\"\xef\x01\n" +
 	"\n" +
 	"Attachment\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x12\n" +
@@ -6634,7 +7006,10 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\"@\n" +
 	"\n" +
 	"UpdatePost\x122\n" +
-	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"\xbb\x05\n" +
+	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"@\n" +
+	"\n" +
+	"AppendPost\x122\n" +
+	"\x06append\x18\x01 \x01(\v2\x1a.chat.fsm.v1.AppendMessageR\x06append\"\xbb\x05\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -6676,7 +7051,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\r \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0e\n" +
+	"\x0fimport_outcomes\x187 \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xe5\x0e\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -6751,7 +7126,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_CONFIRM_FILE\x10[\x12\x16\n" +
 	"\x12KIND_ABANDON_FILES\x10\\\x12\x1b\n" +
 	"\x17KIND_QUEUE_ORPHAN_FILES\x10]\x12\x15\n" +
-	"\x11KIND_FORGET_FILES\x10^*\xaa\x02\n" +
+	"\x11KIND_FORGET_FILES\x10^\x12\x17\n" +
+	"\x13KIND_APPEND_MESSAGE\x10_\x12\x14\n" +
+	"\x10KIND_APPEND_POST\x10`\x12\x15\n" +
+	"\x11KIND_STOP_MESSAGE\x10a\x12\x1b\n" +
+	"\x17KIND_INTERRUPT_MESSAGES\x10b*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -6788,7 +7167,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xd9\x06\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xda\a\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -6822,7 +7201,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aREASON_FILE_QUOTA_EXCEEDED\x10\x1c\x12!\n" +
 	"\x1dREASON_DAILY_UPLOADS_EXCEEDED\x10\x1d\x12 \n" +
 	"\x1cREASON_TOO_MANY_UNUSED_FILES\x10\x1e\x12\x15\n" +
-	"\x11REASON_BAD_AVATAR\x10\x1fB\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
+	"\x11REASON_BAD_AVATAR\x10\x1f\x12\x17\n" +
+	"\x13REASON_STREAM_ENDED\x10 \x12\x16\n" +
+	"\x12REASON_STREAM_OPEN\x10!\x12\x17\n" +
+	"\x13REASON_WRONG_OFFSET\x10\"\x12\x18\n" +
+	"\x14REASON_TEXT_TOO_LONG\x10#\x12\x1b\n" +
+	"\x17REASON_TOO_MANY_STREAMS\x10$B\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_chat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -6837,7 +7221,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -6879,60 +7263,65 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*ExpireOperations)(nil),           // 37: chat.fsm.v1.ExpireOperations
 	(*Rules)(nil),                      // 38: chat.fsm.v1.Rules
 	(*SendMessage)(nil),                // 39: chat.fsm.v1.SendMessage
-	(*Attachment)(nil),                 // 40: chat.fsm.v1.Attachment
-	(*ReserveFile)(nil),                // 41: chat.fsm.v1.ReserveFile
-	(*ConfirmFile)(nil),                // 42: chat.fsm.v1.ConfirmFile
-	(*AbandonFiles)(nil),               // 43: chat.fsm.v1.AbandonFiles
-	(*QueueOrphanFiles)(nil),           // 44: chat.fsm.v1.QueueOrphanFiles
-	(*ForgetFiles)(nil),                // 45: chat.fsm.v1.ForgetFiles
-	(*UpdateMessage)(nil),              // 46: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 47: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 48: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 49: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 50: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 51: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 52: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 53: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 54: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 55: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 56: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 57: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 58: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 59: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 60: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 61: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 62: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 63: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 64: chat.fsm.v1.KeepServers
-	(*ReplaceBucketMark)(nil),          // 65: chat.fsm.v1.ReplaceBucketMark
-	(*CreateGuest)(nil),                // 66: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 67: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 68: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 69: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 70: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 71: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 72: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 73: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 74: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 75: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 76: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 77: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 78: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 79: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 80: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 81: chat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 82: chat.fsm.v1.UpdatePost
-	(*Settings)(nil),                   // 83: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 84: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 85: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 86: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 87: chat.fsm.v1.ImportMessages.Reaction
+	(*AppendMessage)(nil),              // 40: chat.fsm.v1.AppendMessage
+	(*StopMessage)(nil),                // 41: chat.fsm.v1.StopMessage
+	(*InterruptMessages)(nil),          // 42: chat.fsm.v1.InterruptMessages
+	(*Attachment)(nil),                 // 43: chat.fsm.v1.Attachment
+	(*ReserveFile)(nil),                // 44: chat.fsm.v1.ReserveFile
+	(*ConfirmFile)(nil),                // 45: chat.fsm.v1.ConfirmFile
+	(*AbandonFiles)(nil),               // 46: chat.fsm.v1.AbandonFiles
+	(*QueueOrphanFiles)(nil),           // 47: chat.fsm.v1.QueueOrphanFiles
+	(*ForgetFiles)(nil),                // 48: chat.fsm.v1.ForgetFiles
+	(*UpdateMessage)(nil),              // 49: chat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 50: chat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 51: chat.fsm.v1.React
+	(*PinMessage)(nil),                 // 52: chat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 53: chat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 54: chat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 55: chat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 56: chat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 57: chat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 58: chat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 59: chat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 60: chat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 61: chat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 62: chat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 63: chat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 64: chat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 65: chat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 66: chat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 67: chat.fsm.v1.KeepServers
+	(*ReplaceBucketMark)(nil),          // 68: chat.fsm.v1.ReplaceBucketMark
+	(*CreateGuest)(nil),                // 69: chat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 70: chat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 71: chat.fsm.v1.ExpireGuest
+	(*ExpireNames)(nil),                // 72: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 73: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 74: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 75: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 76: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 77: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 78: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 79: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 80: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 81: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 82: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 83: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 84: chat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 85: chat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 86: chat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 87: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 88: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 89: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 90: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 91: chat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 92: chat.fsm.v1.InterruptMessages.Message
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	86, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	85, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	90, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	89, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
 	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
 	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
@@ -6946,23 +7335,25 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	4,  // 14: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
 	4,  // 15: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	4,  // 16: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	40, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	40, // 18: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	5,  // 19: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
-	4,  // 20: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	83, // 21: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
-	38, // 22: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
-	39, // 23: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
-	46, // 24: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
-	6,  // 25: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
-	1,  // 26: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	87, // 27: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
-	40, // 28: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	29, // [29:29] is the sub-list for method output_type
-	29, // [29:29] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	43, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	92, // 18: chat.fsm.v1.InterruptMessages.messages:type_name -> chat.fsm.v1.InterruptMessages.Message
+	43, // 19: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
+	5,  // 20: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
+	4,  // 21: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
+	87, // 22: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	38, // 23: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
+	39, // 24: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
+	49, // 25: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
+	40, // 26: chat.fsm.v1.AppendPost.append:type_name -> chat.fsm.v1.AppendMessage
+	6,  // 27: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
+	1,  // 28: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
+	91, // 29: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	43, // 30: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_entry_proto_init() }
@@ -6979,17 +7370,17 @@ func file_chat_fsm_v1_entry_proto_init() {
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[39].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[63].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[72].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[80].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   81,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,6 +24,62 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// StreamState says whether a message still grows, or why it is incomplete.
+type StreamState int32
+
+const (
+	// The message was not streamed, or its writer has finished it.
+	StreamState_STREAM_STATE_UNSPECIFIED StreamState = 0
+	StreamState_STREAM_STATE_OPEN        StreamState = 1
+	// A member has stopped the message.
+	StreamState_STREAM_STATE_STOPPED StreamState = 2
+	// The writer has failed, or was silent for too long.
+	StreamState_STREAM_STATE_INTERRUPTED StreamState = 3
+)
+
+// Enum value maps for StreamState.
+var (
+	StreamState_name = map[int32]string{
+		0: "STREAM_STATE_UNSPECIFIED",
+		1: "STREAM_STATE_OPEN",
+		2: "STREAM_STATE_STOPPED",
+		3: "STREAM_STATE_INTERRUPTED",
+	}
+	StreamState_value = map[string]int32{
+		"STREAM_STATE_UNSPECIFIED": 0,
+		"STREAM_STATE_OPEN":        1,
+		"STREAM_STATE_STOPPED":     2,
+		"STREAM_STATE_INTERRUPTED": 3,
+	}
+)
+
+func (x StreamState) Enum() *StreamState {
+	p := new(StreamState)
+	*p = x
+	return p
+}
+
+func (x StreamState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StreamState) Descriptor() protoreflect.EnumDescriptor {
+	return file_chat_fsm_v1_record_proto_enumTypes[0].Descriptor()
+}
+
+func (StreamState) Type() protoreflect.EnumType {
+	return &file_chat_fsm_v1_record_proto_enumTypes[0]
+}
+
+func (x StreamState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StreamState.Descriptor instead.
+func (StreamState) EnumDescriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+}
+
 // FileStatus is the stage of a file. A file never returns to an earlier stage.
 type FileStatus int32
 
@@ -78,11 +134,11 @@ func (x FileStatus) String() string {
 }
 
 func (FileStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[0].Descriptor()
+	return file_chat_fsm_v1_record_proto_enumTypes[1].Descriptor()
 }
 
 func (FileStatus) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[0]
+	return &file_chat_fsm_v1_record_proto_enumTypes[1]
 }
 
 func (x FileStatus) Number() protoreflect.EnumNumber {
@@ -91,7 +147,7 @@ func (x FileStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FileStatus.Descriptor instead.
 func (FileStatus) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
 }
 
 // SinkEventKind is the kind of a SinkEvent.
@@ -155,11 +211,11 @@ func (x SinkEventKind) String() string {
 }
 
 func (SinkEventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[1].Descriptor()
+	return file_chat_fsm_v1_record_proto_enumTypes[2].Descriptor()
 }
 
 func (SinkEventKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[1]
+	return &file_chat_fsm_v1_record_proto_enumTypes[2]
 }
 
 func (x SinkEventKind) Number() protoreflect.EnumNumber {
@@ -168,7 +224,7 @@ func (x SinkEventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SinkEventKind.Descriptor instead.
 func (SinkEventKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
+	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{2}
 }
 
 // Meta describes the state. There is one such record, which every batch writes.
@@ -1870,7 +1926,13 @@ type Message struct {
 	Type           string          `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	// Key of the Imported record of an imported message, or 0. It remains when
 	// the message is deleted, so that a second import does not bring it back.
-	ImportKey     uint64 `protobuf:"fixed64,55,opt,name=import_key,json=importKey,proto3" json:"import_key,omitempty"`
+	ImportKey   uint64      `protobuf:"fixed64,55,opt,name=import_key,json=importKey,proto3" json:"import_key,omitempty"`
+	StreamState StreamState `protobuf:"varint,24,opt,name=stream_state,json=streamState,proto3,enum=chat.fsm.v1.StreamState" json:"stream_state,omitempty"`
+	// Time at which an open message has begun or last grown. The end of the
+	// message clears the field, but a deletion does not. So the field is set for
+	// exactly the messages that sinks do not know.
+	AppendTimeMs  int64    `protobuf:"varint,25,opt,name=append_time_ms,json=appendTimeMs,proto3" json:"append_time_ms,omitempty"`
+	Choices       []string `protobuf:"bytes,26,rep,name=choices,proto3" json:"choices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2085,6 +2147,27 @@ func (x *Message) GetImportKey() uint64 {
 		return x.ImportKey
 	}
 	return 0
+}
+
+func (x *Message) GetStreamState() StreamState {
+	if x != nil {
+		return x.StreamState
+	}
+	return StreamState_STREAM_STATE_UNSPECIFIED
+}
+
+func (x *Message) GetAppendTimeMs() int64 {
+	if x != nil {
+		return x.AppendTimeMs
+	}
+	return 0
+}
+
+func (x *Message) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
 }
 
 // File describes an object in the bucket. Its key is the ID of the file.
@@ -4059,7 +4142,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rarchive_index\x183 \x01(\x04R\farchiveIndex\x12%\n" +
 	"\x0earchive_number\x184 \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x185 \x01(\bR\n" +
-	"byStranger\"\x80\a\n" +
+	"byStranger\"\xfd\a\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4088,7 +4171,10 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0fmention_history\x18\x1c \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
-	"import_key\x187 \x01(\x06R\timportKey\"\xad\x02\n" +
+	"import_key\x187 \x01(\x06R\timportKey\x12;\n" +
+	"\fstream_state\x18\x18 \x01(\x0e2\x18.chat.fsm.v1.StreamStateR\vstreamState\x12$\n" +
+	"\x0eappend_time_ms\x18\x19 \x01(\x03R\fappendTimeMs\x12\x18\n" +
+	"\achoices\x18\x1a \x03(\tR\achoices\"\xad\x02\n" +
 	"\x04File\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.chat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -4232,7 +4318,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06backup\x18\t \x01(\bR\x06backup\x1a.\n" +
 	"\x04File\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size*\xe6\x01\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size*z\n" +
+	"\vStreamState\x12\x1c\n" +
+	"\x18STREAM_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11STREAM_STATE_OPEN\x10\x01\x12\x18\n" +
+	"\x14STREAM_STATE_STOPPED\x10\x02\x12\x1c\n" +
+	"\x18STREAM_STATE_INTERRUPTED\x10\x03*\xe6\x01\n" +
 	"\n" +
 	"FileStatus\x12\x1b\n" +
 	"\x17FILE_STATUS_UNSPECIFIED\x10\x00\x12\x18\n" +
@@ -4270,83 +4361,85 @@ func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
 	return file_chat_fsm_v1_record_proto_rawDescData
 }
 
-var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_chat_fsm_v1_record_proto_goTypes = []any{
-	(FileStatus)(0),              // 0: chat.fsm.v1.FileStatus
-	(SinkEventKind)(0),           // 1: chat.fsm.v1.SinkEventKind
-	(*Meta)(nil),                 // 2: chat.fsm.v1.Meta
-	(*Mark)(nil),                 // 3: chat.fsm.v1.Mark
-	(*Quarantine)(nil),           // 4: chat.fsm.v1.Quarantine
-	(*Account)(nil),              // 5: chat.fsm.v1.Account
-	(*Skeleton)(nil),             // 6: chat.fsm.v1.Skeleton
-	(*Profile)(nil),              // 7: chat.fsm.v1.Profile
-	(*Usage)(nil),                // 8: chat.fsm.v1.Usage
-	(*Session)(nil),              // 9: chat.fsm.v1.Session
-	(*Room)(nil),                 // 10: chat.fsm.v1.Room
-	(*ActiveRooms)(nil),          // 11: chat.fsm.v1.ActiveRooms
-	(*RoomDetails)(nil),          // 12: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 13: chat.fsm.v1.Member
-	(*Message)(nil),              // 14: chat.fsm.v1.Message
-	(*File)(nil),                 // 15: chat.fsm.v1.File
-	(*FileUsage)(nil),            // 16: chat.fsm.v1.FileUsage
-	(*Imported)(nil),             // 17: chat.fsm.v1.Imported
-	(*FirstMention)(nil),         // 18: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 19: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 20: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 21: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 22: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 23: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 24: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 25: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 26: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 27: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 28: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 29: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 30: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 31: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 32: chat.fsm.v1.RemovedServer
-	(*BucketMark)(nil),           // 33: chat.fsm.v1.BucketMark
-	(*Snapshot)(nil),             // 34: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 35: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 36: chat.fsm.v1.Snapshot.File
-	(Kind)(0),                    // 37: chat.fsm.v1.Kind
-	(AccountKind)(0),             // 38: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 39: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 40: chat.fsm.v1.Rules
-	(Role)(0),                    // 41: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 42: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 43: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 44: chat.fsm.v1.Result
+	(StreamState)(0),             // 0: chat.fsm.v1.StreamState
+	(FileStatus)(0),              // 1: chat.fsm.v1.FileStatus
+	(SinkEventKind)(0),           // 2: chat.fsm.v1.SinkEventKind
+	(*Meta)(nil),                 // 3: chat.fsm.v1.Meta
+	(*Mark)(nil),                 // 4: chat.fsm.v1.Mark
+	(*Quarantine)(nil),           // 5: chat.fsm.v1.Quarantine
+	(*Account)(nil),              // 6: chat.fsm.v1.Account
+	(*Skeleton)(nil),             // 7: chat.fsm.v1.Skeleton
+	(*Profile)(nil),              // 8: chat.fsm.v1.Profile
+	(*Usage)(nil),                // 9: chat.fsm.v1.Usage
+	(*Session)(nil),              // 10: chat.fsm.v1.Session
+	(*Room)(nil),                 // 11: chat.fsm.v1.Room
+	(*ActiveRooms)(nil),          // 12: chat.fsm.v1.ActiveRooms
+	(*RoomDetails)(nil),          // 13: chat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 14: chat.fsm.v1.Member
+	(*Message)(nil),              // 15: chat.fsm.v1.Message
+	(*File)(nil),                 // 16: chat.fsm.v1.File
+	(*FileUsage)(nil),            // 17: chat.fsm.v1.FileUsage
+	(*Imported)(nil),             // 18: chat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 19: chat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 20: chat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 21: chat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 22: chat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 23: chat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 24: chat.fsm.v1.Hidden
+	(*Report)(nil),               // 25: chat.fsm.v1.Report
+	(*Sinks)(nil),                // 26: chat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 27: chat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 28: chat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 29: chat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 30: chat.fsm.v1.Effect
+	(*Operation)(nil),            // 31: chat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 32: chat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 33: chat.fsm.v1.RemovedServer
+	(*BucketMark)(nil),           // 34: chat.fsm.v1.BucketMark
+	(*Snapshot)(nil),             // 35: chat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 36: chat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 37: chat.fsm.v1.Snapshot.File
+	(Kind)(0),                    // 38: chat.fsm.v1.Kind
+	(AccountKind)(0),             // 39: chat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 40: chat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 41: chat.fsm.v1.Rules
+	(Role)(0),                    // 42: chat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 43: chat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 44: chat.fsm.v1.Attachment
+	(*Result)(nil),               // 45: chat.fsm.v1.Result
 }
 var file_chat_fsm_v1_record_proto_depIdxs = []int32{
-	3,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	37, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
-	38, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	39, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	40, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	41, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	42, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	41, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	41, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	43, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	19, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	18, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	0,  // 12: chat.fsm.v1.File.status:type_name -> chat.fsm.v1.FileStatus
-	35, // 13: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	26, // 14: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	28, // 15: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
-	1,  // 16: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	29, // 17: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	44, // 18: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	32, // 19: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	36, // 20: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	14, // 21: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	4,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
+	38, // 1: chat.fsm.v1.Quarantine.kind:type_name -> chat.fsm.v1.Kind
+	39, // 2: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
+	40, // 3: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
+	41, // 4: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
+	42, // 5: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
+	43, // 6: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
+	42, // 7: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
+	42, // 8: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
+	44, // 9: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
+	20, // 10: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
+	19, // 11: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
+	0,  // 12: chat.fsm.v1.Message.stream_state:type_name -> chat.fsm.v1.StreamState
+	1,  // 13: chat.fsm.v1.File.status:type_name -> chat.fsm.v1.FileStatus
+	36, // 14: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
+	27, // 15: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
+	29, // 16: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
+	2,  // 17: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
+	30, // 18: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
+	45, // 19: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
+	33, // 20: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
+	37, // 21: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
+	15, // 22: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_chat_fsm_v1_record_proto_init() }
@@ -4377,7 +4470,7 @@ func file_chat_fsm_v1_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      3,
 			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,

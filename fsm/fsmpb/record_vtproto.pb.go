@@ -842,6 +842,31 @@ func (m *Message) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xe2
 		}
 	}
+	if len(m.Choices) > 0 {
+		for iNdEx := len(m.Choices) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Choices[iNdEx])
+			copy(dAtA[i:], m.Choices[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Choices[iNdEx])))
+			i--
+			dAtA[i] = 0x1
+			i--
+			dAtA[i] = 0xd2
+		}
+	}
+	if m.AppendTimeMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AppendTimeMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
+	if m.StreamState != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.StreamState))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.ReactionGeneration != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReactionGeneration))
 		i--
@@ -1835,6 +1860,18 @@ func (m *Message) SizeVT() (n int) {
 	}
 	if m.ReactionGeneration != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReactionGeneration))
+	}
+	if m.StreamState != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.StreamState))
+	}
+	if m.AppendTimeMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AppendTimeMs))
+	}
+	if len(m.Choices) > 0 {
+		for _, s := range m.Choices {
+			l = len(s)
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
 	}
 	if len(m.MentionHistory) > 0 {
 		for _, e := range m.MentionHistory {
@@ -4763,6 +4800,76 @@ func (m *Message) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 24:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field StreamState", wireType)
+			}
+			m.StreamState = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.StreamState |= StreamState(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AppendTimeMs", wireType)
+			}
+			m.AppendTimeMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AppendTimeMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 26:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Choices", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Choices = append(m.Choices, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		case 28:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field MentionHistory", wireType)

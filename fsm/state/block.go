@@ -87,7 +87,7 @@ func (b Blocks) Has(account uint64) bool {
 
 // Hides reports whether an event contains a message of a blocked account.
 func (b Blocks) Hides(e *Event) bool {
-	return (e.Kind == MessageSent || e.Kind == MessageChanged) && b.Has(e.Account)
+	return (e.Kind == MessageSent || e.Kind == MessageChanged || e.Kind == MessageAppended) && b.Has(e.Account)
 }
 
 func (r *reader) blockedAccounts(account uint64) Blocks {

@@ -103,6 +103,9 @@ func messageCharge(m *fsmpb.Message) int64 {
 	for _, a := range m.Attachments {
 		n += a.SizeVT()
 	}
+	for _, label := range m.Choices {
+		n += len(label)
+	}
 	if m.ImportKey != 0 {
 		n += importedBytes
 	}

@@ -87,6 +87,7 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 			&UpdateMessage{Room: room, Seq: seq, Text: text, Mentions: mentions}, &React{Room: room, Seq: seq, Key: text},
 			&PinMessage{Room: room, Seq: seq}, &SaveMessage{Room: room, Seq: seq}, &MarkRead{Room: room, Seq: seq},
 			&ReportMessage{Room: room, Seq: seq, Reason: text}, &HideMessages{Room: room, Seqs: []uint64{seq}},
+			&AppendMessage{Room: room, Seq: seq, Text: text}, &StopMessage{Room: room, Seq: seq},
 			&DeleteMessages{Room: room, Seqs: []uint64{seq}},
 		)
 	}

@@ -28,10 +28,18 @@ func receives(e Event, account uint64, rooms map[uint64]bool) bool {
 }
 
 // liveEvents returns the events that a subscriber of an account has received
-// since the first entry.
+// since the first entry. It converts each append to the change that it causes.
 func (h *harness) liveEvents(account uint64) (events []Event) {
-	rooms := map[uint64]bool{}
+	rooms, messages := map[uint64]bool{}, map[[2]uint64]Message{}
 	for _, e := range h.events {
+		id := [2]uint64{e.Room, e.Seq}
+		if m := messages[id]; e.Kind == MessageAppended {
+			m.Text = m.Text[:e.Offset] + e.Text
+			e.Kind, e.Object = MessageChanged, ChangedMessage{Message: m}
+		}
+		if m := messageOf(e); m.StreamState == StreamOpen {
+			messages[id] = m
+		}
 		if receives(e, account, rooms) {
 			events = append(events, e)
 		}
@@ -160,15 +168,21 @@ func (c *clientState) add(events []Event) {
 	maps.DeleteFunc(c.objects, func(_ uint64, objects map[string]string) bool { return len(objects) == 0 })
 }
 
-// formatMessage returns the state of a message in an event.
-func formatMessage(e Event) string {
-	m := Message{Seq: e.Seq, Sender: e.Name, Text: e.Text, TimeMS: e.TimeMS}
+// messageOf returns the message in an event.
+func messageOf(e Event) Message {
 	switch o := e.Object.(type) {
 	case Message:
-		m = o
+		return o
 	case ChangedMessage:
-		m = o.Message
+		return o.Message
+	default:
+		return Message{Seq: e.Seq, Sender: e.Name, Text: e.Text, TimeMS: e.TimeMS}
 	}
+}
+
+// formatMessage returns the state of a message in an event.
+func formatMessage(e Event) string {
+	m := messageOf(e)
 	m.Position, m.Room = Position{}, 0
 	return fmt.Sprint(m)
 }

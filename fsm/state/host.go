@@ -149,6 +149,15 @@ func (t *tx) updatePost(c *UpdatePost) *Result {
 	return t.editMessage(m, c.Update)
 }
 
+// appendPost appends to any open message, as its sender would.
+func (t *tx) appendPost(c *AppendPost) *Result {
+	m, r := t.openAnyMessage(c.Append.GetRoom(), c.Append.GetSeq())
+	if r != nil {
+		return r
+	}
+	return t.appendText(m, c.Append)
+}
+
 // openAnyMessage is openMessage for the host program. The result has the access
 // of the sender.
 func (t *tx) openAnyMessage(room, seq uint64) (*openedMessage, *Result) {

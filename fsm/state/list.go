@@ -55,6 +55,10 @@ const (
 	// bytes must be deleted.
 	listUnusedFiles
 	listQueuedFiles
+
+	// listStreams belongs to the cluster, and has the sender, the room and the
+	// number of each open message.
+	listStreams
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and
@@ -65,6 +69,9 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	}
 	if len(m.Attachments) > 0 {
 		keys = append(keys, key(keyList, room, listFiles, seq))
+	}
+	if m.StreamState == StreamOpen {
+		keys = append(keys, key(keyList, 0, listStreams, m.Sender, room, seq))
 	}
 	if m.Silent || m.DeleteTimeMs != 0 {
 		return append(keys, key(keyList, room, listUncounted, seq)) // and its mentions do not count

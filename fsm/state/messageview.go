@@ -31,6 +31,8 @@ type Message struct {
 	Reactions        []*Reaction
 	PinTimeMS        int64
 	OwnReactions     []string // of the account that reads the message
+	StreamState      StreamState
+	Choices          []string
 
 	Thread            uint64 // 0 if the message has no thread
 	ThreadReplies     uint64 // without deleted ones
@@ -45,6 +47,9 @@ func (m *Message) Bytes() int {
 	}
 	for _, name := range m.Mentions {
 		n += len(name)
+	}
+	for _, label := range m.Choices {
+		n += len(label)
 	}
 	for _, r := range m.Reactions {
 		n += len(r.Key)
@@ -70,6 +75,7 @@ func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Me
 		ReplyTo: m.ReplyTo, MentionsEveryone: m.MentionsEveryone,
 		Silent: m.Silent, Attachments: m.Attachments, Data: m.Data, Reactions: m.Reactions, PinTimeMS: m.PinTimeMs,
 		Thread: m.Thread, ThreadReplies: m.ThreadReplies, ThreadReplyTimeMS: m.ThreadReplyTimeMs,
+		StreamState: m.StreamState, Choices: m.Choices,
 	}
 	for _, account := range m.Mentions {
 		if mentioned := name(account); mentioned != "" {
@@ -198,10 +204,11 @@ func (v *View) isHidden(account, room, seq uint64) bool {
 	return v.hasHidden(account) && v.has(key(keyHide, account, room, seq))
 }
 
-// ChangesHiddenMessage reports whether an event is the change of a message that
-// an account has hidden.
+// ChangesHiddenMessage reports whether an event changes or extends a message
+// that an account has hidden.
 func (v *View) ChangesHiddenMessage(account uint64, e *Event) (bool, error) {
-	return e.Kind == MessageChanged && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
+	isChange := e.Kind == MessageChanged || e.Kind == MessageAppended
+	return isChange && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
 }
 
 // maxLastMessages and maxLastBytes limit the messages that lastMessage

@@ -117,6 +117,20 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.postMessage(p, r)
 	case *UpdatePost:
 		return m.updatePost(p.Update, r)
+	case *AppendPost:
+		msg, reason := m.anyMessage(p.Append.Room, p.Append.Seq)
+		if r.Room, r.Seq = p.Append.Room, p.Append.Seq; reason != 0 {
+			return reason
+		}
+		return msg.append(p.Append)
+	case *InterruptMessages:
+		for _, seen := range p.Messages {
+			msg, reason := m.anyMessage(seen.Room, seen.Seq)
+			if reason == 0 && msg.stream == StreamOpen && len(msg.text) == int(seen.TextBytes) {
+				msg.stream = StreamInterrupted
+			}
+		}
+		return 0
 	case *CreateGuest:
 		return m.createGuest(p, r)
 	case *RegisterAccount:
@@ -245,6 +259,10 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *DeleteRoom:
 		r.Room = p.Room
 	case *UpdateMessage:
+		r.Room, r.Seq = p.Room, p.Seq
+	case *AppendMessage:
+		r.Room, r.Seq = p.Room, p.Seq
+	case *StopMessage:
 		r.Room, r.Seq = p.Room, p.Seq
 	case *React:
 		r.Room, r.Seq = p.Room, p.Seq

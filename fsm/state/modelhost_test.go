@@ -11,7 +11,7 @@ import (
 
 func isHostPayload(p proto.Message) bool {
 	switch p.(type) {
-	case *EnsureRoom, *RemoveMembers, *PostMessage, *UpdatePost, *ImportMessages:
+	case *EnsureRoom, *RemoveMembers, *PostMessage, *UpdatePost, *AppendPost, *ImportMessages:
 		return true
 	default:
 		return false
@@ -145,6 +145,8 @@ func (m *model) updatePost(p *UpdateMessage, r *Result) fsmpb.Reason {
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	case p.Seq < room.first || p.Seq > uint64(len(room.messages)) || room.messages[p.Seq-1].deleted:
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	case room.messages[p.Seq-1].stream == StreamOpen:
+		return fsmpb.Reason_REASON_STREAM_OPEN
 	}
 	m.edit(room, p.Seq, p)
 	return 0

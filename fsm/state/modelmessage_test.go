@@ -23,6 +23,8 @@ type modelMessage struct {
 	reactions         map[string][]uint64 // accounts by key
 	thread            uint64
 	importKey         uint64
+	stream            StreamState
+	choices           []string
 }
 
 // mention reports whether a message mentions an account so that it is notified.
@@ -34,6 +36,11 @@ func (m *modelMessage) notifies(account uint64) bool {
 func (m *model) setContent(room *modelRoom, msg *modelMessage, c content) {
 	msg.text, msg.data, msg.everyone, msg.hasFile, msg.mentions = c.GetText(), c.GetData(), c.GetMentionsEveryone(), len(c.GetAttachments()) > 0, nil
 	msg.files = filesOf(c.GetAttachments())
+	if send, ok := c.(*SendMessage); ok {
+		if msg.choices = send.Choices; send.Stream {
+			msg.stream = StreamOpen
+		}
+	}
 	for _, name := range c.GetMentions() {
 		if a := m.accountIDs[name]; room.role(a) >= RoleReader && !m.accounts[a].blocks[msg.sender] {
 			msg.mentions = append(msg.mentions, a)
@@ -86,6 +93,10 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		msg.delete()
 		return 0
 	}
+	switch payload.(type) {
+	case *AppendMessage, *StopMessage:
+		return m.changeStream(room, account, msg, payload)
+	}
 	if msg.deleted {
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	}
@@ -110,6 +121,8 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
+		case msg.stream == StreamOpen:
+			return fsmpb.Reason_REASON_STREAM_OPEN
 		}
 		if reason := m.useFiles(account, msg.files, filesOf(p.Attachments), false); reason != 0 {
 			return reason

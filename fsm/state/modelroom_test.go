@@ -303,7 +303,8 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		if m.isBlockedByPeer(room, account) {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
 		}
-		if p.MentionsEveryone && role < RoleModerator || p.Type != "" && !m.accounts[account].hostBot {
+		if p.MentionsEveryone && role < RoleModerator || p.Type != "" && !m.accounts[account].hostBot ||
+			(p.Stream || len(p.Choices) > 0) && m.accounts[account].kind != Bot {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if p.ReplyTo > last || p.ReplyTo != 0 && p.ReplyTo < room.first {

@@ -54,8 +54,8 @@ func (m *model) checkSinks(h *harness, v *View) {
 		if s.active && s.gap {
 			want = append(want, s.position)
 		}
-		for _, e := range h.events {
-			if r := m.rooms[e.Room]; s.active && e.Kind == MessageSent && e.After(s.position) && !r.top().deleted && e.Seq >= r.first {
+		for _, e := range completeMessages(h.events) {
+			if r := m.rooms[e.Room]; s.active && e.After(s.position) && !r.top().deleted && e.Seq >= r.first {
 				want = append(want, e.Position)
 			}
 		}

@@ -24,6 +24,7 @@ func (m *model) checkViews(h *harness) {
 	m.checkAccounts(h, v)
 	m.checkSinks(h, v)
 	m.checkFiles(h, v)
+	m.checkStreams(h, v)
 	for id, room := range m.rooms {
 		if room.parent != nil {
 			m.checkThread(h, v, id)
@@ -141,7 +142,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 					mentions = append(mentions, name)
 				}
 			}
-			line := fmt.Sprint(i+1, m.sender(&msg).name, msg.sender == 0, msg.typ, msg.text, msg.data, msg.revision, msg.deleted, msg.replyTo, mentions, msg.everyone, msg.silent)
+			line := fmt.Sprint(i+1, m.sender(&msg).name, msg.sender == 0, msg.typ, msg.text, msg.data, msg.revision, msg.deleted, msg.replyTo, mentions, msg.everyone, msg.silent, msg.stream, msg.choices)
 			for _, key := range []string{"key0", "key1", "key2"} {
 				if accounts := msg.reactions[key]; len(accounts) > 0 {
 					line += fmt.Sprint(" ", key, len(accounts), slices.Contains(accounts, account))
@@ -150,7 +151,7 @@ func (m *model) checkMessages(h *harness, v *View, account, id uint64, last *Mes
 			want = append(want, fmt.Sprint(line, " ", msg.thread, m.countReplies(msg.thread)))
 		}
 		if _, err := v.Messages(account, id, 1, uint64(len(room.messages)), filter, false, len(room.messages), func(msg Message) bool {
-			line := fmt.Sprint(msg.Seq, msg.Sender, msg.System, msg.Type, msg.Text, msg.Data, msg.Revision, msg.DeleteTimeMS != 0, msg.ReplyTo, msg.Mentions, msg.MentionsEveryone, msg.Silent)
+			line := fmt.Sprint(msg.Seq, msg.Sender, msg.System, msg.Type, msg.Text, msg.Data, msg.Revision, msg.DeleteTimeMS != 0, msg.ReplyTo, msg.Mentions, msg.MentionsEveryone, msg.Silent, msg.StreamState, msg.Choices)
 			slices.SortFunc(msg.Reactions, func(a, b *Reaction) int { return strings.Compare(a.Key, b.Key) })
 			for _, r := range msg.Reactions {
 				line += fmt.Sprint(" ", r.Key, r.Count, slices.Contains(msg.OwnReactions, r.Key))

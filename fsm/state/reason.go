@@ -36,6 +36,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_QUOTA_EXCEEDED:        chaterr.ErrQuotaExceeded,
 	fsmpb.Reason_REASON_NO_SUCH_FILE:          chaterr.ErrNoSuchFile,
 	fsmpb.Reason_REASON_FILE_TOO_LARGE:        chaterr.ErrFileTooLarge,
+	fsmpb.Reason_REASON_STREAM_ENDED:          chaterr.ErrStreamEnded,
 
 	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
 		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
@@ -50,6 +51,16 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES: fmt.Errorf(
 		"%w: the account has %d unused uploads; send them, or wait a day until they expire",
 		chaterr.ErrLimit, MaxUnusedFiles),
+	fsmpb.Reason_REASON_STREAM_OPEN: fmt.Errorf(
+		"%w: the message is still being streamed; finish or stop it before an edit", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_WRONG_OFFSET: fmt.Errorf(
+		"%w: the offset is after the end of the message, or the message has another text there; "+
+			"read the message, and append at the size of its text in bytes", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_TEXT_TOO_LONG: fmt.Errorf(
+		"%w: the message would have more than %d bytes; finish it, and continue in a new message",
+		chaterr.ErrInvalid, MaxText),
+	fsmpb.Reason_REASON_TOO_MANY_STREAMS: fmt.Errorf(
+		"%w: the sender has %d open messages; finish one of them first", chaterr.ErrLimit, MaxOpenStreams),
 }
 
 // Err returns the error for a result. It returns nil if the command was carried

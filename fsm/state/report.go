@@ -46,7 +46,7 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 		}
 		if seq == c.Seq {
 			copied.Text, copied.Attachments, copied.Data = original.Text, original.Attachments, original.Data
-			copied.Type = original.Type
+			copied.Type, copied.Choices = original.Type, original.Choices
 		}
 		rec.Copies = append(rec.Copies, &fsmpb.Report_Copy{Seq: seq, Message: copied})
 	}

@@ -1,7 +1,8 @@
-// Package maintenance does the periodic work of a node, in five services:
+// Package maintenance does the periodic work of a node, in six services:
 //
 //   - [Cleanup] removes expired messages, deleted rooms and erased accounts.
 //   - [Files] deletes the bytes of files that nothing refers to any more.
+//   - [Streams] interrupts streamed messages whose writers are silent.
 //   - [Comparison] checks that all nodes have the same state.
 //   - [Disk] watches the free disk space and the files of the data directory.
 //   - [Purge] removes deleted text from these files.
@@ -59,11 +60,12 @@ type Options struct {
 	ComparisonInterval time.Duration
 }
 
-// Services are the five services of one node. They are safe for concurrent
+// Services are the six services of one node. They are safe for concurrent
 // use. Their goroutines are the Run methods of the services.
 type Services struct {
 	Cleanup    *Cleanup
 	Files      *Files
+	Streams    *Streams
 	Comparison *Comparison
 	Disk       *Disk
 	Purge      *Purge
@@ -88,6 +90,7 @@ func New(o Options) *Services {
 		Purge: &Purge{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log},
 	}
 	s.Files = &Files{cleanup: s.Cleanup, bucket: o.Bucket, backupWindow: o.BackupWindow}
+	s.Streams = &Streams{cleanup: s.Cleanup}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -102,6 +105,7 @@ func (s *Services) Start() {
 	}
 	s.goroutines.Go(func() { s.Cleanup.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Files.Run(s.ctx) })
+	s.goroutines.Go(func() { s.Streams.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Comparison.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Disk.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Purge.Run(s.ctx) })

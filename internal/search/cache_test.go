@@ -36,6 +36,17 @@ func TestCache_SkipsBlocks(t *testing.T) {
 	}
 }
 
+// TestCache_AppendedText: the filter of a block does not hide the words that a
+// streamed message gets later.
+func TestCache_AppendedText(t *testing.T) {
+	s, c := newTestState(t), NewCache(1<<20)
+	s.apply(state.Actor{}, &state.PostMessage{Message: &state.SendMessage{Target: state.ToRoom(s.lobby), Text: "pa", Stream: true}})
+	s.send(s.lobby, blockSize, "old")
+	s.expectResults(s.openView(), c, "parcel", 0)
+	s.apply(state.Actor{}, &state.AppendPost{Append: &state.AppendMessage{Room: s.lobby, Seq: 1, Offset: 2, Text: "rcel"}})
+	s.expectResults(s.openView(), c, "parcel", 1)
+}
+
 // TestCache_InterruptedSearch interrupts a search at each of its reads: by its
 // cancellation, or by an edit and another search. Afterwards, the old and the
 // new view both have exact results.

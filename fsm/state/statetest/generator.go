@@ -45,6 +45,8 @@ type Generator struct {
 	index           uint64 // of the last entry with a command that succeeded
 	timeMS          int64  // of that entry
 	files           []file // in the order of their reservation
+	streams         []stream
+	bot             session // of the last token
 }
 
 type session struct{ account, id uint64 }
@@ -90,6 +92,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	}
 	if g.IntN(40) == 0 {
 		return 0, 0, g.fileCleanupPayload()
+	}
+	if g.IntN(15) == 0 {
+		return g.streamCommand()
 	}
 	if g.IntN(12) == 0 {
 		s := session{} // the host program
@@ -359,7 +364,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 		return &fsmpb.UpdateRoom{Room: room, Name: &name, Skeleton: skeleton, Rules: &fsmpb.Rules{
 			Send: fsmpb.Role(4 + g.IntN(4)), Invite: fsmpb.Role(g.IntN(8)),
 		}}
-	case 53:
+	case 53, 81:
 		if g.IntN(4) > 0 {
 			return &fsmpb.DeleteRoom{Room: room}
 		}
@@ -431,6 +436,7 @@ func (g *Generator) Learn(commands []*fsmpb.Command, results []*fsmpb.Result) {
 func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 	g.index, g.timeMS, g.lastID = r.Index, r.TimeMs, max(g.lastID, r.Account, r.Session, r.Room)
 	g.learnFile(c, r)
+	g.learnStream(c, r)
 	switch c.Kind {
 	case fsmpb.Kind_KIND_REPORT_MESSAGE: // its result does not have the ID
 		g.lastID++
