@@ -24,6 +24,7 @@ import { canShare, SharedStream, subscribeShared, type Subscribe } from "./share
 import { maxPresenceUsers, SignalRequest } from "./signals.ts";
 import { subscribe, type SubscriptionOptions } from "./subscription.ts";
 import { FailoverTransport } from "./transport.ts";
+import { MessageWriter, type StreamDraft, type StreamTarget } from "./writer.ts";
 
 /** Options configures a {@link Client}. */
 export interface Options {
@@ -257,6 +258,16 @@ export class Client {
       if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
       this.#session.end();
     }
+  }
+
+  /**
+   * stream returns a writer for a message that readers see while it grows, such
+   * as the answer of a language model. Only bots may stream. The draft has the
+   * other fields of the message, and its text is the beginning. Nothing is sent
+   * before the first write.
+   */
+  stream(target: StreamTarget, draft: StreamDraft = {}): MessageWriter {
+    return new MessageWriter(this.messages, target, draft);
   }
 
   /**

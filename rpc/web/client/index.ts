@@ -24,7 +24,9 @@ export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./noti
 export type { Draft, DraftMentions } from "./outbox.ts";
 export type { TokenFunction } from "./renewal.ts";
 export { toKey, toRoom, toThread, toUser } from "./target.ts";
+export { cleanText } from "./text.ts";
 export { isStoredFile, type TransferOptions } from "./transfer.ts";
+export type { MessageWriter, StreamDraft } from "./writer.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 export {
@@ -39,13 +41,14 @@ export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/
 export type {
   Event,
   MemberChanged,
+  MessageAppended,
   MessageChanged,
   MessagesHidden,
   MarkerMoved,
   RoomChanged,
 } from "./gen/chat/v1/event_pb.ts";
 export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
-export { MessageFilter, Order } from "./gen/chat/v1/message_pb.ts";
+export { MessageFilter, Order, StreamState } from "./gen/chat/v1/message_pb.ts";
 export type { Highlights, TextRange } from "./gen/chat/v1/message_pb.ts";
 export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";
 export { MemberRole, NotificationLevel, RoomKind } from "./gen/chat/v1/room_pb.ts";

@@ -4,20 +4,20 @@ import { getMessages, listMessages, listThreads } from "./calls.ts";
 import type { Client, Subscription } from "./client.ts";
 import { reason } from "./errors.ts";
 import type { Account, Presence } from "./gen/chat/v1/account_pb.ts";
-import type { Event, Signal } from "./gen/chat/v1/event_pb.ts";
-import type { Message } from "./gen/chat/v1/message_pb.ts";
+import type { Event, MessageAppended, Signal } from "./gen/chat/v1/event_pb.ts";
+import { StreamState, type Message } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "./gen/chat/v1/room_pb.ts";
 import {
   awaitsMessages,
   canRead,
   hasEvents,
   hasSameAccess,
-  insertMessages,
   mayChangeCounts,
   parseThreadKey,
   quotedSeqs,
   roomKey,
   threadKey,
+  withAppended,
   withMarker,
   withMessage,
   withPartlyRead,
@@ -49,6 +49,9 @@ const markerDelay = 1000;
 
 /** The milliseconds between two reads of a thread that nothing reports on. */
 const pollInterval = 5000;
+
+/** The milliseconds between two reads of a growing message without events. */
+const openPollInterval = 1000;
 
 /** MirrorOptions configures a {@link Mirror}. */
 export interface MirrorOptions {
@@ -296,6 +299,7 @@ export class Mirror {
    * reactions in the thread appear only then, or after {@link refresh}. If
    * its root has expired or is hidden, the mirror reads it every 5 seconds. An
    * archived room has no events either, until a new message makes it active.
+   * In both, the mirror reads a message that is being streamed once a second.
    */
   watch(key: string): () => void {
     key = this.#store.toKey(key);
@@ -314,6 +318,12 @@ export class Mirror {
       setTimeout(poll, pollInterval);
     };
     if (roomId !== key) setTimeout(poll, pollInterval);
+    const pollOpen = async () => {
+      if (!isWatching || this.#closed.signal.aborted) return;
+      await this.#reloadOpen(key);
+      setTimeout(pollOpen, openPollInterval);
+    };
+    setTimeout(pollOpen, openPollInterval);
     return () => {
       if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
       isWatching = false;
@@ -542,6 +552,8 @@ export class Mirror {
         return this.#addMessage(kind.value);
       case "messageChanged":
         return this.#replaceMessage(kind.value.message!, kind.value.userReactions);
+      case "messageAppended":
+        return this.#appendText(kind.value);
       case "messagesHidden": {
         const { roomId, seqs } = kind.value;
         const r = this.get(roomId);
@@ -665,15 +677,26 @@ export class Mirror {
     // A moderator may have removed a reaction of this user.
     const kept = (old ?? thread?.root)?.ownReactions.filter((key) => m.reactions.some((r) => r.key === key)) ?? [];
     m = { ...m, ownReactions: reactions?.user === this.user ? reactions.keys : kept };
-    if (old) this.#store.update(r.key, { messages: insertMessages(r.messages, [m]) });
-    else if (r.quoted.has(m.seq)) this.#store.update(r.key, { quoted: new Map(r.quoted).set(m.seq, m) });
-    if (r.last?.seq === m.seq) this.#store.update(r.key, { last: m });
-    if (thread?.root) this.#store.update(thread.key, { root: m });
+    this.#store.changeMessage(m, () => m);
     if (thread && m.threadId) {
       this.#store.setThreadId(thread.key, m.threadId);
       this.refresh(thread.key);
     }
     if (mayChangeCounts(r.room, m, this.user, reactions?.user)) this.#reload(r.key);
+  }
+
+  /**
+   * #appendText adds text to a message that is being streamed. A copy that was
+   * read after the event has the text already, or has even ended.
+   */
+  #appendText(appended: MessageAppended) {
+    let hasGap = false;
+    this.#store.changeMessage(appended, (m) => {
+      const longer = m.streamState === StreamState.OPEN ? withAppended(m, appended) : m;
+      hasGap ||= !longer;
+      return longer ?? m;
+    });
+    if (hasGap) return this.#reloadSome(appended.roomId, [appended.seq]);
   }
 
   #moveReadMarker(key: string, user: string, seq: bigint) {
@@ -840,6 +863,20 @@ export class Mirror {
       outgoing: this.#outbox.get(key),
     });
     await this.#loadQuoted(key);
+  }
+
+  /** #reloadOpen reads the growing messages of a room that has no events. */
+  async #reloadOpen(key: string) {
+    const r = this.get(key);
+    if (!r || hasEvents(r.room)) return;
+    const seqs = r.messages.filter((m) => m.streamState === StreamState.OPEN).map((m) => m.seq);
+    if (seqs.length) await this.#exclusive(() => this.#reloadSome(r.room.id, seqs)).then(() => this.#notify());
+  }
+
+  /** #reloadSome reads some messages of a room again. */
+  async #reloadSome(roomId: string, seqs: bigint[]) {
+    const found = await this.#repeatOptional(() => getMessages(this.#client, roomId, seqs));
+    for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
   }
 
   /** #move replaces the window of a room by the result of read, if it has one. */

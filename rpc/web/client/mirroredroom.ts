@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
+import type { MessageAppended } from "./gen/chat/v1/event_pb.ts";
 import type { Message, SendRequest, Target } from "./gen/chat/v1/message_pb.ts";
 import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/chat/v1/room_pb.ts";
 import { toRoom, toThread } from "./target.ts";
+import { byteLength, cutAfter } from "./text.ts";
 
 /** The number at which a node stops the counts of a room. */
 export const maxUnread = 100n;
@@ -245,6 +247,15 @@ export function withPartlyRead(r: MirroredRoom, seq: bigint, user: string): Room
 export function insertMessages(messages: readonly Message[], added: readonly Message[]): readonly Message[] {
   const all = new Map([...messages, ...added].map((m) => [m.seq, m]));
   return [...all.values()].sort((a, b) => (a.seq < b.seq ? -1 : 1));
+}
+
+/**
+ * withAppended returns a message with the part of an appended text that it
+ * lacks. It returns undefined if text is missing before the offset.
+ */
+export function withAppended(m: Message, { offset, text }: MessageAppended): Message | undefined {
+  const known = byteLength(m.text) - offset;
+  return known < 0 ? undefined : { ...m, text: m.text + cutAfter(text, known)[1] };
 }
 
 /** quotedSeqs returns the numbers of the other messages that some quote. */

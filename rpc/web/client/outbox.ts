@@ -18,7 +18,7 @@ import { repeat } from "./repeat.ts";
  */
 export type Draft = Omit<
   MessageInitShape<typeof SendRequestSchema>,
-  "operationId" | "target" | "$typeName" | "$unknown"
+  "operationId" | "target" | "stream" | "$typeName" | "$unknown"
 >;
 
 /** DraftMentions has the fields of a Draft that say whom it mentions. */

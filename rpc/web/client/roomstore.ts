@@ -1,3 +1,4 @@
+import type { Message } from "./gen/chat/v1/message_pb.ts";
 import type { Room } from "./gen/chat/v1/room_pb.ts";
 import {
   compareRooms,
@@ -9,6 +10,7 @@ import {
   keepQuoted,
   parseThreadKey,
   roomKey,
+  threadKey,
   withPendingMarker,
   type MirroredRoom,
 } from "./mirroredroom.ts";
@@ -115,6 +117,23 @@ export class RoomStore {
     if (next.current) next.last = next.messages.at(-1);
     this.#rooms.set(r.key, next);
     this.#sorted = {};
+  }
+
+  /**
+   * changeMessage passes each copy of a message to change, and stores the
+   * result. A message can be in the window, the last one, quoted, and the root
+   * of a thread. The copies may have been read at different times.
+   */
+  changeMessage(id: { roomId: string; seq: bigint }, change: (m: Message) => Message) {
+    const { roomId, seq } = id;
+    const r = this.get(roomId);
+    const quoted = r?.quoted.get(seq);
+    const root = this.get(threadKey(id))?.root;
+    if (r?.messages.some((m) => m.seq === seq))
+      this.update(roomId, { messages: r.messages.map((m) => (m.seq === seq ? change(m) : m)) });
+    else if (quoted) this.update(roomId, { quoted: new Map(r!.quoted).set(seq, change(quoted)) });
+    if (r?.last?.seq === seq) this.update(roomId, { last: change(r.last) });
+    if (root) this.update(threadKey(id), { root: change(root) });
   }
 
   /** forgetQuoted hides the quoted messages that the user can no longer read. */

@@ -1,4 +1,4 @@
-import { timestampDate, type Message, type OutgoingMessage } from "chat-client";
+import { cleanText, timestampDate, type Message, type OutgoingMessage } from "chat-client";
 import { html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
 import { composerStyles } from "./composerstyles.ts";
@@ -13,7 +13,7 @@ import { t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "./person.ts";
 import { isDirect, maySend, parentRoom, title } from "./room.ts";
-import { cleanText, excess, pause, saveEdit, send, trim } from "./sending.ts";
+import { excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "./session.ts";
 import type { Suggestion, Suggestions } from "./suggestions.ts";
 import { renderUploads, toUploaded, Upload } from "./uploads.ts";

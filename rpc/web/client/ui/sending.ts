@@ -6,16 +6,6 @@ import { may, parentRoom } from "./room.ts";
 import { session } from "./session.ts";
 
 /**
- * cleanText removes the escape sequences of terminals and other control
- * characters, like CleanText of package internal/text. So the user sees the
- * text that the cluster will store.
- */
-export const cleanText = (text: string) =>
-  text
-    .replace(/\r\n|[\r\v\f\x85]/g, "\n")
-    .replace(/(?:\x1b\[|\x9b)[0-?]*[@-~]|\x1b\][^\0-\x1f]*(?:\x07|\x1b\\)|\x1b[()][0-~]|[^\P{Cc}\n\t]/gu, "");
-
-/**
  * trim keeps the spaces before the first of several lines, because they are the
  * indentation of code or of a list.
  */
