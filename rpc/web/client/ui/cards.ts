@@ -1,6 +1,7 @@
 import type { Message } from "chat-client";
 import { css, html, nothing, render } from "lit";
 import { guard } from "lit/directives/guard.js";
+import { isOpen } from "./answer.ts";
 import { ChatElement, define } from "./element.ts";
 import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
@@ -172,6 +173,8 @@ export class Content extends ChatElement {
       this.#card = renderer && new SlottedCard(renderer, this.host, () => this.requestUpdate());
     }
     this.#card?.update(this.message);
+    // The reader follows a growing text, and may still be reading at its end.
+    if (isOpen(this.message)) this.isUnfolded = true;
     if (this.isConnected && this.message && session.state === "open") this.#text = renderText(this.message);
   }
 
@@ -179,7 +182,7 @@ export class Content extends ChatElement {
     if (this.#card?.isShown) return html`<div class="card" part="card"><slot name=${this.#card.slot}></slot></div>`;
     if (!this.message?.text) return this.message?.type ? html`<em>${t("unknownCard")}</em>` : nothing;
     const beginning = !this.isUnfolded && this.#text?.beginning;
-    const isLong = this.isLong || this.#text?.beginning;
+    const isLong = !isOpen(this.message) && (this.isLong || this.#text?.beginning);
     const classes = `text${this.isUnfolded ? "" : " folded"}${isLong ? " long" : ""}`;
     return html`<div class=${classes} part="text" @focusin=${this.#reveal}
         >${guard([this.#text, beginning], () => beginning || this.#text?.whole())}</div>

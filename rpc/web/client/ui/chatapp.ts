@@ -145,7 +145,7 @@ export class ChatApp extends PublicElement {
     this.#unannounced = r ? undefined : m;
     const from = r && this.renderRoot.querySelector(".app");
     if (!from || [this.room, roomOf(this.room ?? "")].includes(r.key) || !notifies(r.room, m)) return;
-    void announce(from, m, title(parentRoom(r.key) ?? r.room));
+    announce(from, m, title(parentRoom(r.key) ?? r.room));
   };
 
   #open(place: Place, replace = false) {

@@ -49,6 +49,9 @@ export class Code extends ChatElement {
   declare private runs?: Run[];
   declare private isCopied: boolean;
 
+  /** The code that has been highlighted. A growing block keeps its colors. */
+  #colored = "";
+
   #visibility = new IntersectionObserver((entries) => entries.some((e) => e.isIntersecting) && this.#highlight());
 
   connectedCallback() {
@@ -63,21 +66,21 @@ export class Code extends ChatElement {
 
   protected willUpdate(changed: PropertyValues) {
     if (!changed.has("code") && !changed.has("label")) return;
-    this.runs = undefined;
+    if (changed.has("label") || !this.code.startsWith(this.#colored)) [this.runs, this.#colored] = [undefined, ""];
     this.#watch();
   }
 
   protected render() {
     const code = this.runs?.map(({ color, text }) => (color ? html`<span class=${color}>${text}</span>` : text));
     return html`${this.label ? html`<div class="label ellipsis">${this.label}</div>` : nothing}
-      <pre tabindex="0"><code>${code ?? this.code}</code></pre>
+      <pre tabindex="0"><code>${code}${this.code.slice(code ? this.#colored.length : 0)}</code></pre>
       ${iconButton(this.isCopied ? "check" : "copy", t(this.isCopied ? "codeCopied" : "copyCode"), () => this.#copy())}
       ${this.isCopied ? html`<span class="spoken" role="alert">${t("codeCopied")}</span>` : nothing}`;
   }
 
   #watch() {
     this.#visibility.disconnect();
-    if (this.label && !this.runs && this.isConnected) this.#visibility.observe(this);
+    if (this.label && (!this.runs || this.#colored !== this.code) && this.isConnected) this.#visibility.observe(this);
   }
 
   // Code is readable without colors. If their module does not arrive, the block
@@ -88,7 +91,7 @@ export class Code extends ChatElement {
     this.#visibility.disconnect();
     const { code, label } = this;
     const runs = await module.highlight(code, label.split(" ")[0]);
-    if (code === this.code && label === this.label) this.runs = runs;
+    if (this.code.startsWith(code) && label === this.label) [this.runs, this.#colored] = [runs, code];
   }
 
   async #copy() {

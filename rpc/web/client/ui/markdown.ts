@@ -1,7 +1,9 @@
 import { findMentions, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { ifDefined } from "lit/directives/if-defined.js";
+import { isOpen } from "./answer.ts";
 import "./code.ts";
+import { completeMarkdown } from "./growing.ts";
 import { icon } from "./icons.ts";
 import { locale, t } from "./locale.ts";
 import { displayName, hasID, shortName } from "./person.ts";
@@ -9,7 +11,7 @@ import { session } from "./session.ts";
 import { parse, shorten, textOf, type Part } from "./syntax.ts";
 
 /** Written is the part of a message or a draft that makes up its text. */
-export type Written = Pick<Message, "text"> & Partial<Pick<Message, "mentions" | "mentionsEveryone">>;
+export type Written = Pick<Message, "text"> & Partial<Pick<Message, "mentions" | "mentionsEveryone" | "streamState">>;
 
 interface Formatted {
   inputs: unknown[];
@@ -34,8 +36,8 @@ const maxFoldedElements = 200;
 /** renderText returns the same object while nothing has changed. */
 export function renderText(m: Written): Rendered {
   const f = format(m);
-  const draw = (parts?: Part[]) =>
-    parts && html`<div class=${isOnlyEmoji(m.text) ? "markdown large" : "markdown"}>${renderAll(parts)}</div>`;
+  const classes = !isOpen(m) && isOnlyEmoji(m.text) ? "markdown large" : "markdown";
+  const draw = (parts?: Part[]) => parts && html`<div class=${classes}>${renderAll(parts)}</div>`;
   return (f.rendered ??= { whole: () => draw(f.parts), beginning: draw(shorten(f.parts, maxFoldedElements)) });
 }
 
@@ -54,10 +56,11 @@ function format(m: Written): Formatted {
   const inputs = [m.text, locale.strings, ...members.flatMap((a) => [a.name, a.displayName, hasID(a.name)])];
   let f = formatted.get(m);
   if (f?.inputs.length !== inputs.length || f.inputs.some((input, i) => input !== inputs[i])) {
-    const ranges = members.length || m.mentionsEveryone ? findMentions(m.text, members, members).ranges : [];
+    const text = isOpen(m) ? completeMarkdown(m.text) : m.text;
+    const ranges = members.length || m.mentionsEveryone ? findMentions(text, members, members).ranges : [];
     // If several members have the same name, the first range counts.
     ranges.sort((a, b) => Number(b.name === session.user) - Number(a.name === session.user));
-    formatted.set(m, (f = { inputs, parts: parse(m.text, ranges.filter((r) => r.name || m.mentionsEveryone)) }));
+    formatted.set(m, (f = { inputs, parts: parse(text, ranges.filter((r) => r.name || m.mentionsEveryone)) }));
   }
   return f;
 }

@@ -2,6 +2,7 @@ import { threadKey, timestampDate, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
+import { describeProgress, isOpen, renderChoices, renderProgress } from "./answer.ts";
 import "./attachments.ts";
 import "./cards.ts";
 import { navigate } from "./element.ts";
@@ -11,6 +12,7 @@ import { icon } from "./icons.ts";
 import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "./locale.ts";
 import { plainText } from "./markdown.ts";
 import { nameText, presenceState, renderAvatar, renderName } from "./person.ts";
+import { maySend } from "./room.ts";
 import type { Row } from "./rows.ts";
 import { session } from "./session.ts";
 
@@ -91,8 +93,10 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
   const { mirror } = session;
   const { message: m, quoted } = row;
   const unreadReplies = (m.threadId && mirror.get(m.threadId)?.room.unread) || 0n;
+  const mayAnswer = (isOpen(m) || !!row.offersChoices) && maySend(row.isRoot ? m.roomId : key);
   const inputs = [
     m,
+    mayAnswer,
     row.isLate,
     (row.startsDay || m.threadReplies) && new Date().toDateString(),
     row.startsUnread,
@@ -122,6 +126,8 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
         row.startsGroup ? renderHead(row) : isActive ? renderTime(row.date) : nothing,
         m.replyTo && !m.deleteTime && !row.isRoot ? renderQuote(row, key) : nothing,
         renderBody(m),
+        renderProgress(m, mayAnswer),
+        mayAnswer && !isOpen(m) ? renderChoices(m, key) : nothing,
         renderMarks(m),
         m.reactions.length ? renderReactions(m) : nothing,
         m.threadReplies && !row.isRoot ? renderReplies(m, unreadReplies) : nothing,
@@ -134,7 +140,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
 /** summarize returns the content of a message as one short text. */
 export function summarize(m: Message): string {
   if (m.deleteTime) return t("messageDeleted");
-  return (plainText(m) || m.attachments.map(attachmentName).join(", ")).slice(0, 300);
+  return (plainText(m) || m.attachments.map(attachmentName).join(", ") || describeProgress(m)).slice(0, 300);
 }
 
 function renderDivider({ date, startsDay, startsUnread, isRoot }: Row) {
@@ -169,7 +175,7 @@ const renderQuote = ({ message, quoted }: Row, key: string) =>
 
 function renderBody(m: Message) {
   if (m.deleteTime) return html`<div class="body">${t("messageDeleted")}</div>`;
-  return html`<div class="body"><chat-content .message=${m}></chat-content>${
+  return html`<div class="body" aria-busy=${isOpen(m) || nothing}><chat-content .message=${m}></chat-content>${
     m.attachments.length ? html`<chat-attachments .attachments=${m.attachments}></chat-attachments>` : nothing
   }</div>`;
 }

@@ -21,6 +21,9 @@ export interface Row {
 
   /** The message to which this one replies, if the user can read it. */
   quoted?: Message;
+
+  /** Whether the message has choices, and nobody has answered it. */
+  offersChoices?: boolean;
   startsDay?: boolean;
   startsUnread?: boolean;
 
@@ -46,11 +49,17 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
     const { message: m, date } = row;
     const before: Row | undefined = rows[i - 1];
     if (m.replyTo && !row.isRoot) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
+    if (m.choices.length && !m.deleteTime && !row.isRoot && r.current)
+      row.offersChoices = !rows.slice(i + 1).some((later) => answers(later, m));
     row.startsDay = before?.date.toDateString() !== date.toDateString();
     row.startsGroup = row.startsDay || row.startsUnread || !continues(before, row);
   });
   return rows;
 }
+
+/** A user may also type an answer, which then quotes no message. */
+const answers = ({ message: later, outgoing }: Row, m: Message) =>
+  !later.system && later.sender !== m.sender && !outgoing?.error && (!later.replyTo || later.replyTo === m.seq);
 
 const continues = (a: Row, b: Row) =>
   !a.isRoot &&

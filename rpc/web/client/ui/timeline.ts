@@ -3,6 +3,7 @@ import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { actionStyles, composerOf } from "./actions.ts";
 import { announce } from "./announcer.ts";
+import { answerStyles, isOpen } from "./answer.ts";
 import { Backlog } from "./backlog.ts";
 import { showError } from "./dialog.ts";
 import { ChatElement, define, isComposing } from "./element.ts";
@@ -77,7 +78,7 @@ export class Timeline extends ChatElement {
   static properties = { key: {} };
   declare key: string;
 
-  static styles = [styles, messageStyles, actionStyles];
+  static styles = [styles, messageStyles, actionStyles, answerStyles];
 
   #scroller!: Scroller;
   #sight = new Sight(this);
@@ -220,12 +221,14 @@ export class Timeline extends ChatElement {
   /** #announceNews tells a screen reader of messages that have just arrived. */
   #announceNews({ room, messages, last, complete }: MirroredRoom) {
     if (!complete && !last) return;
+    // A reader who arrives during an answer hears it, too.
+    if (this.#announced === undefined && isOpen(last)) announce(this, last!);
     const known = (this.#announced ??= last?.seq ?? 0n);
     if (!last || last.seq <= known) return;
     this.#announced = last.seq;
     // Imported messages are read from the start.
     const read = isFollowed(room) ? room.readSeq : 0n;
-    for (const m of new Set([...messages, last])) if (m.seq > known && m.seq > read) void announce(this, m);
+    for (const m of new Set([...messages, last])) if (m.seq > known && m.seq > read) announce(this, m);
   }
 
   protected render() {

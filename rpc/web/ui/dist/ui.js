@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-JCOJJGNN.js";
-export * from "./ui/index-3FWDGENI.js";
+import "./ui/chunk-ZKTVDBCM.js";
+export * from "./ui/index-MDCQ3AFA.js";

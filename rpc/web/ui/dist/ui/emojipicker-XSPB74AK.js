@@ -1,4 +1,4 @@
-import{Z as v,c as k,d as c,e as l,g as d,ha as x,k as r,la as j,ma as z,na as h}from"./chunk-JCOJJGNN.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{X as v,ba as x,c as k,d as c,e as l,fa as j,ga as z,ha as h,i as d,m as r}from"./chunk-ZKTVDBCM.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
