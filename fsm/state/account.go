@@ -201,6 +201,7 @@ type Account struct {
 	Kind            AccountKind
 	Operator        bool
 	Disabled        bool
+	HostBot         bool // a bot that the host program has made, and no operator
 
 	// These fields are true if the field belongs to the host program.
 	DisplayNameFromHost, AvatarFromHost bool
@@ -220,7 +221,7 @@ func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
 		p.DisplayName, p.AvatarUri, p.Data,
 		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
-		p.DisplayNameFromHost, p.AvatarFromHost, hostSessionOf(id, a),
+		a.HostBot, p.DisplayNameFromHost, p.AvatarFromHost, hostSessionOf(id, a),
 	}
 }
 

@@ -39,6 +39,19 @@ type Sink struct {
 	Name    string
 	MaxLag  time.Duration
 	Deliver func(context.Context, []state.SinkEvent) error
+	Queue   Queue // nil if events are processed when Deliver returns
+}
+
+// Queue belongs to a sink whose Deliver only begins the work on its events.
+type Queue interface {
+	// Begin discards all work, because the delivery begins again at the stored
+	// position. It is called in each term in which the node leads.
+	Begin(ctx context.Context, term uint64) error
+	// Active returns false if the queue needs another call of Begin.
+	Active() bool
+	// Finished returns the position, at most delivered, up to which the work on
+	// all events is finished.
+	Finished(delivered state.Position) state.Position
 }
 
 // Replica has the methods of replica.Replica that a [Runner] uses.

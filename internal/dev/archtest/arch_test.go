@@ -30,7 +30,7 @@ var allowedImports = map[string][]string{
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
-		"fsm/bucket", "internal/bucketowner", "internal/backup",
+		"fsm/bucket", "internal/bucketowner", "internal/backup", "internal/bot",
 	},
 	"rpc":                  {"rpc/chatpb", "rpc/adminpb", "fsm/state", "internal/fanout", "internal/search", "internal/text", "internal/text/caseless", "internal/signals", "internal/node", "internal/auth", "internal/guard", "internal/limit", "internal/grpcerr", "internal/cursor", "internal/transport", "internal/mediatype"},
 	"rpc/chatpb":           {},
@@ -58,6 +58,7 @@ var allowedImports = map[string][]string{
 	"internal/fanout":      {"fsm/state"},
 	"internal/search":      {"fsm/state", "internal/text"},
 	"internal/signals":     {"internal/fanout", "internal/node"},
+	"internal/bot":         {"fsm/state", "internal/sink", "rpc", "rpc/client"},
 	"internal/sink":        {"fsm/state", "internal/node"},
 	"internal/metrics":     {"internal/node"},
 	"internal/operator": {

@@ -1,0 +1,262 @@
+package bot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/state"
+	"example.com/chat/rpc/client"
+)
+
+const (
+	// maxRunning is the number of conversations that a bot answers at a time,
+	// and maxWaiting the number at which the bot stops reading events.
+	maxRunning, maxWaiting = 256, 20_000
+
+	// One user can create any number of threads. So a room and its threads have
+	// only a share of maxRunning and maxWaiting.
+	maxRunningInRoom, maxWaitingInRoom = 16, 1000
+
+	// maxCalls limits the calls of a bot that have not returned, which includes
+	// those that ignore the end of their context.
+	maxCalls = 4096
+
+	// leaderInterval is the time between two checks whether the node leads.
+	leaderInterval = 100 * time.Millisecond
+)
+
+// term is the work of a bot during one term in which this node leads. After the
+// end of the term, its conversations stay unfinished, and so hold the position
+// of the sink for the next leader.
+type term struct {
+	*worker
+	number  uint64
+	account state.Account
+	client  *client.Client
+	ctx     context.Context
+	cancel  context.CancelFunc
+
+	mu            sync.Mutex               // guards the fields below, and what they point to
+	conversations map[uint64]*conversation // unfinished ones, by ID
+	loads         map[uint64]*load         // of their rooms, by ID
+	ready         []*conversation          // those that wait for their turn
+	running       int
+}
+
+// conversation is a room or thread with unfinished work. Its questions are read
+// from the state when their turn comes, so that any number needs no memory.
+type conversation struct {
+	id, room uint64 // they differ for a thread
+	work
+	finished state.Position // all events of the conversation up to here
+
+	// stop cancels the current call, or is nil. The answer of that call follows
+	// the message stopAfter.
+	stop      context.CancelCauseFunc
+	stopAfter uint64
+}
+
+// work is what a conversation has left to do.
+type work struct {
+	invitation state.Position // zero if there is none to accept
+	next, last uint64         // range of messages; empty if next is 0 or above last
+}
+
+func (w work) hasMessages() bool { return w.next != 0 && w.next <= w.last }
+
+// load counts the conversations of a room, which include its threads.
+type load struct{ unfinished, running int }
+
+// watch ends the term when the node no longer leads.
+func (t *term) watch() {
+	for t.checkLeading() == nil {
+		t.mu.Lock()
+		t.startReady() // in case maxCalls has kept them waiting
+		t.mu.Unlock()
+		select {
+		case <-time.After(leaderInterval):
+		case <-t.ctx.Done():
+		}
+	}
+	_ = t.client.Close() // its connection is a pipe in memory
+}
+
+// checkLeading returns an error if the term has ended.
+func (t *term) checkLeading() error {
+	if r := t.runner.options.Replica; !r.Leading() || r.Term() != t.number {
+		t.cancel()
+	}
+	return t.ctx.Err()
+}
+
+// add notes the work that events bring, and starts it.
+func (t *term) add(events []state.SinkEvent) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.calls.Load() >= maxCalls {
+		return fmt.Errorf("%d calls of the bot have not returned; end them with their context", maxCalls)
+	} else if len(t.conversations) >= maxWaiting {
+		return fmt.Errorf("the bot is too slow: %d rooms wait for it", len(t.conversations))
+	}
+	defer t.startReady()
+	// The view must be newer than each accepted invitation whose conversation
+	// is gone, so it is taken under the lock.
+	return t.withView(func(v *state.View) error {
+		if self, _, err := v.Account(t.account.ID); !self.HostBot {
+			t.cancel() // Begin restores the account
+			return cmp.Or(err, errors.New("the account of the bot was deleted or changed"))
+		}
+		for i := range events {
+			t.addEvent(v, &events[i])
+		}
+		return nil
+	})
+}
+
+func (t *term) addEvent(v *state.View, e *state.SinkEvent) {
+	c := t.conversations[e.Room]
+	switch object := e.Object.(type) {
+	case state.Member:
+		if object.Account == t.account.ID && object.Role == state.RoleInvited {
+			if c = t.ensureConversation(e); c != nil {
+				c.invitation = e.Position
+			}
+		}
+	case state.Message:
+		if object.Sender == t.account.Name {
+			c.stopIfEnded(&object)
+			return
+		}
+		// In a conversation with work, the bot may be about to join.
+		canRead, _ := v.CanRead(t.account.ID, &e.Event) // withView returns the error
+		if !canRead && c == nil || !t.isQuestion(v, &object) {
+			return
+		}
+		if c = t.ensureConversation(e); c != nil {
+			c.next, c.last = cmp.Or(c.next, object.Seq), max(c.last, object.Seq)
+		}
+	}
+	if e.Kind == state.EventsSkipped {
+		t.warn("a bot has skipped messages", zap.Time("since", time.UnixMilli(e.TimeMS)))
+	}
+}
+
+// stopIfEnded cancels the current call if m is its answer, and somebody else
+// has ended m. So a function learns of that even while it writes nothing. c may
+// be nil.
+func (c *conversation) stopIfEnded(m *state.Message) {
+	switch {
+	case c == nil || c.stop == nil || m.Seq <= c.stopAfter:
+	case m.StreamState == state.StreamStopped:
+		c.stop(client.ErrStreamEnded)
+	case m.StreamState == state.StreamInterrupted:
+		c.stop(errInterrupted)
+	}
+}
+
+// ensureConversation returns the conversation of an event, or nil if its room
+// has too many.
+func (t *term) ensureConversation(e *state.SinkEvent) *conversation {
+	if c := t.conversations[e.Room]; c != nil {
+		return c
+	}
+	c := &conversation{id: e.Room, room: cmp.Or(e.CurrentRoom.Parent, e.Room)}
+	c.finished, _ = e.Before()
+	l := cmp.Or(t.loads[c.room], &load{})
+	if l.unfinished >= maxWaitingInRoom && c.id != c.room {
+		t.warn("a bot has skipped a message, because too many threads of its room wait", zap.Uint64("room", c.room))
+		return nil
+	}
+	l.unfinished++
+	t.conversations[c.id], t.loads[c.room], t.ready = c, l, append(t.ready, c)
+	return c
+}
+
+// startReady starts the conversations whose turn has come. The caller holds mu.
+func (t *term) startReady() {
+	if t.ctx.Err() != nil || t.runner.draining.Load() || t.calls.Load() >= maxCalls || t.running == maxRunning {
+		return
+	}
+	t.ready = slices.DeleteFunc(t.ready, func(c *conversation) bool {
+		if t.running == maxRunning || t.loads[c.room].running == maxRunningInRoom {
+			return false
+		}
+		t.running++
+		t.loads[c.room].running++
+		w := c.work
+		t.runner.goroutines.Go(func() { t.serve(c, w) })
+		return true
+	})
+}
+
+// serve takes one step of the work w of a conversation. Then the conversation
+// waits behind the others, so that a busy room cannot keep its place.
+func (t *term) serve(c *conversation, w work) {
+	var finished state.Position
+	var err error
+	accepts := w.invitation != state.Position{}
+	if accepts {
+		t.accept(c.id)
+	} else if finished, err = t.handle(c, w.next); err != nil && t.checkLeading() == nil {
+		t.warn("a bot begins again at its stored position", zap.Error(err))
+		t.cancel()
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l := t.loads[c.room]
+	t.running--
+	l.running--
+	if t.checkLeading() != nil {
+		return
+	}
+	if !accepts {
+		c.next++
+	} else if c.invitation == w.invitation {
+		c.invitation = state.Position{}
+	}
+	if finished.After(c.finished) && c.invitation == (state.Position{}) {
+		c.finished = finished
+	}
+	if c.hasMessages() || c.invitation != (state.Position{}) {
+		t.ready = append(t.ready, c)
+	} else {
+		delete(t.conversations, c.id)
+		if l.unfinished--; l.unfinished == 0 {
+			delete(t.loads, c.room)
+		}
+	}
+	t.startReady()
+}
+
+// finished returns the position before the oldest unfinished event.
+func (t *term) finished(delivered state.Position) state.Position {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.conversations {
+		if delivered.After(c.finished) {
+			delivered = c.finished
+		}
+	}
+	return delivered
+}
+
+func (t *term) isBusy() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.running > 0
+}
+
+// setStop sets the function that cancels the current call in a conversation.
+func (t *term) setStop(c *conversation, stop context.CancelCauseFunc, after uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.stop, c.stopAfter = stop, after
+}
