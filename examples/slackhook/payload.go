@@ -58,7 +58,7 @@ func convertAttachment(a object) string {
 		bold(link(a.plain("title"), a.string("title_link"))),
 		a.markdown("text"),
 		convertBlocks(a),
-		a.joinList("fields", "\n", func(f object) string { return join(": ", bold(f.plain("title")), f.markdown("value")) }),
+		a.joinList("fields", "\n", convertField),
 	)
 	content = join("\n",
 		link(a.plain("author_name"), a.string("author_link")),
@@ -76,6 +76,8 @@ func convertAttachment(a object) string {
 	}
 	return join("\n", a.markdown("pretext"), content)
 }
+
+func convertField(f object) string { return join(": ", bold(f.plain("title")), f.markdown("value")) }
 
 func convertBlocks(parent object) string {
 	return parent.joinList("blocks", "\n\n", func(b object) string { return convertBlock(b, 0) })
