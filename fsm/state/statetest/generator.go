@@ -93,7 +93,7 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	if g.IntN(40) == 0 {
 		return 0, 0, g.fileCleanupPayload()
 	}
-	if g.IntN(15) == 0 {
+	if g.IntN(15) == 0 && len(g.sessions) > 0 {
 		return g.streamCommand()
 	}
 	if g.IntN(12) == 0 {
