@@ -303,7 +303,7 @@ func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state
 		record.Intent = state.Intent(c)
 		c = record
 	}
-	setLimits(ctx, c)
+	s.setLimits(ctx, c)
 	return c, nil
 }
 

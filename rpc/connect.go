@@ -275,7 +275,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		commands, numbers = append(commands, command), append(numbers, c.lastNumber)
 	}
 	if len(commands) > 0 {
-		setLimits(c.ctx, commands...)
+		c.setLimits(c.ctx, commands...)
 		c.options.Replica.Submit(c.ctx, commands, func(i int, r *state.Result, err error) {
 			c.addOutcome(numbers[i], r, err)
 		})

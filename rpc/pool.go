@@ -54,11 +54,21 @@ func turnKey(ctx context.Context) uint64 {
 }
 
 // setLimits writes into commands which limits apply to their caller. The host
-// program is exempt from the limits of accounts.
-func setLimits(ctx context.Context, commands ...*state.Command) {
+// program is exempt from the limits of accounts. All customers of a bot share
+// its account, so the rates of a bot count for each room.
+func (s *Service) setLimits(ctx context.Context, commands ...*state.Command) {
 	_, local := localUser(ctx)
-	pool := rateKey(ctx).Pool
+	caller, isBot := rateKey(ctx), false
+	if !local && caller.Account != 0 {
+		// Without a state, the proposal fails too.
+		_ = s.withView(func(v *state.View) error {
+			isBot = v.IsBot(caller.Account)
+			return nil
+		})
+	}
 	for _, c := range commands {
-		c.Exempt, c.Pool = local, pool
+		if c.Exempt, c.Pool = local, caller.Pool; isBot {
+			c.RateRoom = state.RateRoom(c)
+		}
 	}
 }

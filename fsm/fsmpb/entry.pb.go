@@ -854,7 +854,10 @@ type Command struct {
 	// quota of the cluster then do not apply, and messages can have a type.
 	Exempt bool `protobuf:"varint,7,opt,name=exempt,proto3" json:"exempt,omitempty"`
 	// Pool whose rates and turn the caller shares, or 0. The state ignores it.
-	Pool          uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
+	Pool uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
+	// If the caller is a bot: the room for whose rates the command counts, or 0.
+	// The state ignores it.
+	RateRoom      uint64 `protobuf:"varint,9,opt,name=rate_room,json=rateRoom,proto3" json:"rate_room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -941,6 +944,13 @@ func (x *Command) GetExempt() bool {
 func (x *Command) GetPool() uint64 {
 	if x != nil {
 		return x.Pool
+	}
+	return 0
+}
+
+func (x *Command) GetRateRoom() uint64 {
+	if x != nil {
+		return x.RateRoom
 	}
 	return 0
 }
@@ -6591,7 +6601,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x120\n" +
-	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\xe5\x01\n" +
+	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\x82\x02\n" +
 	"\aCommand\x12%\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12!\n" +
 	"\foperation_id\x18\x02 \x01(\fR\voperationId\x12\x18\n" +
@@ -6600,7 +6610,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\apayload\x18\x05 \x01(\fR\apayload\x12\x16\n" +
 	"\x06intent\x18\x06 \x01(\fR\x06intent\x12\x16\n" +
 	"\x06exempt\x18\a \x01(\bR\x06exempt\x12\x12\n" +
-	"\x04pool\x18\b \x01(\x04R\x04pool\"\xaf\a\n" +
+	"\x04pool\x18\b \x01(\x04R\x04pool\x12\x1b\n" +
+	"\trate_room\x18\t \x01(\x04R\brateRoom\"\xaf\a\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\n" +

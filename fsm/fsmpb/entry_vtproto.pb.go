@@ -104,6 +104,11 @@ func (m *Command) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RateRoom != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RateRoom))
+		i--
+		dAtA[i] = 0x48
+	}
 	if m.Pool != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Pool))
 		i--
@@ -652,6 +657,9 @@ func (m *Command) SizeVT() (n int) {
 	if m.Pool != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Pool))
 	}
+	if m.RateRoom != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RateRoom))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1173,6 +1181,25 @@ func (m *Command) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Pool |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RateRoom", wireType)
+			}
+			m.RateRoom = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RateRoom |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

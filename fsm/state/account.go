@@ -253,6 +253,10 @@ func (v *View) AccountName(id uint64) (name string, ok bool, err error) {
 	return rec.GetName(), rec != nil, v.err
 }
 
+// IsBot reports whether an account is a bot. It returns false after an error of
+// the view.
+func (v *View) IsBot(account uint64) bool { return v.account(account).GetKind() == Bot }
+
 // DisplayName returns the display name of an account. It is empty if the
 // account has none, and after an error of the view.
 func (v *View) DisplayName(account uint64) string { return v.profile(account).DisplayName }

@@ -152,7 +152,7 @@ func (l *Limiter) checkRates(p *Proposal) error {
 			return err
 		}
 	} else if c.Account != 0 { // package rpc limits logins and registrations by address
-		if err := l.changes.Take(callerByKind(c), 1+p.extraWork+len(c.Payload)/bytesPerChange); err != nil {
+		if err := l.changes.Take(callerByKindAndRoom(c), 1+p.extraWork+len(c.Payload)/bytesPerChange); err != nil {
 			return err
 		}
 	}
@@ -165,7 +165,19 @@ func (l *Limiter) checkRates(p *Proposal) error {
 	return nil
 }
 
-func caller(c *state.Command) limit.Caller { return limit.Caller{Account: c.Account, Pool: c.Pool} }
+// caller returns the key for the rates of messages, which count for each room
+// if the account is a bot.
+func caller(c *state.Command) limit.Caller {
+	return limit.Caller{Account: c.Account, Pool: c.Pool, Room: c.RateRoom}
+}
+
+// callerByKindAndRoom returns the key for the rate of changes. The slow rate
+// protects the disks, and so does not count for each room.
+func callerByKindAndRoom(c *state.Command) limit.Caller {
+	key := callerByKind(c)
+	key.Room = c.RateRoom
+	return key
+}
 
 // callerByKind gives each kind of command its own rate, so that no other
 // command can keep an account from logging out, blocking or deleting.
@@ -193,7 +205,7 @@ func (l *Limiter) CountResults(batch []*Proposal, results []*state.Result) {
 		case state.NotifiesOthers(c):
 			l.messageBytes.CountN(caller(c), n)
 		default:
-			l.changes.CountN(callerByKind(c), n/extraBytesPerChange)
+			l.changes.CountN(callerByKindAndRoom(c), n/extraBytesPerChange)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/limit"
 )
 
 func noView() (*state.View, error) { return nil, chaterr.ErrClosed }
@@ -136,6 +137,34 @@ func TestLimiter_Pool(t *testing.T) {
 			if c.Pool = 0; countAdmitted(a, c) != 50-want {
 				t.Errorf("account %d has paid for refused messages", c.Account)
 			}
+		}
+	})
+}
+
+// TestLimiter_Bot: a bot has its rate in each room, however it names the room.
+// A flood in one room leaves the others alone, and all rooms have a limit.
+func TestLimiter_Bot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewLimiter(Rates{MessagesPerSecond: 10}, noView)
+		flood := func(send *state.SendMessage) int {
+			c, _ := state.NewCommand(state.Actor{Account: 1}, nil, send)
+			c.RateRoom = state.RateRoom(c)
+			return countAdmitted(a, c)
+		}
+		total := 0
+		for _, send := range []*state.SendMessage{
+			{Target: state.ToRoom(1)}, {Target: state.ToUser("a")}, {Target: state.ToUser("b")}, {Target: state.ToKey("a")},
+		} {
+			if first, second := flood(send), flood(send); first != 50 || second != 0 {
+				t.Errorf("%v: %d and %d messages are admitted, want 50 and 0", send, first, second)
+			}
+			total += 50
+		}
+		for room := range uint64(1000) {
+			total += flood(&state.SendMessage{Target: state.ToRoom(2 + room)})
+		}
+		if want := 50 * limit.RoomFactor; total != want {
+			t.Errorf("%d messages are admitted in all rooms, want %d", total, want)
 		}
 	})
 }

@@ -296,7 +296,8 @@ type RateError struct {
 	// Limit names what the caller does too often, such as "failed_logins".
 	Limit string
 
-	// Scope names what the rate is counted for: "address" or "account".
+	// Scope names what the rate is counted for: "address", "account", or
+	// "room" for a bot.
 	Scope string
 
 	// Delay is the time after which a retry can succeed.

@@ -96,7 +96,8 @@ tags:
       Rates: By default, an account can send 250 messages at once and then 50 per
       second, with at most 256 KiB per second. Other changes that users see count
       as messages. An account can create 100 rooms per day, including direct rooms.
-      The host program can set other rates.
+      A bot has the rates of messages in each room, and 40 times these rates in all
+      rooms together. The host program can set other rates.
 
       Consistency: By default, a call reads the state of the answering node, which
       may lag behind the leader. Metadata selects the state that a call reads:
@@ -143,8 +144,8 @@ tags:
           something too often. google.rpc.RetryInfo has the time until the next
           attempt. The metadata of ErrorInfo says what is limited ("limit", such as
           messages, message_bytes, changes, rooms, signals, registrations or
-          failed_logins) and for whom ("scope": account or address). After an
-          earlier attempt with an unknown outcome, the outcome remains unknown.
+          failed_logins) and for whom ("scope": account, address or room). After
+          an earlier attempt with an unknown outcome, the outcome remains unknown.
         - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
           with the same operation ID.
         - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
