@@ -331,7 +331,8 @@ func isRefusedRetry(ctx context.Context) bool {
 
 // draftCommand returns a command that sends or edits a message. newCommand
 // builds the command from the current content of draft. [Options.BeforeCommit]
-// can change the draft, or refuse it like the Authorizer.
+// can change the draft, or refuse it like the Authorizer. It cannot change the
+// text of a streamed message, whose writer has counted the bytes.
 func (s *Service) draftCommand(
 	ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error),
 ) (*state.Command, error) {
@@ -340,9 +341,13 @@ func (s *Service) draftCommand(
 	if err != nil || s.options.BeforeCommit == nil || call == nil || call.refusal != nil {
 		return command, err
 	}
+	written := draft.Text
 	err = s.callHost(ctx, func() error { return s.options.BeforeCommit(ctx, call.action, draft) })
 	var changed *state.Command
 	if err == nil {
+		if draft.Stream {
+			draft.Text = written
+		}
 		cleanRequest(draft)
 		changed, err = newCommand() // fails if the new content is invalid
 	}

@@ -6,7 +6,7 @@ type access uint8
 
 const (
 	// accessSession admits users with a session.
-	accessSession access = iota
+	accessSession access = iota //nolint:unused // It is the zero value of methodAccess.
 
 	// accessRead is like accessSession for a method that changes nothing, and
 	// thus works without a leader.
@@ -37,10 +37,6 @@ var methodAccess = map[string]access{
 	"/chat.v1.ClusterService/GetSettings": accessStatus,
 
 	"/chat.v1.AccountService/ChangePassword": accessRotate,
-
-	// These methods change the state, although they have no operation ID.
-	"/chat.v1.MessageService/AppendMessage": accessSession,
-	"/chat.v1.MessageService/StopMessage":   accessSession,
 
 	"/chat.v1.AccountService/ListAccounts":        accessRead,
 	"/chat.v1.AccountService/GetOwnAccount":       accessRead,

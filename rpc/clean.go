@@ -17,9 +17,17 @@ import (
 func cleanRequest(req any) {
 	switch r := req.(type) {
 	case *chatpb.SendRequest:
-		if r != nil { // see newSendPayload
+		if r == nil { // see newSendPayload
+			return
+		}
+		if r.Stream { // see checkStreamedText
+			cleanAttachments(r.Attachments)
+		} else {
 			cleanContent(&r.Text, r.Attachments)
 		}
+		cleanChoices(r.Choices)
+	case *chatpb.AppendMessageRequest:
+		cleanChoices(r.GetChoices())
 	case *chatpb.UpdateMessageRequest:
 		cleanContent(&r.Text, r.Attachments)
 	case *chatpb.ReactRequest:
@@ -44,6 +52,8 @@ func cleanRequest(req any) {
 		cleanLabels(&r.DisplayName, &r.Topic)
 	case *adminpb.PostRequest:
 		cleanRequest(r.Message)
+	case *adminpb.AppendPostRequest:
+		cleanRequest(r.Append)
 	case *adminpb.UpdatePostRequest:
 		if r.Update != nil {
 			cleanRequest(r.Update)
@@ -58,6 +68,16 @@ func cleanRequest(req any) {
 // cleanContent cleans the text and the attachments of a message.
 func cleanContent(body *string, attachments []*chatpb.Attachment) {
 	*body = text.CleanText(*body)
+	cleanAttachments(attachments)
+}
+
+func cleanChoices(choices []string) {
+	for i := range min(len(choices), state.MaxChoices) { // the handler refuses more
+		cleanLabels(&choices[i])
+	}
+}
+
+func cleanAttachments(attachments []*chatpb.Attachment) {
 	if len(attachments) > state.MaxAttachments {
 		return // the handler refuses the message
 	}

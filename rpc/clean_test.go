@@ -18,7 +18,11 @@ func TestCleanRequest(t *testing.T) {
 	requests := func(label, text string) []proto.Message {
 		files := func() []*chatpb.Attachment { return []*chatpb.Attachment{{Name: label, MediaType: label}} }
 		return []proto.Message{
-			&chatpb.SendRequest{Text: text, Attachments: files(), Data: "\x00"},
+			&chatpb.SendRequest{Text: text, Attachments: files(), Data: "\x00", Choices: []string{label}},
+			&chatpb.SendRequest{Text: "\r", Stream: true},
+			&chatpb.AppendMessageRequest{Text: "\r", Choices: []string{label}},
+			&adminpb.AppendPostRequest{Append: &chatpb.AppendMessageRequest{Choices: []string{label}}},
+			&adminpb.AppendPostRequest{},
 			&chatpb.UpdateMessageRequest{Text: text, Attachments: files()},
 			&chatpb.ReactRequest{Key: label},
 			&chatpb.ReportMessageRequest{Reason: text},

@@ -287,7 +287,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 // a message before it is sent.
 func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	o := s.options
-	return o.Authorizer != nil || o.BeforeCommit != nil || r.GetType() != "" ||
+	return o.Authorizer != nil || o.BeforeCommit != nil || hasBotFields(r) ||
 		(o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
 }
 

@@ -179,6 +179,8 @@ func toMessage(m state.Message) *chatpb.Message {
 		Data:             m.Data,
 		PinTime:          toTimestamp(m.PinTimeMS),
 		OwnReactions:     m.OwnReactions,
+		StreamState:      chatpb.StreamState(m.StreamState),
+		Choices:          m.Choices,
 	}
 	if m.Thread != 0 {
 		out.ThreadId = formatRoomID(m.Thread)
@@ -253,6 +255,10 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		}}
 	case state.MessageChanged:
 		out.Kind = &chatpb.Event_MessageChanged{MessageChanged: toMessageChanged(e.Object.(state.ChangedMessage))}
+	case state.MessageAppended:
+		out.Kind = &chatpb.Event_MessageAppended{
+			MessageAppended: &chatpb.MessageAppended{RoomId: room, Seq: e.Seq, Offset: e.Offset, Text: e.Text},
+		}
 	case state.MemberChanged:
 		member := toMember(e.Object.(state.Member))
 		// All members receive the same event, including the members who may not

@@ -143,16 +143,17 @@ func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Report](t), func(r state.Report) proto.Message { return toReport(r) }, nil)
 
 	for kind, private := range map[state.Kind][]string{
-		state.MessageSent:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MessageChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MemberChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.RoomChanged:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.MarkerMoved:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seqs", "Text", "Session"},
-		state.MessagesHidden:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Text", "Session"},
-		state.SettingsChanged: {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
-		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Session"},
+		state.MessageSent:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.MessageChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.MessageAppended: {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seqs", "Session"},
+		state.MemberChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.RoomChanged:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.MarkerMoved:     {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seqs", "Text", "Offset", "Session"},
+		state.MessagesHidden:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Text", "Offset", "Session"},
+		state.SettingsChanged: {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
 		unset := []string{"chat.v1.Event.room", "chat.v1.Event.user"}

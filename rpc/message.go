@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,11 +38,19 @@ func (s *Service) draftSendCommand(ctx context.Context, r *chatpb.SendRequest) (
 	return s.draftCommand(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
 }
 
-// explainSendError adds the next step to the refusal of a message with a type.
+// hasBotFields reports whether a request sets a field that only the host
+// program and its bots may set.
+func hasBotFields(r *chatpb.SendRequest) bool {
+	return r.GetType() != "" || r.GetStream() || len(r.GetChoices()) > 0
+}
+
+// explainSendError adds the next step to the refusal of a message with such a
+// field.
 func explainSendError(r *chatpb.SendRequest, err error) error {
 	//nolint:errorlint // A wrapped error has an explanation already.
-	if err == chaterr.ErrNotAllowed && r.Type != "" {
-		return fmt.Errorf("%w: only the host program and its bots that may send here can set type; omit it", err)
+	if err == chaterr.ErrNotAllowed && hasBotFields(r) {
+		return fmt.Errorf("%w: only the host program and its bots that may send here can set type, "+
+			"and only the host program and bots can set stream or choices; omit these fields", err)
 	}
 	return err
 }
@@ -68,8 +77,10 @@ func (s *Service) newSendPayload(r *chatpb.SendRequest) (*state.SendMessage, err
 		Silent:           r.Silent,
 		Data:             r.Data,
 		Type:             r.Type,
+		Stream:           r.Stream,
+		Choices:          r.Choices,
 	}
-	err := checkMessageType(r.Type, r.Text)
+	err := cmp.Or(checkMessageType(r.Type, r.Text), checkChoices(r.Choices))
 	if err != nil {
 		return nil, err
 	}
@@ -93,10 +104,13 @@ type content interface {
 // convertContent validates the content of a message, and converts the parts
 // that have another form in the state.
 func (s *Service) convertContent(c content) (mentions []string, attachments []*state.Attachment, err error) {
-	if c.GetText() != "" || len(c.GetAttachments()) == 0 && c.GetData() == "" {
-		if err := checkText(c.GetText()); err != nil {
-			return nil, nil, err
-		}
+	if send, _ := c.(*chatpb.SendRequest); send.GetStream() {
+		err = checkStreamedText(c.GetText())
+	} else if c.GetText() != "" || len(c.GetAttachments()) == 0 && c.GetData() == "" {
+		err = checkText(c.GetText())
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	if n := len(c.GetMentions()); n > state.MaxMentions {
 		return nil, nil, grpcerr.Invalid("mentions", "has %d users, at most %d are allowed", n, state.MaxMentions)

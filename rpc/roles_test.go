@@ -83,6 +83,14 @@ var roomCalls = map[string]roomCall{
 		_, err := chatpb.NewMessageServiceClient(h.conn).UpdateMessage(ctx, &chatpb.UpdateMessageRequest{RoomId: room, Seq: 1, Text: "y"})
 		return err
 	}},
+	"AppendMessage, of the owner": {state.RoleOwner + 1, func(ctx context.Context, h *testHost, room string) error {
+		_, err := chatpb.NewMessageServiceClient(h.conn).AppendMessage(ctx, &chatpb.AppendMessageRequest{RoomId: room, Seq: 1, Text: "x"})
+		return err
+	}},
+	"StopMessage": {state.RoleMember, func(ctx context.Context, h *testHost, room string) error {
+		_, err := chatpb.NewMessageServiceClient(h.conn).StopMessage(ctx, &chatpb.StopMessageRequest{RoomId: room, Seq: 1})
+		return err
+	}},
 	"DeleteMessages, of the owner": {state.RoleModerator, func(ctx context.Context, h *testHost, room string) error {
 		_, err := chatpb.NewMessageServiceClient(h.conn).DeleteMessages(ctx, &chatpb.DeleteMessagesRequest{RoomId: room, Seqs: []uint64{1}})
 		return err

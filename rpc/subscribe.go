@@ -559,7 +559,8 @@ func (s *eventStream) omitUnreadable(
 	})
 	readable = slices.DeleteFunc(batches, func(b *fanout.Batch) bool {
 		e := &b.Events[0]
-		needsView := e.Restricted || e.Kind == state.BlocksChanged || s.hasHidden && e.Kind == state.MessageChanged
+		changesMessage := e.Kind == state.MessageChanged || e.Kind == state.MessageAppended
+		needsView := e.Restricted || e.Kind == state.BlocksChanged || s.hasHidden && changesMessage
 		if !needsView || err != nil {
 			return false
 		}

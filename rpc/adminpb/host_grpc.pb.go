@@ -90,7 +90,7 @@ type HostServiceClient interface {
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
 	// (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
 	//
-	// Retry: possible without an operation ID.
+	// Retry: safe, even without an operation ID.
 	AppendPost(ctx context.Context, in *AppendPostRequest, opts ...grpc.CallOption) (*AppendPostResponse, error)
 	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
 	// for example a card whose order has a new status. The sender and the type
@@ -304,7 +304,7 @@ type HostServiceServer interface {
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
 	// (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
 	//
-	// Retry: possible without an operation ID.
+	// Retry: safe, even without an operation ID.
 	AppendPost(context.Context, *AppendPostRequest) (*AppendPostResponse, error)
 	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
 	// for example a card whose order has a new status. The sender and the type

@@ -882,7 +882,9 @@ type SendRequest struct {
 	// is a bot, or the host program acts as the caller.
 	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	// Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
-	// text may be empty. The same callers as for type can set it.
+	// text may be empty. The call fails with NOT_ALLOWED unless the caller is a
+	// bot, or the host program acts as the caller. It fails with LIMIT if the
+	// sender has 1,000 open messages.
 	//
 	// The writer counts the bytes of the text, so the cluster stores this text
 	// exactly as it is. The text is not cleaned, and has the rules of
@@ -891,7 +893,7 @@ type SendRequest struct {
 	// the first append always has the size of this text as its offset.
 	Stream bool `protobuf:"varint,46,opt,name=stream,proto3" json:"stream,omitempty"`
 	// See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
-	// that AccountService describes. The same callers as for type can set them.
+	// that AccountService describes. Callers who can set stream can set them.
 	Choices       []string `protobuf:"bytes,47,rep,name=choices,proto3" json:"choices,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1073,7 +1075,10 @@ type AppendMessageRequest struct {
 	Interrupt bool `protobuf:"varint,6,opt,name=interrupt,proto3" json:"interrupt,omitempty"`
 	// Only with finish: the choices of the message, as in SendRequest. If the
 	// list is empty, the message keeps its choices.
-	Choices       []string `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	Choices []string `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	// Clients recognize a change by this field, and may set it as for any other
+	// change. The cluster ignores it, because the offset makes a retry harmless.
+	OperationId   string `protobuf:"bytes,8,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1157,6 +1162,13 @@ func (x *AppendMessageRequest) GetChoices() []string {
 	return nil
 }
 
+func (x *AppendMessageRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
 type AppendMessageResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1197,6 +1209,7 @@ type StopMessageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RoomId        string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	OperationId   string                 `protobuf:"bytes,3,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1243,6 +1256,13 @@ func (x *StopMessageRequest) GetSeq() uint64 {
 		return x.Seq
 	}
 	return 0
+}
+
+func (x *StopMessageRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
 }
 
 type StopMessageResponse struct {
@@ -3185,7 +3205,7 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x06stream\x18. \x01(\bR\x06stream\x12\x18\n" +
 	"\achoices\x18/ \x03(\tR\achoices\":\n" +
 	"\fSendResponse\x12*\n" +
-	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\xbd\x01\n" +
+	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\xe0\x01\n" +
 	"\x14AppendMessageRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3193,11 +3213,13 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x16\n" +
 	"\x06finish\x18\x05 \x01(\bR\x06finish\x12\x1c\n" +
 	"\tinterrupt\x18\x06 \x01(\bR\tinterrupt\x12\x18\n" +
-	"\achoices\x18\a \x03(\tR\achoices\"\x17\n" +
-	"\x15AppendMessageResponse\"?\n" +
+	"\achoices\x18\a \x03(\tR\achoices\x12!\n" +
+	"\foperation_id\x18\b \x01(\tR\voperationId\"\x17\n" +
+	"\x15AppendMessageResponse\"b\n" +
 	"\x12StopMessageRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\x15\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12!\n" +
+	"\foperation_id\x18\x03 \x01(\tR\voperationId\"\x15\n" +
 	"\x13StopMessageResponse\"\x8f\x01\n" +
 	"\aReceipt\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +

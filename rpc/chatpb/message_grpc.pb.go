@@ -74,7 +74,8 @@ type MessageServiceClient interface {
 	// text of about 200 ms. A message that gets no text for a minute is marked as
 	// interrupted. Sinks and notifications see the message once, at its end.
 	//
-	// Callers: the sender of the message, while the rules allow it to send.
+	// Callers: the sender of the message, while the rules allow it to send. It
+	// must be a bot, unless the host program acts as the caller.
 	//
 	// Reasons:
 	//
@@ -84,11 +85,11 @@ type MessageServiceClient interface {
 	//   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
 	//     for example because a member has stopped it. Stop writing.
 	//   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
-	//     or if the text would exceed 16,384 bytes. Continue a longer text in a
-	//     new message.
+	//     if the message has another text there, or if the text would exceed
+	//     16,384 bytes. Continue a longer text in a new message.
 	//   - NOT_ACCEPTED as for Send.
 	//
-	// Retry: possible without an operation ID, because text that the message
+	// Retry: safe, even without an operation ID, because text that the message
 	// already has is not added again.
 	AppendMessage(ctx context.Context, in *AppendMessageRequest, opts ...grpc.CallOption) (*AppendMessageResponse, error)
 	// StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
@@ -97,10 +98,14 @@ type MessageServiceClient interface {
 	//
 	// Callers: members of the room with the role in Rules.send.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	// Reasons:
 	//
-	// Retry: possible without an operation ID, because a message ends only once.
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) as for Send, and if the sender of the
+	//     message blocks the caller.
+	//
+	// Retry: safe.
 	StopMessage(ctx context.Context, in *StopMessageRequest, opts ...grpc.CallOption) (*StopMessageResponse, error)
 	// ListMessages lists the messages of a room. It omits the messages that the
 	// caller has hidden, and the messages of users whom the caller blocks. If the
@@ -156,6 +161,7 @@ type MessageServiceClient interface {
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
 	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
 	//     message instead.
+	//   - INVALID (INVALID_ARGUMENT) while the message has STREAM_STATE_OPEN.
 	//   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
 	//     the revision of the message.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -486,7 +492,8 @@ type MessageServiceServer interface {
 	// text of about 200 ms. A message that gets no text for a minute is marked as
 	// interrupted. Sinks and notifications see the message once, at its end.
 	//
-	// Callers: the sender of the message, while the rules allow it to send.
+	// Callers: the sender of the message, while the rules allow it to send. It
+	// must be a bot, unless the host program acts as the caller.
 	//
 	// Reasons:
 	//
@@ -496,11 +503,11 @@ type MessageServiceServer interface {
 	//   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
 	//     for example because a member has stopped it. Stop writing.
 	//   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
-	//     or if the text would exceed 16,384 bytes. Continue a longer text in a
-	//     new message.
+	//     if the message has another text there, or if the text would exceed
+	//     16,384 bytes. Continue a longer text in a new message.
 	//   - NOT_ACCEPTED as for Send.
 	//
-	// Retry: possible without an operation ID, because text that the message
+	// Retry: safe, even without an operation ID, because text that the message
 	// already has is not added again.
 	AppendMessage(context.Context, *AppendMessageRequest) (*AppendMessageResponse, error)
 	// StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
@@ -509,10 +516,14 @@ type MessageServiceServer interface {
 	//
 	// Callers: members of the room with the role in Rules.send.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-	// NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	// Reasons:
 	//
-	// Retry: possible without an operation ID, because a message ends only once.
+	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+	//     (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) as for Send, and if the sender of the
+	//     message blocks the caller.
+	//
+	// Retry: safe.
 	StopMessage(context.Context, *StopMessageRequest) (*StopMessageResponse, error)
 	// ListMessages lists the messages of a room. It omits the messages that the
 	// caller has hidden, and the messages of users whom the caller blocks. If the
@@ -568,6 +579,7 @@ type MessageServiceServer interface {
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
 	//   - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
 	//     message instead.
+	//   - INVALID (INVALID_ARGUMENT) while the message has STREAM_STATE_OPEN.
 	//   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
 	//     the revision of the message.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user

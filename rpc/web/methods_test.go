@@ -154,6 +154,9 @@ func requests(room string) []proto.Message {
 		&chatpb.ListMessagesRequest{Target: toRoom},
 		&chatpb.BatchGetMessagesRequest{RoomId: room, Seqs: []uint64{1}},
 		&chatpb.UpdateMessageRequest{OperationId: id(), RoomId: room, Seq: 1, Text: "hello"},
+		// fails, because the caller is no bot
+		&chatpb.AppendMessageRequest{RoomId: room, Seq: 1, Text: "hello"},
+		&chatpb.StopMessageRequest{RoomId: room, Seq: 1},
 		&chatpb.ReactRequest{OperationId: id(), RoomId: room, Seq: 1, Key: "👍"},
 		&chatpb.ListReactionsRequest{RoomId: room, Seq: 1},
 		&chatpb.PinMessageRequest{OperationId: id(), RoomId: room, Seq: 1},
@@ -255,7 +258,7 @@ func TestHandler_Methods(t *testing.T) {
 			}
 			for _, r := range []proto.Message{newMessage(t, m.Input()), request} {
 				reference := want(m, r, header())
-				if r == request && reference.response == nil && m.Name() != "DeleteRoom" && m.Name() != "CreateGuest" {
+				if r == request && reference.response == nil && m.Name() != "DeleteRoom" && m.Name() != "CreateGuest" && m.Name() != "AppendMessage" {
 					t.Errorf("%s over gRPC: %v", m.Name(), reference)
 				}
 				for name, call := range ways {

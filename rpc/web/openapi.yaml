@@ -871,7 +871,8 @@ paths:
         text of about 200 ms. A message that gets no text for a minute is marked as
         interrupted. Sinks and notifications see the message once, at its end.
 
-        Callers: the sender of the message, while the rules allow it to send.
+        Callers: the sender of the message, while the rules allow it to send. It
+        must be a bot, unless the host program acts as the caller.
 
         Reasons:
 
@@ -881,11 +882,11 @@ paths:
           - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
             for example because a member has stopped it. Stop writing.
           - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
-            or if the text would exceed 16,384 bytes. Continue a longer text in a
-            new message.
+            if the message has another text there, or if the text would exceed
+            16,384 bytes. Continue a longer text in a new message.
           - NOT_ACCEPTED as for Send.
 
-        Retry: possible without an operation ID, because text that the message
+        Retry: safe, even without an operation ID, because text that the message
         already has is not added again.
       operationId: MessageService_AppendMessage
       responses:
@@ -914,10 +915,14 @@ paths:
       description: |-
         Callers: members of the room with the role in Rules.send.
 
-        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
-        NOT_ALLOWED (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+        Reasons:
 
-        Retry: possible without an operation ID, because a message ends only once.
+          - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
+            (PERMISSION_DENIED), NO_SUCH_MESSAGE (NOT_FOUND).
+          - NOT_ACCEPTED (PERMISSION_DENIED) as for Send, and if the sender of the
+            message blocks the caller.
+
+        Retry: safe.
       operationId: MessageService_StopMessage
       responses:
         "200":
@@ -1053,6 +1058,7 @@ paths:
           - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
           - TOO_LATE (FAILED_PRECONDITION) after Settings.edit_window. Send a new
             message instead.
+          - INVALID (INVALID_ARGUMENT) while the message has STREAM_STATE_OPEN.
           - REVISION_CHANGED (ABORTED) if the revision in the request differs from
             the revision of the message.
           - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -2153,6 +2159,11 @@ definitions:
         description: |-
           Only with finish: the choices of the message, as in SendRequest. If the
           list is empty, the message keeps its choices.
+      operationId:
+        type: string
+        description: |-
+          Clients recognize a change by this field, and may set it as for any other
+          change. The cluster ignores it, because the offset makes a retry harmless.
   AppendMessageResponse:
     type: object
   ArchiveRoomRequest:
@@ -3738,7 +3749,9 @@ definitions:
         type: boolean
         description: |-
           Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
-          text may be empty. The same callers as for type can set it.
+          text may be empty. The call fails with NOT_ALLOWED unless the caller is a
+          bot, or the host program acts as the caller. It fails with LIMIT if the
+          sender has 1,000 open messages.
 
           The writer counts the bytes of the text, so the cluster stores this text
           exactly as it is. The text is not cleaned, and has the rules of
@@ -3751,7 +3764,7 @@ definitions:
           type: string
         description: |-
           See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
-          that AccountService describes. The same callers as for type can set them.
+          that AccountService describes. Callers who can set stream can set them.
   SendResponse:
     type: object
     properties:
@@ -3914,6 +3927,8 @@ definitions:
       seq:
         type: string
         format: uint64
+      operationId:
+        type: string
   StopMessageResponse:
     type: object
   StreamState:

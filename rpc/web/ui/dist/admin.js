@@ -75,7 +75,7 @@ size_bytes (
 stream. (\b
 \x07choices/ (	"1
 \fSendResponse!
-\x07receipt (\v2.chat.v1.Receipt"\x86
+\x07receipt (\v2.chat.v1.Receipt"\x9C
 AppendMessageRequest
 \x07room_id (	\v
 seq (
@@ -83,11 +83,13 @@ size_bytes (
 text (	
 finish (\b
 	interrupt (\b
-\x07choices\x07 (	"
-AppendMessageResponse"2
+\x07choices\x07 (	
+\foperation_id\b (	"
+AppendMessageResponse"H
 StopMessageRequest
 \x07room_id (	\v
-seq ("
+seq (
+\foperation_id (	"
 StopMessageResponse"k
 \x07Receipt
 \x07room_id (	\v

@@ -796,7 +796,7 @@ export const HostService: GenService<{
    * Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
    * (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
    *
-   * Retry: possible without an operation ID.
+   * Retry: safe, even without an operation ID.
    *
    * @generated from rpc chat.admin.v1.HostService.AppendPost
    */
