@@ -22,7 +22,8 @@ type testShop struct {
 }
 
 func newTestShop() *testShop {
-	return &testShop{shop{tokenKey: []byte("key of the test"), orders: new(orderTable)}, map[*chat.Node]*shop{}}
+	s := shop{tokenKey: []byte("key of the test"), orders: new(orderTable), generate: script}
+	return &testShop{s, map[*chat.Node]*shop{}}
 }
 
 // token returns a token for the user with an ID.
@@ -30,13 +31,17 @@ func (s *testShop) token(id string) (string, error) { return s.newToken(user{id,
 
 // options returns the options for a cluster of the shop, as run sets them.
 func (s *testShop) options(opts ...grpc.ServerOption) []chattest.Option {
+	byNodeID := map[string]*shop{}
 	return []chattest.Option{
 		chattest.WithServer(func(n *chat.Node) *grpc.Server {
-			s.processes[n] = &shop{n, s.tokenKey, s.orders}
-			return s.processes[n].newServer(opts...)
+			process := byNodeID[n.Status().NodeID]
+			process.node, s.processes[n] = n, process
+			return process.newServer(opts...)
 		}),
 		chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Authenticator, o.HostStartsConversations = s.authenticate, true
+			process := s.shop
+			byNodeID[o.NodeID] = &process
+			o.Authenticator, o.HostStartsConversations, o.Bots = s.authenticate, true, process.bots()
 		}),
 		chattest.WithLogin(func(id string) client.Option {
 			return client.WithTokenFunc(func(context.Context) (string, error) { return s.token(id) })
@@ -64,9 +69,11 @@ func TestHost(t *testing.T) {
 		chattest.WithClient(client.WithTLS(tlsConfig)))...)
 }
 
-// TestChat_Size keeps the promise of the package comment.
+// TestChat_Size keeps the promises of the package comment.
 func TestChat_Size(t *testing.T) {
-	if lines := bytes.Count(must(os.ReadFile("chat.go")), []byte("\n")); lines >= 40 {
-		t.Errorf("chat.go has %d lines", lines)
+	for name, limit := range map[string]int{"chat.go": 39, "assistant.go": 30} {
+		if lines := bytes.Count(must(os.ReadFile(name)), []byte("\n")); lines > limit {
+			t.Errorf("%s has %d lines, want at most %d", name, lines, limit)
+		}
 	}
 }

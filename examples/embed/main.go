@@ -11,12 +11,19 @@
 // in as the seller, and answer. Safari cannot log in, because it needs HTTPS
 // for the cookie of the shop.
 //
+// The page "Help" has an assistant, whose texts come from a script. To use a
+// model, set SHOP_MODEL_URL to a server with the chat completions API, such as
+// http://localhost:11434/v1/chat/completions. Some servers also need
+// SHOP_MODEL_NAME and SHOP_MODEL_KEY.
+//
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
-//   - chat.go has all other Go code for chat, in less than 40 lines.
+//   - chat.go connects users, orders and pages, in less than 40 lines.
 //   - page.html has the tags of the chat. In the directory static, shop.js
 //     draws the card, and shop.css gives the chat the colors of the shop.
+//   - assistant.go is the assistant, in 30 lines. help.go gives it a room with
+//     each customer, and its texts come from script.go or model.go.
 //   - users.go, orders.go and site.go are the shop as it would be without chat.
 //   - tls.go creates a certificate for this example.
 //
@@ -83,7 +90,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	secret, tokenKey := make([]byte, 32), make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails
 	_, _ = rand.Read(tokenKey)
-	s := &shop{tokenKey: tokenKey, orders: new(orderTable)}
+	s := &shop{tokenKey: tokenKey, orders: new(orderTable), generate: newGenerator()}
 
 	// Several nodes need a directory that they share, or s3.Open.
 	files, err := bucket.OpenDir(filepath.Join(dir, "bucket"))
@@ -103,6 +110,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 
 		Authenticator:           s.authenticate, // see chat.go
 		HostStartsConversations: true,           // users talk only about their orders
+		Bots:                    s.bots(),       // see assistant.go
 	})
 	if err != nil {
 		return err

@@ -21,6 +21,7 @@ type shop struct {
 	node     *chat.Node
 	tokenKey []byte
 	orders   *orderTable
+	generate generator // writes the texts of the assistant
 }
 
 // item is something that the shop sells.

@@ -36,6 +36,7 @@ func (s *shop) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.servePage)
 	mux.HandleFunc("GET /messages", s.requireUser(s.servePage))
+	mux.HandleFunc("GET /help", s.requireUser(s.serveHelp))
 	mux.HandleFunc("GET /orders/{id}", s.requireUser(s.servePage))
 	mux.Handle("GET /static/", web.Static(staticFiles))
 	mux.HandleFunc("POST /login", s.logIn)
@@ -56,7 +57,8 @@ func (s *shop) requireUser(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// servePage shows a form to log in, the catalog, an order or all messages.
+// servePage shows a form to log in, the catalog, an order, the help or all
+// messages.
 func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
 	u, _ := s.currentUser(r.Context()) // a visitor has no ID
 	orders := s.orders.of(u)
@@ -71,6 +73,19 @@ func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Security-Policy", policy)
 	_ = page.Execute(w, data) // fails if the browser has disconnected
+}
+
+// serveHelp shows the conversation with the assistant.
+func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
+	u, err := s.currentUser(r.Context())
+	if err == nil {
+		err = s.openHelp(r.Context(), u)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	s.servePage(w, r)
 }
 
 // logIn stands for the identity provider, and asks for no password.

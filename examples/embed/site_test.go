@@ -82,6 +82,8 @@ func TestSite(t *testing.T) {
 		t.Errorf("the first message is %q, %v", lines.Text(), lines.Err())
 	}
 
+	expectStatus(call("/help", server.URL, nil), http.StatusOK)
+
 	expectStatus(call("/logout", server.URL, url.Values{}), http.StatusOK)
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
 	if at := call("/messages", server.URL, nil).Request.URL.Path; at != "/" {

@@ -80,7 +80,7 @@ func (s shop) sendWhileLeaderDies(sender, reader person) {
 
 // TestShop: under the strict policy of the shop, a buyer and a seller talk
 // beside their order while the leader dies. The card, the badge and the colors
-// are those of the shop.
+// are those of the shop. Then the assistant answers, and hands over.
 func TestShop(t *testing.T) {
 	waits.enter(t)
 	s := startShop(t, t.TempDir())
@@ -102,6 +102,17 @@ func TestShop(t *testing.T) {
 	alice.screenshot("shop-order")
 
 	s.sendWhileLeaderDies(alice, sam)
+
+	alice.click("header a", "Help")
+	alice.click("[part=choice]", "Can I return")
+	alice.sees("[part~=message] li", "You get your money back when the parcel arrives.")
+	alice.sees("[part=choice]", "Talk to a person")
+	alice.screenshot("shop-assistant")
+	alice.click("[part=choice]", "Talk to a person")
+	sam.sees("chat-unread >>> [part=badge]", "5")
+	sam.click("header a", "Messages")
+	sam.sees("[part~=message]", "will answer you here")
+	sam.screenshot("shop-handover")
 
 	alice.write("[part=input]", "a private draft")
 	alice.waitFor(`JSON.stringify(localStorage).includes("a private draft")`)
