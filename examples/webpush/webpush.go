@@ -207,14 +207,15 @@ func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Eve
 
 // omitReplaced returns the events without the new messages whose notifications
 // a later message would replace anyway. A user who floods a large room would
-// otherwise cause many calls of Recipients.
+// otherwise cause many calls of Recipients. A streamed message can arrive after
+// newer messages. It does not replace them, because it may be read already.
 func omitReplaced(events []chat.Event) (kept []chat.Event) {
 	for _, e := range events {
 		if m := e.Message; e.Kind == client.MessageSent && !m.Silent && m.DeleteTime.IsZero() {
 			kept = slices.DeleteFunc(kept, func(old chat.Event) bool {
 				hasMentions := old.Message.MentionsEveryone || len(old.Message.Mentions) > 0
 				return old.Kind == client.MessageSent && old.RoomID == e.RoomID && old.User == e.User &&
-					(m.MentionsEveryone || !hasMentions)
+					old.Message.Seq < m.Seq && (m.MentionsEveryone || !hasMentions)
 			})
 		}
 		kept = append(kept, e)

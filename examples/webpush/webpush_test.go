@@ -140,14 +140,15 @@ func TestPostMessage(t *testing.T) {
 
 func TestOmitReplaced(t *testing.T) {
 	var events []chat.Event
-	for i, m := range []client.Message{{Sender: "other"}, {MentionsEveryone: true}, {MentionsEveryone: true}, {Mentions: []string{"bob"}}, {}, {}, {Silent: true}} {
+	for i, m := range []client.Message{{Sender: "other"}, {MentionsEveryone: true}, {MentionsEveryone: true}, {Mentions: []string{"bob"}}, {}, {}, {Silent: true}, {}} {
+		m.Seq = uint64(i+1) % 8 // the last one was streamed, and has begun first
 		events = append(events, chat.Event{Event: client.Event{Cursor: fmt.Sprint(i), Kind: client.MessageSent, User: m.Sender, Message: m}})
 	}
 	got := ""
 	for _, e := range omitReplaced(events) {
 		got += e.Cursor
 	}
-	if got != "02356" {
-		t.Errorf("got the messages %s, want 02356", got)
+	if got != "023567" {
+		t.Errorf("got the messages %s, want 023567", got)
 	}
 }
