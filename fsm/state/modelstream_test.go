@@ -18,7 +18,8 @@ func (m *model) changeStream(room *modelRoom, account uint64, msg *modelMessage,
 	switch {
 	case m.isBlockedByPeer(room, account), !isAppend && m.sender(msg).blocks[account]:
 		return fsmpb.Reason_REASON_NOT_ACCEPTED
-	case room.role(account) < room.sendRule(), isAppend && (msg.sender != account || m.accounts[account].kind != Bot):
+	case room.role(account) < room.sendRule(), isAppend && (msg.sender != account || m.accounts[account].kind != Bot),
+		isAppend && msg.typ != "" && !m.accounts[account].hostBot:
 		return fsmpb.Reason_REASON_NOT_ALLOWED
 	case isAppend:
 		return msg.append(p)
@@ -36,6 +37,7 @@ func (m *modelMessage) append(p *AppendMessage) fsmpb.Reason {
 		}
 		fits = text[int(p.Offset)+i] == p.Text[i]
 	}
+	fits = fits && (!p.Finish || int(p.Offset)+len(p.Text) == len(text))
 	wasCut := m.stream == StreamStopped || m.stream == StreamInterrupted
 	switch {
 	case len(p.Choices) > 0 && !p.Finish:

@@ -31,7 +31,7 @@ func (t *tx) appendMessage(c *AppendMessage) *Result {
 		return r
 	case t.isBlockedByPeer(&m.access):
 		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
-	case m.Sender != t.account || !m.maySend() || !t.mayStream():
+	case m.Sender != t.account || !m.maySend() || !t.mayStream() || !t.mayUseType(m.Type):
 		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return t.appendText(m, c)
@@ -42,6 +42,9 @@ func (t *tx) appendMessage(c *AppendMessage) *Result {
 // already has must be equal, so the new part begins with a whole character.
 func (t *tx) appendText(m *openedMessage, c *AppendMessage) *Result {
 	added, fits := newPart(m.Text, c.Offset, c.Text)
+	// A second writer with a shorter text must not finish the message, because
+	// the rest of the first writer's text would then look complete.
+	fits = fits && (!c.Finish || int(c.Offset)+len(c.Text) >= len(m.Text))
 	switch {
 	case !validChoices(c.Choices), len(c.Choices) > 0 && !c.Finish:
 		return newRefusal(fsmpb.Reason_REASON_INVALID)

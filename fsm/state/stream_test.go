@@ -64,6 +64,7 @@ func TestAppendMessage(t *testing.T) {
 	r.checkRefused(r.bot, nil, r.newAppend(8, strings.Repeat("x", MaxText-7)), chaterr.ErrInvalid)
 	r.checkRefused(r.ann, nil, r.newAppend(8, "x"), chaterr.ErrNotAllowed)
 	r.checkRefused(r.bot, nil, &UpdateMessage{Room: r.room, Seq: 1, Text: "x"}, chaterr.ErrInvalid)
+	r.checkRefused(r.bot, nil, &AppendMessage{Room: r.room, Seq: 1, Offset: 2, Finish: true}, chaterr.ErrInvalid)
 	half := r.newCommand(r.bot, nil, r.newAppend(8, "x"))
 	half.Payload[len(half.Payload)-1] = "ë"[0]
 	if got := r.applyEntry(half)[0].Reason; got != fsmpb.Reason_REASON_INVALID {
@@ -74,6 +75,7 @@ func TestAppendMessage(t *testing.T) {
 	finish.Finish, finish.Choices = true, []string{"Thanks"}
 	r.mustApply(r.bot, finish)
 	r.checkRefused(r.bot, nil, finish, nil)
+	r.checkRefused(r.bot, nil, &AppendMessage{Room: r.room, Seq: 1, Offset: 2, Finish: true}, chaterr.ErrStreamEnded)
 	r.checkRefused(r.bot, nil, r.newAppend(MaxText, "x"), chaterr.ErrStreamEnded)
 	r.checkUsage()
 }
@@ -94,6 +96,16 @@ func TestSendMessage_StreamAndChoices(t *testing.T) {
 	next := &AppendMessage{Room: r.room, Seq: seq, Offset: 1, Text: "y"}
 	r.checkRefused(r.ann, nil, next, chaterr.ErrNotAllowed)
 	r.mustApply(Actor{}, &AppendPost{Append: next})
+
+	// Nor can the bot of an operator continue a message with a type.
+	r.mustApply(Actor{}, &AdminUpdateAccount{Name: "ann", Operator: new(true)})
+	other := Actor{Account: r.mustApply(r.ann, &AdminUpdateAccount{Name: "other", Create: true, Kind: Bot}).Account}
+	other.Session = r.mustApply(r.ann, &AdminCreateToken{Name: "other", TokenHash: tokenHash("other")}).Session
+	r.mustApply(other, &JoinRoom{Room: r.room})
+	card := send(true)
+	card.Type = "order"
+	next.Seq = r.mustApply(Actor{}, &PostMessage{Message: card, Sender: "other"}).Seq
+	r.checkRefused(other, nil, next, chaterr.ErrNotAllowed)
 }
 
 func TestSendMessage_OpenStreamsLimit(t *testing.T) {
