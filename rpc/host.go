@@ -83,6 +83,11 @@ func (s hostService) proposeWithAccounts(
 		if err != nil && !errors.Is(err, chaterr.ErrNoSuchUser) {
 			return nil, err
 		}
+		if s.isRegistered(a) && s.isReservedName(name) {
+			// The user would read the rooms that are meant for a bot.
+			return nil, fmt.Errorf("%w: a user has registered %q before it was reserved; "+
+				"reserve another name, or delete that account", chaterr.ErrNameTaken, name)
+		}
 		if a.ID == 0 {
 			unknown = name
 			break

@@ -105,6 +105,12 @@ func (t *term) readQuestion(v *state.View, m *state.Message) *question {
 	if err != nil {
 		return nil
 	}
+	if room.Parent != 0 {
+		// A thread has no members and no key, so a function would take a thread
+		// of a large room for a private conversation.
+		parent, _ := v.Room(t.account.ID, room.Parent) // readable, as its thread is
+		room.Members, room.Key = parent.Members, parent.Key
+	}
 	q := &question{message: *m, room: room}
 	for q.attempt < maxAttempts && t.hasAnswer(v, m.Room, m.Seq, q.attempt) {
 		q.attempt++

@@ -177,7 +177,7 @@ func (w *worker) Begin(ctx context.Context, number uint64) error {
 		return err
 	}
 	t := &term{worker: w, number: number, account: account, client: c, conversations: map[uint64]*conversation{},
-		loads: map[uint64]*load{}}
+		loads: map[owner]*load{}}
 	t.ctx, t.cancel = context.WithCancel(w.runner.ctx)
 	w.term.Store(t)
 	w.runner.goroutines.Go(t.watch)

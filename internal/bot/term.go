@@ -20,9 +20,10 @@ const (
 	// and maxWaiting the number at which the bot stops reading events.
 	maxRunning, maxWaiting = 256, 20_000
 
-	// One user can create any number of threads. So a room and its threads have
-	// only a share of maxRunning and maxWaiting.
-	maxRunningInRoom, maxWaitingInRoom = 16, 1000
+	// One user can create many rooms, and any number of threads. So a room with
+	// its threads, and a user, have only a share of maxRunning and maxWaiting.
+	// A user can exceed runningShare while half of maxRunning is free.
+	runningShare, maxWaitingInRoom, maxWaitingOfUser = 16, 2000, 1000
 
 	// maxCalls limits the calls of a bot that have not returned, which includes
 	// those that ignore the end of their context.
@@ -45,7 +46,7 @@ type term struct {
 
 	mu            sync.Mutex               // guards the fields below, and what they point to
 	conversations map[uint64]*conversation // unfinished ones, by ID
-	loads         map[uint64]*load         // of their rooms, by ID
+	loads         map[owner]*load          // of their rooms and users
 	ready         []*conversation          // those that wait for their turn
 	running       int
 }
@@ -53,7 +54,8 @@ type term struct {
 // conversation is a room or thread with unfinished work. Its questions are read
 // from the state when their turn comes, so that any number needs no memory.
 type conversation struct {
-	id, room uint64 // they differ for a thread
+	id         uint64
+	room, user *load // the user is the one who has begun the work
 	work
 	finished state.Position // all events of the conversation up to here
 
@@ -71,8 +73,17 @@ type work struct {
 
 func (w work) hasMessages() bool { return w.next != 0 && w.next <= w.last }
 
-// load counts the conversations of a room, which include its threads.
-type load struct{ unfinished, running int }
+// owner is either a room, which includes its threads, or a user.
+type owner struct {
+	room uint64
+	user string
+}
+
+// load counts the conversations of an owner.
+type load struct {
+	owner
+	unfinished, running int
+}
 
 // watch ends the term when the node no longer leads.
 func (t *term) watch() {
@@ -125,7 +136,8 @@ func (t *term) addEvent(v *state.View, e *state.SinkEvent) {
 	switch object := e.Object.(type) {
 	case state.Member:
 		if object.Account == t.account.ID && object.Role == state.RoleInvited {
-			if c = t.ensureConversation(e); c != nil {
+			room, _ := v.VisibleRoom(t.account.ID, e.Room) // withView returns the error
+			if c = t.ensureConversation(e, room.Inviter); c != nil {
 				c.invitation = e.Position
 			}
 		}
@@ -139,7 +151,7 @@ func (t *term) addEvent(v *state.View, e *state.SinkEvent) {
 		if !canRead && c == nil || !t.isQuestion(v, &object) {
 			return
 		}
-		if c = t.ensureConversation(e); c != nil {
+		if c = t.ensureConversation(e, object.Sender); c != nil {
 			c.next, c.last = cmp.Or(c.next, object.Seq), max(c.last, object.Seq)
 		}
 	}
@@ -161,21 +173,26 @@ func (c *conversation) stopIfEnded(m *state.Message) {
 	}
 }
 
-// ensureConversation returns the conversation of an event, or nil if its room
-// has too many.
-func (t *term) ensureConversation(e *state.SinkEvent) *conversation {
+// ensureConversation returns the conversation of an event that a user has
+// caused. It returns nil for a thread if its room or the user has too many.
+func (t *term) ensureConversation(e *state.SinkEvent, user string) *conversation {
 	if c := t.conversations[e.Room]; c != nil {
 		return c
 	}
-	c := &conversation{id: e.Room, room: cmp.Or(e.CurrentRoom.Parent, e.Room)}
+	loadOf := func(o owner) *load { return cmp.Or(t.loads[o], &load{owner: o}) }
+	parent := e.CurrentRoom.Parent
+	c := &conversation{id: e.Room, room: loadOf(owner{room: cmp.Or(parent, e.Room)}), user: loadOf(owner{user: user})}
 	c.finished, _ = e.Before()
-	l := cmp.Or(t.loads[c.room], &load{})
-	if l.unfinished >= maxWaitingInRoom && c.id != c.room {
-		t.warn("a bot has skipped a message, because too many threads of its room wait", zap.Uint64("room", c.room))
+	if parent != 0 && (c.room.unfinished >= maxWaitingInRoom || c.user.unfinished >= maxWaitingOfUser) {
+		t.warn("a bot has skipped a message, because too many threads of its room or its sender wait",
+			zap.Uint64("room", parent), zap.String("user", user))
 		return nil
 	}
-	l.unfinished++
-	t.conversations[c.id], t.loads[c.room], t.ready = c, l, append(t.ready, c)
+	for _, l := range []*load{c.room, c.user} {
+		l.unfinished++
+		t.loads[l.owner] = l
+	}
+	t.conversations[c.id], t.ready = c, append(t.ready, c)
 	return c
 }
 
@@ -185,11 +202,13 @@ func (t *term) startReady() {
 		return
 	}
 	t.ready = slices.DeleteFunc(t.ready, func(c *conversation) bool {
-		if t.running == maxRunning || t.loads[c.room].running == maxRunningInRoom {
+		if t.running == maxRunning || c.room.running == runningShare ||
+			t.running >= maxRunning/2 && c.user.running >= runningShare {
 			return false
 		}
 		t.running++
-		t.loads[c.room].running++
+		c.room.running++
+		c.user.running++
 		w := c.work
 		t.runner.goroutines.Go(func() { t.serve(c, w) })
 		return true
@@ -211,9 +230,9 @@ func (t *term) serve(c *conversation, w work) {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := t.loads[c.room]
 	t.running--
-	l.running--
+	c.room.running--
+	c.user.running--
 	if t.checkLeading() != nil {
 		return
 	}
@@ -229,8 +248,10 @@ func (t *term) serve(c *conversation, w work) {
 		t.ready = append(t.ready, c)
 	} else {
 		delete(t.conversations, c.id)
-		if l.unfinished--; l.unfinished == 0 {
-			delete(t.loads, c.room)
+		for _, l := range []*load{c.room, c.user} {
+			if l.unfinished--; l.unfinished == 0 {
+				delete(t.loads, l.owner)
+			}
 		}
 	}
 	t.startReady()

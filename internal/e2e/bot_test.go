@@ -71,7 +71,7 @@ func TestBot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		answer := func(ctx context.Context, q chat.Question, a *chat.Answer) error {
-			a.SetChoices(fmt.Sprint(q.Mentioned), "key "+q.Room.Key)
+			a.SetChoices(fmt.Sprint(q.Mentioned), "key "+q.Room.Key, fmt.Sprint(q.Room.Members))
 			return echo(ctx, q, a)
 		}
 		c := chattest.New(t, 1, withBots(map[string]chat.Bot{
@@ -85,7 +85,7 @@ func TestBot(t *testing.T) {
 		first := ask(t, alice, room, "one")
 		mustGet(host.Post(ctx, first.RoomID, client.Draft{Text: "from the host"}))
 		expectAnswers(t, alice, room, "re: one")
-		if m := answers(t, alice, room)[0]; m.ReplyTo != first.Seq || !slices.Equal(m.Choices, []string{"true", "key help"}) {
+		if m := answers(t, alice, room)[0]; m.ReplyTo != first.Seq || m.Choices[1] != "key help" {
 			t.Errorf("the answer is %+v", m)
 		}
 		if last := mustGet(alice.Room(ctx, first.RoomID)).LastSeq; last != 4 {
@@ -97,6 +97,15 @@ func TestBot(t *testing.T) {
 			ask(t, alice, to, "two")
 			expectAnswers(t, alice, to, "re: two")
 		}
+		thread := answers(t, alice, client.ToThread(first.RoomID, first.Seq))[0]
+		if want := []string{"true", "key help", "3"}; !slices.Equal(thread.Choices, want) {
+			t.Errorf("in a thread, the bot has seen %q, want %q", thread.Choices, want)
+		}
+		slow := mustGet(alice.CreatePrivateRoom(ctx, "slow", "bot")).ID
+		mustGet(alice.UpdateRoom(ctx, slow, client.RoomUpdate{Rules: &client.Rules{SlowMode: time.Hour}}))
+		ask(t, alice, client.ToRoom(slow), "one")
+		ask(t, alice, client.ToRoom(slow), "two")
+		expectAnswers(t, alice, client.ToRoom(slow), "re: one", "re: two")
 		without := roomWith(t, c, "without", "alice")
 		ask(t, alice, without, "three")
 		expectAnswers(t, alice, without)
@@ -122,6 +131,8 @@ func TestBot_Name(t *testing.T) {
 		must(n.Ready(t.Context()))
 		waitForSinkFinding(c, "SINK_FAILS", `"alice" is the account of a user`)
 		_, err := c.Dial().Register(t.Context(), "Bot", chattest.Password)
+		expectError(t, err, client.ErrNameTaken)
+		_, err = n.Admin().EnsureRoom(t.Context(), admin.Room{Key: "help", Members: []string{"alice"}})
 		expectError(t, err, client.ErrNameTaken)
 	})
 }
@@ -299,8 +310,8 @@ func TestBot_Faults(t *testing.T) {
 	})
 }
 
-// TestBot_Threads lets a bot hang in more threads of one room than it answers
-// at a time. It expects that another room gets its answer.
+// TestBot_Threads lets a bot hang in more threads of one user than it answers
+// at a time. It expects that other rooms and users get their answers.
 func TestBot_Threads(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -311,13 +322,22 @@ func TestBot_Threads(t *testing.T) {
 			return echo(ctx, q, a)
 		}
 		c := chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: answer}}))
-		alice := c.Client("alice")
-		room, other := roomWith(t, c, "room", "alice", "bot"), roomWith(t, c, "other", "alice", "bot")
-		for range 260 {
-			root := ask(t, alice, room, "root")
-			ask(t, alice, client.ToThread(root.RoomID, root.Seq), "reply")
+		alice, bob := c.Client("alice"), c.Client("bob")
+		other := roomWith(t, c, "other", "alice", "bob", "bot")
+		flood := func(key string, threads int) {
+			room := roomWith(t, c, key, "alice", "bot")
+			for range threads {
+				root := ask(t, alice, room, "root")
+				ask(t, alice, client.ToThread(root.RoomID, root.Seq), "reply")
+			}
 		}
-		ask(t, alice, other, "question")
-		expectAnswers(t, alice, other, "re: question")
+		flood("large", 130)
+		ask(t, alice, other, "one")
+		expectAnswers(t, alice, other, "re: one")
+		for i := range 15 {
+			flood(fmt.Sprint(i), 15)
+		}
+		ask(t, bob, other, "two")
+		expectAnswers(t, alice, other, "re: one", "re: two")
 	})
 }
