@@ -51,4 +51,5 @@ var (
 	isCustomer      func(user string) bool
 	mayRead         func(context.Context, []chat.Action) ([]bool, error)
 	sendMail        func(user string, e chat.Event) error
+	askModel        func(ctx context.Context, question string, w io.Writer) error
 )
