@@ -48,6 +48,7 @@ func TestOptions_Faults(t *testing.T) {
 		"a node id with a line feed": {func(o *Options) { o.NodeID = "x\n" }, "NodeID"},
 		"a node id with an umlaut":   {func(o *Options) { o.NodeID = "ä" }, "NodeID"},
 		"a sink without a function":  {func(o *Options) { o.Sinks = map[string]Sink{"a": {}} }, `"a" has no Deliver`},
+		"a bot without a function":   {func(o *Options) { o.Bots = map[string]Bot{"a": {}} }, `"a" has no Answer`},
 		"no directory":               {func(o *Options) { o.DataDir = "" }, "DataDir is empty"},
 		"no address":                 {func(o *Options) { o.Advertise = "" }, `Advertise "": want host:port`},
 		"no host":                    {func(o *Options) { o.Advertise = ":8443" }, `Advertise ":8443"`},

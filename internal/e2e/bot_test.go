@@ -137,6 +137,23 @@ func TestBot_Name(t *testing.T) {
 	})
 }
 
+// TestBot_Authenticator expects that the host program cannot authenticate a
+// user as the bot, and that the account of the bot returns after its deletion.
+func TestBot_Authenticator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHostCluster(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: echo}}))
+		_, err := c.Client("bot").OwnAccount(t.Context())
+		expectError(t, err, client.ErrNotAllowed)
+		alice := c.Client("alice")
+		for range 2 {
+			ask(t, alice, client.ToUser("bot"), "one")
+			expectAnswers(t, alice, client.ToUser("bot"), "re: one")
+			mustGet(c.Leader().Admin().DeleteAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "bot"}))
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 // TestBot_KilledLeaders expects exactly one answer to each of 200 questions, in
 // their order, although five leaders are killed and one is cut off.
 func TestBot_KilledLeaders(t *testing.T) {
