@@ -1721,8 +1721,9 @@ export const MessageService: GenService<{
    *   - STREAM_ENDED (FAILED_PRECONDITION) if the message is not open any more,
    *     for example because a member has stopped it. Stop writing.
    *   - INVALID (INVALID_ARGUMENT) if the offset is beyond the end of the text,
-   *     if the message has another text there, or if the text would exceed
-   *     16,384 bytes. Continue a longer text in a new message.
+   *     if the message has another text there or goes on after a finish, or if
+   *     the text would exceed 16,384 bytes. Continue a longer text in a new
+   *     message.
    *   - NOT_ACCEPTED as for Send.
    *
    * Retry: safe, even without an operation ID, because text that the message
