@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -34,26 +35,62 @@ func startCluster(t *testing.T) cluster {
 	for i, addr := range c.addrs {
 		id := fmt.Sprint("node", i+1)
 		host, port, _ := net.SplitHostPort(addr) // it has both
-		cmd := exec.CommandContext(t.Context(), standalone(t), "--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
+		args := []string{
+			"--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
 			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com",
-			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin")
-		cmd.Stderr = t.Output()
-		if _, err := cmd.StdinPipe(); err != nil {
-			t.Fatal(err)
+			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin",
 		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-		c.nodes = append(c.nodes, cmd)
+		c.nodes = append(c.nodes, startNode(t, args))
 	}
 	for _, addr := range c.addrs {
-		waitUntil(t, addr+" is ready", func() bool {
-			res, err := http.Get("http://" + addr + "/readyz")
-			return err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK
-		})
+		waitUntilReady(t, addr)
 	}
 	return c
+}
+
+func startNode(t *testing.T, args []string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), standalone(t), args...)
+	cmd.Stderr = t.Output()
+	_, err := cmd.StdinPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // the context or the test has killed it
+	return cmd
+}
+
+func waitUntilReady(t *testing.T, addr string) {
+	t.Helper()
+	waitUntil(t, addr+" is ready", func() bool {
+		res, err := http.Get("http://" + addr + "/readyz")
+		return err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK
+	})
+}
+
+// kill kills the node with an ID such as "node1". It returns a function that
+// starts the node again, and waits until it is ready.
+func (c cluster) kill(t *testing.T, id string) (restart func()) {
+	t.Helper()
+	i := slices.IndexFunc(c.nodes, func(cmd *exec.Cmd) bool { return slices.Contains(cmd.Args, id) })
+	if i < 0 {
+		t.Fatalf("there is no node %q", id)
+	}
+	must(t, c.nodes[i].Process.Kill())
+	_ = c.nodes[i].Wait() // reports the signal
+	return func() {
+		c.nodes[i] = startNode(t, c.nodes[i].Args[1:])
+		waitUntilReady(t, c.addrs[i])
+	}
+}
+
+// site returns a site in front of the nodes, as [demoSite] does.
+func (c cluster) site(t *testing.T) testSite {
+	t.Helper()
+	var nodes []node
+	for i, addr := range c.addrs {
+		nodes = append(nodes, node{ID: fmt.Sprint("node", i+1), URL: "http://" + addr})
+	}
+	return proxySite(t, nodes)
 }
 
 func freeAddrs(t *testing.T, n int) (addrs []string) {

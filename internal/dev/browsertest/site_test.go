@@ -147,10 +147,16 @@ func newHost() *host {
 func demoSite(t *testing.T) testSite {
 	t.Helper()
 	needBrowser(t)
+	return proxySite(t, demoNodes(t))
+}
+
+// proxySite returns a site whose pages reach each node under /ID/chat.
+func proxySite(t *testing.T, nodes []node) testSite {
+	t.Helper()
 	h := newHost()
 	t.Cleanup(func() { must(t, h.stop()) })
 	h.mux.Handle("/chat/", http.StripPrefix("/chat", ui.Handler()))
-	for _, n := range demoNodes(t) {
+	for _, n := range nodes {
 		target, err := url.Parse(n.URL)
 		must(t, err)
 		h.addrs, h.endpoints = append(h.addrs, target.Host), append(h.endpoints, "/"+n.ID+"/chat")
