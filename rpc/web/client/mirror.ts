@@ -677,7 +677,9 @@ export class Mirror {
     // A moderator may have removed a reaction of this user.
     const kept = (old ?? thread?.root)?.ownReactions.filter((key) => m.reactions.some((r) => r.key === key)) ?? [];
     m = { ...m, ownReactions: reactions?.user === this.user ? reactions.keys : kept };
-    this.#store.changeMessage(m, () => m);
+    // A read can be newer than the event, and a reader must not lose words.
+    const isOpen = m.streamState === StreamState.OPEN && !m.deleteTime;
+    this.#store.changeMessage(m, ({ text }) => (isOpen && text.startsWith(m.text) ? { ...m, text } : m));
     if (thread && m.threadId) {
       this.#store.setThreadId(thread.key, m.threadId);
       this.refresh(thread.key);
