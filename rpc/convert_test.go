@@ -133,7 +133,7 @@ func checkConversion[T any](t *testing.T, full T, convert func(T) proto.Message,
 // fields of the API, except the fields that are named here.
 func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Account](t), func(a state.Account) proto.Message { return toOwnAccount(a) },
-		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled", "HostSession"},
+		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled", "HostBot", "HostSession"},
 		"chat.v1.Account.name_is_id") // see markID
 	checkConversion(t, newFilled[state.Message](t), func(m state.Message) proto.Message { return toMessage(m) },
 		[]string{"Position"})
