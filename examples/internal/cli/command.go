@@ -108,6 +108,8 @@ func init() {
 			"find messages with all words; in:#lobby, in:bob and from:bob restrict the search",
 			changes, searchMessages},
 		{"Messages", "reply", "ID TEXT", "reply to a message", changes, replyToMessage},
+		{"Messages", "choose", "ID NUMBER", "reply with one of the choices of a message", changes, chooseAnswer},
+		{"Messages", "stop", "ID", "stop an answer that a bot is still writing", changes, stopMessage},
 		{"Messages", "edit", "ID TEXT", "replace the text of your message", changes, editMessage},
 		{"Messages", "delete", "ID... [--everybody]",
 			"delete your own messages for everybody, and hide received ones for you only; " +

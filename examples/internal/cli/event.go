@@ -79,7 +79,7 @@ func (s *session) startListening(ctx context.Context) error {
 		stop()
 		_ = sub.Close()
 	}
-	l := &listener{session: s, out: s.events, user: s.user, isInteractive: true}
+	l := &listener{session: s, out: s.events, user: s.user, isInteractive: true, growing: growingMessages{}}
 	s.listener.Go(func() {
 		for e, err := range sub.All(ctx) {
 			if errors.Is(err, client.ErrClosed) {
@@ -126,7 +126,7 @@ func listen(ctx context.Context, s *session, in arguments) error {
 	}
 	defer func() { _ = sub.Close() }() // never fails
 	s.out.print(map[string]any{"event": "listening"}, "listening; Ctrl-C ends")
-	l := &listener{session: s, out: s.out, user: s.user}
+	l := &listener{session: s, out: s.out, user: s.user, growing: growingMessages{}}
 	for e, err := range sub.All(ctx) {
 		if err != nil {
 			return err
@@ -146,6 +146,8 @@ type listener struct {
 	// text output omits their changes, and a new message appears only if it is
 	// from another user and passes the notification settings.
 	isInteractive bool
+
+	growing growingMessages
 }
 
 // show prints an event, and marks a new message in the open conversation as
@@ -166,6 +168,9 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	isOpen := open != nil && open.room.ID == e.RoomID
 	if isOpen {
 		view = viewOne
+	}
+	if !l.out.json && l.followStream(ctx, &e, r, view) {
+		return
 	}
 	object := map[string]any{"event": e.Kind.String(), "cursor": e.Cursor, "time": e.Time}
 	switch {
@@ -219,6 +224,11 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 			o["reacted"] = map[string]any{"user": e.Reactions.User, "keys": e.Reactions.Keys}
 		}
 		return o
+	case client.MessageAppended:
+		a := e.Appended
+		return map[string]any{
+			"id": messageID(e.RoomID, a.Seq), "conversation": placeName(r), "offset": a.Offset, "text": a.Text,
+		}
 	case client.MemberChanged:
 		return map[string]any{"conversation": placeName(r), "user": e.User, "role": e.Member.Role.String()}
 	case client.RoomChanged:
@@ -275,6 +285,6 @@ func (p printer) describeChange(e client.Event, r client.Room, v view) string {
 	case m.PinTime.Equal(e.Time):
 		return id + " was pinned: " + m.Text
 	default:
-		return id + " has changed: " + m.Text
+		return id + " has changed: " + m.Text + p.messageEnd(m, id)
 	}
 }

@@ -207,7 +207,7 @@ func (p printer) printMessage(m client.Message, r client.Room, user string, v vi
 	if p.colour {
 		from, head = colourName(string(from)), "\x1b[2m"+head+"\x1b[0m"
 	}
-	text := p.messageText(m)
+	text := strings.TrimSpace(p.messageText(m) + p.messageEnd(m, p.messageID(v, m, r)))
 	if len(storedFiles(m)) > 0 {
 		text += " (" + p.commandText("/download ") + p.messageID(viewAll, m, r) + ")"
 	}
@@ -285,6 +285,12 @@ func messageObject(m client.Message, r client.Room) map[string]any {
 	}
 	if m.Type != "" {
 		o["type"], o["data"] = m.Type, m.Data
+	}
+	if m.StreamState != 0 {
+		o["stream_state"] = m.StreamState.String()
+	}
+	if len(m.Choices) > 0 {
+		o["choices"] = m.Choices
 	}
 	if m.Revision > 0 {
 		o["edited"] = true
