@@ -40,6 +40,8 @@ var (
 	server          *grpc.Server
 	listener        net.Listener
 	alice, bob      *client.Client
+	bot             *client.Client
+	modelOutput     io.Reader
 	message         client.Message
 	file            *os.File
 	secretFile      []byte
