@@ -615,7 +615,8 @@ type Rules struct {
 	// Pin messages. The default is MODERATOR.
 	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=chat.v1.MemberRole" json:"pin,omitempty"`
 	// The minimum time between two messages of a member below MODERATOR, in the
-	// room and its threads together. At most 6 hours.
+	// room and its threads together. At most 6 hours. It does not apply to the
+	// bots of the host program.
 	SlowMode *durationpb.Duration `protobuf:"bytes,7,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`
 	// Members cannot read the messages that were sent before they last joined, or
 	// the threads of these messages.

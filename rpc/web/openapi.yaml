@@ -3554,7 +3554,8 @@ definitions:
         type: string
         description: |-
           The minimum time between two messages of a member below MODERATOR, in the
-          room and its threads together. At most 6 hours.
+          room and its threads together. At most 6 hours. It does not apply to the
+          bots of the host program.
       hideHistory:
         type: boolean
         description: |-

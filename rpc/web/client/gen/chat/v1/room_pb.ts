@@ -315,7 +315,8 @@ export type Rules = Message<"chat.v1.Rules"> & {
 
   /**
    * The minimum time between two messages of a member below MODERATOR, in the
-   * room and its threads together. At most 6 hours.
+   * room and its threads together. At most 6 hours. It does not apply to the
+   * bots of the host program.
    *
    * @generated from field: google.protobuf.Duration slow_mode = 7;
    */
