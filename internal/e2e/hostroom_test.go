@@ -56,7 +56,7 @@ func TestHostRoom(t *testing.T) {
 
 		// Nobody forges a card, also not by editing one that has their name.
 		_, err := buyer.Send(ctx, order, card)
-		if !errors.Is(err, client.ErrNotAllowed) || !strings.Contains(err.Error(), "type; omit it") {
+		if !errors.Is(err, client.ErrNotAllowed) || !strings.Contains(err.Error(), "can set type") {
 			t.Errorf("a forged card: got %v", err)
 		}
 		own := mustGet(host.PostAs(ctx, "buyer", order, card))
