@@ -26,6 +26,7 @@ func TestRoom_Thread(t *testing.T) {
 	tab.sees(".pane.thread .reactions", "👍 1")
 	ann.sendDraft(thread, client.Draft{Text: "or soup"})
 	tab.sees(".pane.room .replies", "2 replies")
+	tab.sees(".announcer", "or soup") // the thread is read later than its root
 	tab.misses(".pane.room .row", "pizza")
 
 	// The keys of an input method are no commands.
