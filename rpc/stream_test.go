@@ -300,8 +300,8 @@ func TestSubscribe_MissedAppends(t *testing.T) {
 	})
 }
 
-// TestSubscribe_UnreadableAppends: who cannot see a message gets none of its
-// text, on an open or a resumed stream.
+// TestSubscribe_UnreadableAppends: a user who cannot see a message gets none of
+// its text, on an open or a resumed stream.
 func TestSubscribe_UnreadableAppends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

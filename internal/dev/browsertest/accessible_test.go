@@ -23,7 +23,7 @@ func TestAccessible_Components(t *testing.T) {
 		// Landmarks and the first heading are the task of the host's page.
 		o.css = "main { flex: 1; min-width: 0 } main > chat-app { height: 100% } h1 { position: absolute; margin: 0; clip-path: inset(50%) }"
 		page := ann.open("<main><h1>Shop</h1>"+room.appTag()+"</main>", o)
-		// axe-core checks only the colors of what is in view.
+		// axe-core checks only the colors of visible elements.
 		page.setSize(eval[int64](t, page, `innerWidth`), 1500)
 		// Each run takes time, so it covers only the part that has changed.
 		check := func(part, content string) {
