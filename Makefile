@@ -57,7 +57,8 @@ long: long-test long-race bench bench-peers sizes fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 30m ./...
-	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs
+	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 30m
+	$(GO) test ./internal/dev/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 30m
 
 long-race:
 	$(RACE) ./...

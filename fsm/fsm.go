@@ -78,16 +78,15 @@ type Options struct {
 // version. After the first fault, the FSM applies no entries and returns no
 // views or snapshots. [FSM.Err] returns this fault.
 type FSM struct {
-	options        Options
-	fs             files.FS
-	snapshots      *Snapshots
-	state          *state.State // used only by raft's goroutine
-	failedRestores int          // consecutive failures of Restore; used only by raft's goroutine
-	applied        progress
-	timeMS         atomic.Int64
-	clusterID      atomic.Pointer[string]
-	comparison     atomic.Pointer[state.Comparison]
-	fault          atomic.Pointer[firstFault]
+	options    Options
+	fs         files.FS
+	snapshots  *Snapshots
+	state      *state.State // used only by raft's goroutine
+	applied    progress
+	timeMS     atomic.Int64
+	clusterID  atomic.Pointer[string]
+	comparison atomic.Pointer[state.Comparison]
+	fault      atomic.Pointer[firstFault]
 
 	mu     sync.Mutex // guards the fields below
 	store  *store     // nil after Close

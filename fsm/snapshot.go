@@ -78,13 +78,8 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 		return nil // the state already contains the snapshot
 	}
 	if err := f.replaceState(r.snapshot, removeWhenUnused); err != nil {
-		// raft only logs the error and sends the snapshot again, without end.
-		if f.failedRestores++; f.failedRestores == maxFailures {
-			f.Fail(err)
-		}
 		return err
 	}
-	f.failedRestores = 0
 	f.options.Skipped()
 	return nil
 }

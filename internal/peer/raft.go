@@ -23,13 +23,13 @@ import (
 // (hashicorp/raft#695), and the pipeline, which can hang (#611 and #612).
 //
 // Votes and heartbeats use other tunnels than log entries and snapshots, so
-// that they never wait behind them. Calls from all tunnels go through the
-// rpcInterceptor to one Consumer.
+// that they never wait behind them. Calls from all tunnels arrive at one
+// Consumer, unchecked: package replication stands between it and raft.
 type RaftTransport struct {
 	*raft.NetworkTransport
-	bulk        *raft.NetworkTransport
-	bulkLayer   bulkStreamLayer
-	interceptor *rpcInterceptor
+	bulk      *raft.NetworkTransport
+	bulkLayer bulkStreamLayer
+	raft      atomic.Pointer[raft.Raft] // nil before Bind
 
 	// mutedUntil is the end of [RaftTransport.Mute], in nanoseconds since 1970.
 	mutedUntil atomic.Int64
@@ -98,14 +98,13 @@ func NewRaftTransport(
 	controlTransport := newTransport(controlStreamLayer{control}, 2*heartbeat)
 	return &RaftTransport{
 		NetworkTransport: controlTransport, bulk: newTransport(bulkLayer, 0), bulkLayer: bulkLayer,
-		interceptor: newRPCInterceptor(controlTransport.Consumer(), heartbeat, bulkLayer.conns.endBroken),
 		unreachable: map[raft.ServerID]chan struct{}{}, failures: map[raft.ServerID]*failurePeriod{},
 		logger: t.options.Logger,
 	}
 }
 
-// Consumer returns the channel from which raft receives calls.
-func (r *RaftTransport) Consumer() <-chan raft.RPC { return r.interceptor.out }
+// EndBrokenTransfers fails the transfers that wait for a new tunnel.
+func (r *RaftTransport) EndBrokenTransfers() { r.bulkLayer.conns.endBroken() }
 
 // SetHeartbeatHandler does nothing, so that all heartbeats go through Consumer.
 func (*RaftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
@@ -117,9 +116,9 @@ func (*RaftTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (
 }
 
 // Bind tells the transport which raft uses it, and must be called after
-// [raft.NewRaft]. Until then, the transport answers no heartbeats itself, and
-// does not delay calls to unreachable servers.
-func (r *RaftTransport) Bind(running *raft.Raft) { r.interceptor.raft.Store(running) }
+// [raft.NewRaft]. Until then, the transport does not delay calls to unreachable
+// servers.
+func (r *RaftTransport) Bind(running *raft.Raft) { r.raft.Store(running) }
 
 // Mute stops all calls that a leader sends to followers, for the duration d. If
 // d is longer than the leader's lease, the leader steps down, and the others
@@ -295,7 +294,7 @@ func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 // is false if there is no such server, or if this node is not the leader in the
 // term.
 func (r *RaftTransport) followerAddress(id raft.ServerID, term uint64) (address raft.ServerAddress, ok bool) {
-	running := r.interceptor.raft.Load()
+	running := r.raft.Load()
 	if running == nil || running.State() != raft.Leader || running.CurrentTerm() != term {
 		return "", false
 	}
@@ -309,7 +308,6 @@ func (r *RaftTransport) followerAddress(id raft.ServerID, term uint64) (address 
 
 // Close closes all tunnels of raft. No calls are sent or received afterwards.
 func (r *RaftTransport) Close() error {
-	r.interceptor.close()
 	err := r.NetworkTransport.Close()
 	if bulkErr := r.bulk.Close(); err == nil {
 		err = bulkErr

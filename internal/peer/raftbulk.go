@@ -57,7 +57,7 @@ func (r *RaftTransport) sendEntries(
 		}
 		select {
 		case <-time.After(pause):
-		case <-r.interceptor.closed:
+		case <-r.bulkLayer.closed:
 			return err
 		}
 		r.waitReachable(id, req.Term)

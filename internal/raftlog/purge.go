@@ -18,14 +18,12 @@ import (
 // that were appended within the time keep. Like the methods for raft, it ends
 // the calling goroutine if the disk fails.
 func (s *Storage) DeleteOld(keep time.Duration) error {
-	snapshot := s.snapshots.snapshot.Load()
+	snapshot, _ := s.Snapshot()
 	first, err := s.FirstIndex()
-	// The last entry of the snapshot stays, because a deletion that reaches the
-	// end of the log must not run while raft appends entries.
-	if err != nil || snapshot == nil || first == 0 || first >= snapshot.index {
+	if err != nil || first == 0 || first >= snapshot {
 		return err
 	}
-	old := sort.Search(int(snapshot.index-first), func(i int) bool {
+	old := sort.Search(int(snapshot-first), func(i int) bool {
 		// An entry is missing if raft has deleted it meanwhile. An entry from a
 		// wrong clock must not stay until its time has come.
 		var l raft.Log

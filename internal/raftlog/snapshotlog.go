@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"errors"
 	"runtime"
 	"sync/atomic"
@@ -8,12 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotLog keeps the log consistent with the newest snapshot. Raft has three
+// snapshotLog keeps the log consistent with the newest snapshot. Raft has two
 // defects in a follower whose log conflicts with a snapshot that it installs:
 //
-//   - The follower cannot prove that it has the last entry of the snapshot, so
-//     it installs the snapshot again and again (hashicorp/raft#697).
-//     snapshotLog therefore returns this entry even if the log lacks it.
 //   - The conflicting entries stay in the log. If the node becomes the leader,
 //     it sends them to other followers, which then apply entries that were
 //     never committed. snapshotLog therefore deletes the conflicting entries
@@ -38,28 +36,22 @@ type snapshotLog struct {
 
 type entryID struct{ index, term uint64 }
 
-// GetLog reads an entry. If the log lacks the last entry of the snapshot,
-// GetLog returns an empty entry with its index and term. It prefers the stored
-// entry, because a leader must send the real data to its followers.
-func (s *snapshotLog) GetLog(index uint64, l *raft.Log) error {
-	snapshot := s.snapshot.Load()
-	if snapshot == nil || snapshot.index != index {
-		return s.LogStore.GetLog(index, l)
+// newest returns the last entry of the newest snapshot, or zero.
+func (s *snapshotLog) newest() entryID { return *cmp.Or(s.snapshot.Load(), &entryID{}) }
+
+// DeleteRange deletes entries, but keeps the last entry of the snapshot. Raft
+// compacts the log while it appends on another goroutine, and a deletion that
+// reaches the end of the log must not overlap with that; see batchedDeletes.
+func (s *snapshotLog) DeleteRange(from, to uint64) error {
+	if to == s.newest().index {
+		to--
 	}
-	err := s.LogStore.GetLog(index, l)
-	if err == nil && l.Term == snapshot.term {
-		return nil
-	}
-	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
-		*l = raft.Log{Index: snapshot.index, Term: snapshot.term, Type: raft.LogNoop}
-		return nil
-	}
-	return err
+	return s.LogStore.DeleteRange(from, to)
 }
 
 // setSnapshot implements Storage.SetSnapshot.
 func (s *snapshotLog) setSnapshot(index, term uint64) error {
-	if old := s.snapshot.Load(); old != nil && old.index >= index {
+	if s.newest().index >= index {
 		return nil
 	}
 	var l raft.Log

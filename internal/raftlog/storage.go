@@ -37,16 +37,17 @@ func NewStorage(l *Log, timeout time.Duration, fail func(error)) (*Storage, erro
 	if err != nil {
 		return nil, err
 	}
-	// The snapshotLog is above the cache, because the cache may contain a
-	// conflicting entry that raft must not see.
+	// The snapshotLog is above the cache, so that its deletions also remove
+	// conflicting entries from the cache.
 	s := &snapshotLog{LogStore: cached}
 	return &Storage{LogStore: s, StableStore: f, snapshots: s, failStop: f}, nil
 }
 
-// GetStored reads an entry like GetLog, but never returns the empty entry with
-// which GetLog replaces a missing last entry of the snapshot.
-func (s *Storage) GetStored(index uint64, l *raft.Log) error {
-	return s.snapshots.LogStore.GetLog(index, l)
+// Snapshot returns the newest entry that [Storage.SetSnapshot] has received, or
+// zeros. It does not block.
+func (s *Storage) Snapshot() (index, term uint64) {
+	newest := s.snapshots.newest()
+	return newest.index, newest.term
 }
 
 // Watch waits for a disk operation that takes longer than the timeout, and then

@@ -189,36 +189,6 @@ func TestUpstream_StuckTransfer(t *testing.T) {
 	})
 }
 
-// commitTracker is the log store that RestoreCommittedLogs requires.
-type commitTracker struct {
-	*raft.InmemStore
-	commit uint64
-}
-
-func (c *commitTracker) StageCommitIndex(i uint64) error { c.commit = i; return nil }
-func (c *commitTracker) GetCommitIndex() (uint64, error) { return c.commit, nil }
-
-// TestUpstream_RestoreCommittedLogs shows that the option RestoreCommittedLogs
-// loses the configuration. This module does not use it.
-func TestUpstream_RestoreCommittedLogs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := newTestDisk(t, false, voters("a"), 1, entries(2, 100, 1, "x")).(*raft.InmemStore)
-		c := raft.DefaultConfig()
-		c.LocalID, c.LogOutput, c.RestoreCommittedLogs = "a", io.Discard, true
-		_, w := raft.NewInmemTransport("a")
-		r, err := raft.NewRaft(c, &recordingFSM{}, &commitTracker{d, 100}, d, raft.NewInmemSnapshotStore(), w)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := len(r.GetConfiguration().Configuration().Servers); n != 0 {
-			t.Errorf("%d servers are left", n)
-		}
-		if err := r.Shutdown().Error(); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 // TestUpstream_SnapshotUnread covers the option NoSnapshotRestoreOnStart, which
 // a durable state machine needs. Raft assumes that the state machine contains
 // the newest snapshot, and never passes its entries to a state that is behind.
@@ -306,7 +276,7 @@ var panicScenarios = map[string]func(t *testing.T, b *bareCluster){
 		b.disks[b.ids[1]].readError.Store(&failure)
 		_ = b.rafts[b.ids[0]].Apply([]byte("x"), 0).Error()
 	},
-	// TestCheckRPC (package peer)
+	// TestCheckRPC (package replication)
 	"an invalid configuration": func(t *testing.T, b *bareCluster) {
 		_, _ = b.sendFromStranger(raft.Log{Type: raft.LogConfiguration, Data: []byte("garbage")})
 	},

@@ -111,10 +111,6 @@ func (r *Replica) importState(ctx context.Context, s node.Server) error {
 	if err != nil {
 		return err
 	}
-	newest, _ := r.options.FSM.Snapshots().Newest()
-	if err := raiseTerm(r.storage, newest.Term); err != nil {
-		return err
-	}
 	return r.options.FSM.Repair()
 }
 

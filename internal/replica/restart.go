@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +21,10 @@ import (
 func (r *Replica) startRaft() error {
 	transport := r.options.Transport()
 	transport.ServeKeptFiles(r.options.FSM.Snapshots().KeptFiles)
-	wrapped := replication.NewTransport(transport, r.options.Heartbeat, r.spawn)
+	restart := sync.OnceFunc(r.requestRestart)
+	wrapped := replication.NewTransport(transport, replication.Options{
+		HeartbeatTimeout: r.options.Heartbeat, Snapshot: r.storage.Snapshot, Restart: restart, Spawn: r.spawn,
+	})
 	run := &raftRun{
 		config: r.raftConfig, transport: transport, replication: wrapped, failure: r.failure,
 		replaced: make(chan struct{}), stopped: make(chan struct{}),
@@ -41,6 +45,9 @@ func (r *Replica) startRaft() error {
 			if err = r.storage.SetSnapshot(newest.Index, newest.Term); err != nil {
 				return
 			}
+			if err = raiseTerm(r.storage, newest.Term); err != nil {
+				return
+			}
 			index = newest.Index
 		}
 		if err = prepareStart(r.storage, r.storage, index); err != nil {
@@ -49,14 +56,14 @@ func (r *Replica) startRaft() error {
 		if err = r.bootstrapCluster(r.storage, snapshots, wrapped); err != nil {
 			return
 		}
-		r.storage.SetRestart(r.requestRestart)
+		r.storage.SetRestart(restart)
 		snapshots.OnDurable(func(index, term uint64) error {
 			newest, _ := snapshots.Newest() // there is at least this one
 			serversErr := r.options.Dir.SetSnapshotServers(newest.Configuration)
 			return errors.Join(serversErr, r.storage.SetSnapshot(index, term))
 		})
 		timed := timedLog{heldLog{r.storage, r.logLimit}, r.options.ObserveLogWrite, &r.logWriteStart}
-		logs := wrapped.WrapLogStore(timed, &r.logLimit.size, index)
+		logs := wrapped.WrapLogStore(timed, &r.logLimit.size)
 		recent := recentSnapshots{snapshots, func() {
 			if r.raft.Load() == run { // otherwise raft is starting
 				r.logLimit.refreshSnapshot(run)
@@ -88,6 +95,7 @@ func (r *Replica) startRaft() error {
 	}
 	r.raft.Store(run)
 	run.transport.Bind(run.Raft)
+	run.replication.Start(run.Raft)
 	r.spawn(func() { r.leadershipLoop(run) })
 	return nil
 }

@@ -15,10 +15,12 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/raftlog"
+	"example.com/chat/internal/replication"
+	"example.com/chat/internal/wait"
 )
 
 // Each test in this file runs twice: with the library alone, where the defect
-// must occur, and with package raftlog, where it must not. If the library alone
+// must occur, and with our layers, where it must not. If the library alone
 // passes, the defect is fixed upstream, and the workaround can be removed.
 
 // recordingFSM is a state machine that records its commands.
@@ -150,7 +152,7 @@ type restartableRaft struct {
 
 func (l *restartableRaft) shutdown() { _ = l.current.Load().Shutdown().Error() }
 
-// start runs raft on a disk, with package raftlog (layers) or without. With a
+// start runs raft on a disk, with our layers around it or without. With a
 // timeout of a minute, the node does not become a candidate during the test.
 func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raftlog.Store, snaps raft.SnapshotStore, layers bool) (*restartableRaft, *recordingFSM) {
 	t.Helper()
@@ -160,18 +162,30 @@ func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raf
 	f, l := &recordingFSM{}, &restartableRaft{restartRequested: make(chan struct{}, 1)}
 	var logs raft.LogStore = d
 	var stable raft.StableStore = d
+	options := replication.Options{
+		HeartbeatTimeout: timeout, Spawn: func(f func()) bool { go f(); return true },
+		Restart: func() { wait.Notify(l.restartRequested) },
+	}
 	if layers {
 		s, err := raftlog.NewStorage(raftlog.New(d), 10*time.Second, func(err error) { t.Error(err) })
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.SetRestart(func() { l.restartRequested <- struct{}{} })
+		s.SetRestart(options.Restart)
+		options.Snapshot = s.Snapshot
 		logs, stable, snaps = s, s, notifyingSnapshots{snaps, s.SetSnapshot}
 	}
 	run := func() {
-		r, err := raft.NewRaft(c, f, logs, stable, snaps, unclosedTransport{w[id]})
+		var transport raft.Transport = unclosedTransport{w[id]}
+		wrapped := replication.NewTransport(unclosedTransport{w[id]}, options)
+		if layers {
+			transport = wrapped
+		}
+		r, err := raft.NewRaft(c, f, logs, stable, snaps, transport)
 		if err != nil {
 			t.Error(err)
+		} else if layers {
+			wrapped.Start(r)
 		}
 		l.current.Store(r)
 	}
@@ -198,7 +212,8 @@ func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raf
 // raft.
 type unclosedTransport struct{ *testTransport }
 
-func (unclosedTransport) Close() error { return nil }
+func (unclosedTransport) Close() error        { return nil }
+func (unclosedTransport) EndBrokenTransfers() {}
 
 // newTestDisk returns a disk that contains a configuration as entry 1, and
 // other entries.

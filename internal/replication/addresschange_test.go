@@ -62,7 +62,7 @@ func TestChangeAddress_Wait(t *testing.T) {
 		"goroutine has ended":      {3, func(*Transport) {}, maxProcessingTime},
 		"response in another term": {4, func(*Transport) {}, 0},
 		"sending a snapshot": {3, func(leader *Transport) {
-			leader.RaftTransport = failingInstaller{}
+			leader.Network = failingInstaller{}
 			_ = leader.InstallSnapshot("b", "b:1", &raft.InstallSnapshotRequest{Term: 3}, nil, nil)
 		}, 0},
 		"closed": {3, func(leader *Transport) { close(leader.closed) }, 0},
@@ -88,7 +88,7 @@ func TestChangeAddress_Wait(t *testing.T) {
 	}
 }
 
-type failingInstaller struct{ RaftTransport }
+type failingInstaller struct{ Network }
 
 func (failingInstaller) InstallSnapshot(raft.ServerID, raft.ServerAddress, *raft.InstallSnapshotRequest, *raft.InstallSnapshotResponse, io.Reader) error {
 	return io.ErrUnexpectedEOF

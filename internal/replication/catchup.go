@@ -43,7 +43,7 @@ func (t *Transport) InstallSnapshot(
 	c.installing++
 	c.repeats, c.lastProgress = c.installed, time.Now()
 	t.mu.Unlock()
-	err := t.RaftTransport.InstallSnapshot(id, address, req, resp, data)
+	err := t.outbox.InstallSnapshot(id, address, req, resp, data)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.installing--

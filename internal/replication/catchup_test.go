@@ -12,7 +12,7 @@ import (
 // A follower counts as catching up for as long as it makes progress.
 func TestCatchingUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := NewTransport(&slowInstaller{duration: time.Hour}, testHeartbeatTimeout, nil)
+		leader := newTestTransport(&slowInstaller{duration: time.Hour})
 		leader.lastStored = 1000
 		check := func(what string, want bool, wantRepeats int) {
 			t.Helper()
@@ -45,7 +45,7 @@ func TestCatchingUp(t *testing.T) {
 // slowInstaller is a transport on which the installation of a snapshot has a
 // fixed duration.
 type slowInstaller struct {
-	RaftTransport
+	Network
 	duration time.Duration
 }
 
@@ -64,7 +64,7 @@ func (*slowInstaller) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *ra
 // before the next heartbeat.
 func TestCatchingUp_EarlierSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := NewTransport(&slowInstaller{duration: time.Minute}, testHeartbeatTimeout, nil)
+		leader := newTestTransport(&slowInstaller{duration: time.Minute})
 		leader.recordHeartbeat("b", io.EOF)
 		time.Sleep(time.Hour)
 		//nolint:errcheck // The test checks the state during the call.

@@ -11,8 +11,7 @@ import "github.com/hashicorp/raft"
 // The notification names the committed entry as the previous entry, and the
 // follower has confirmed that it has this entry. Two logs with an entry of the
 // same index and term are equal up to that entry (Log Matching, figure 3 of the
-// raft paper). The follower may therefore commit the entry, even if another
-// node has become the leader meanwhile.
+// raft paper). The follower may therefore commit the entry.
 
 // notifyFollowers sends commit notifications for an entry that this node has
 // applied.
@@ -44,7 +43,7 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	}
 	t.spawn(func() {
 		var resp raft.AppendEntriesResponse
-		if err := t.RaftTransport.AppendEntries(id, p.address, req, &resp); err != nil || !resp.Success {
+		if err := t.outbox.AppendEntries(id, p.address, req, &resp); err != nil || !resp.Success {
 			// There is no need to retry. Raft's next message contains the
 			// commit index, and is not delayed while the follower has not
 			// confirmed it.
@@ -57,22 +56,23 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 }
 
 // WrapFSM returns the FSM for [raft.NewRaft]. This FSM applies entries with
-// fsm, and then sends commit notifications to the followers.
-func (t *Transport) WrapFSM(fsm raft.BatchingFSM) raft.BatchingFSM { return notifyingFSM{fsm, t} }
+// fsm, and then sends commit notifications to the followers. Its snapshots
+// never overlap with the installation of a leader's snapshot.
+func (t *Transport) WrapFSM(fsm raft.BatchingFSM) raft.BatchingFSM { return wrappedFSM{fsm, t} }
 
-type notifyingFSM struct {
+type wrappedFSM struct {
 	raft.BatchingFSM
 	transport *Transport
 }
 
 // Apply applies one entry.
-func (f notifyingFSM) Apply(l *raft.Log) any {
+func (f wrappedFSM) Apply(l *raft.Log) any {
 	defer f.transport.notifyFollowers(entryID{l.Index, l.Term})
 	return f.BatchingFSM.Apply(l)
 }
 
 // ApplyBatch applies several entries.
-func (f notifyingFSM) ApplyBatch(logs []*raft.Log) []any {
+func (f wrappedFSM) ApplyBatch(logs []*raft.Log) []any {
 	if len(logs) > 0 {
 		last := logs[len(logs)-1]
 		defer f.transport.notifyFollowers(entryID{last.Index, last.Term})

@@ -24,7 +24,7 @@ func TestCommitNotification_Entry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inner := &recordingTransport{}
-			leader := NewTransport(inner, testHeartbeatTimeout, nil)
+			leader := newTestTransport(inner)
 			leader.lastStored = tt.lastStored
 			req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 9, PrevLogTerm: 2, LeaderCommitIndex: 8, Entries: newEntries(10, 10, 3)}
 			if err := leader.AppendEntries("b", "b:1", req, new(raft.AppendEntriesResponse)); err != nil {
@@ -56,7 +56,7 @@ func TestCommitNotification_Entry(t *testing.T) {
 
 // recordingTransport confirms and records all messages.
 type recordingTransport struct {
-	RaftTransport
+	Network
 	requests []*raft.AppendEntriesRequest
 }
 

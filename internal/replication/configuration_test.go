@@ -20,7 +20,7 @@ func TestConfiguration_AfterRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		// Raft reads the entry when it starts.
-		if err := leader.WrapLogStore(stored, &LogSize{}, 10).GetLog(11, &raft.Log{}); err != nil {
+		if err := leader.WrapLogStore(stored, &LogSize{}).GetLog(11, &raft.Log{}); err != nil {
 			t.Fatal(err)
 		}
 		sent := sendToB(leader, newRequest(10, []*raft.Log{removal}))

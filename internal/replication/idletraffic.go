@@ -30,7 +30,7 @@ func (t *Transport) sendHeartbeat(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	t.delayHeartbeat()
-	err := t.RaftTransport.AppendEntries(id, address, req, resp)
+	err := t.outbox.AppendEntries(id, address, req, resp)
 	t.recordHeartbeat(id, err)
 	if err != nil {
 		t.forgetFollower(id)

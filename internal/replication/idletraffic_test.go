@@ -17,7 +17,7 @@ func TestHeartbeat_Delay(t *testing.T) {
 	const timeout = testHeartbeatTimeout
 	synctest.Test(t, func(t *testing.T) {
 		inner := &heartbeatRecorder{unblock: make(chan struct{}), times: map[raft.ServerID][]time.Time{}}
-		leader := NewTransport(inner, timeout, nil)
+		leader := newTestTransport(inner)
 		start := time.Now()
 		end := start.Add(time.Minute)
 		var heartbeats sync.WaitGroup
@@ -64,7 +64,7 @@ func TestHeartbeat_Delay(t *testing.T) {
 // heartbeatRecorder records when each follower receives heartbeats. The
 // follower "unresponsive" does not respond.
 type heartbeatRecorder struct {
-	RaftTransport
+	Network
 	unblock chan struct{}
 	mu      sync.Mutex // guards times
 	times   map[raft.ServerID][]time.Time

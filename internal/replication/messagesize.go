@@ -45,9 +45,6 @@ func (t *Transport) replicateInParts(
 		part.PrevLogEntry, part.PrevLogTerm = previous.index, previous.term
 		part.Entries = entriesForMessage(req.Entries[confirmed:])
 		previous = lastEntry(&part)
-		// After this part, the follower may still have entries of another
-		// leader, which it must not commit.
-		part.LeaderCommitIndex = min(req.LeaderCommitIndex, previous.index)
 		var partResp raft.AppendEntriesResponse
 		err := t.replicate(id, address, &part, &partResp)
 		success := err == nil && partResp.Success

@@ -60,7 +60,7 @@ func (t *Transport) replicate(
 			return nil
 		}
 	}
-	err := t.RaftTransport.AppendEntries(id, address, req, resp)
+	err := t.outbox.AppendEntries(id, address, req, resp)
 	success := err == nil && resp.Success
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -173,21 +173,19 @@ func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
 	}
 	entries := entriesForMessage(p.queue)
 	req := &raft.AppendEntriesRequest{
-		RPCHeader:    p.header,
-		Leader:       p.leader,
-		Term:         p.term,
-		PrevLogEntry: p.match.index,
-		PrevLogTerm:  p.match.term,
-		Entries:      entries,
-		// The message proves that the logs are equal up to PrevLogEntry, so it
-		// commits no later entry.
-		LeaderCommitIndex: min(t.lastCommitted.index, p.match.index),
+		RPCHeader:         p.header,
+		Leader:            p.leader,
+		Term:              p.term,
+		PrevLogEntry:      p.match.index,
+		PrevLogTerm:       p.match.term,
+		Entries:           entries,
+		LeaderCommitIndex: t.lastCommitted.index,
 	}
 	call := &appendCall{last: lastEntry(req), done: make(chan struct{})}
 	p.queue, p.call = p.queue[len(entries):], call
 	send := func() {
 		var resp raft.AppendEntriesResponse
-		err := t.RaftTransport.AppendEntries(id, p.address, req, &resp)
+		err := t.outbox.AppendEntries(id, p.address, req, &resp)
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.finishCallLocked(id, p, call, req, err == nil && resp.Success)
@@ -240,9 +238,8 @@ func lastEntry(req *raft.AppendEntriesRequest) entryID {
 // If logs cannot store an entry, the node must stop. Followers may already have
 // the entry, so the leader must not create another entry with the same index
 // and term.
-//
-// snapshot is the index of the newest snapshot, or 0.
-func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize, snapshot uint64) raft.LogStore {
+func (t *Transport) WrapLogStore(logs raft.LogStore, size *LogSize) raft.LogStore {
+	snapshot, _ := t.inbox.lastSnapshot()
 	return logStore{logs, t, size, snapshot}
 }
 

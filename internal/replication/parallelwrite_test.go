@@ -62,7 +62,7 @@ func TestParallelWrite_Confirmation(t *testing.T) {
 }
 
 // New entries wait for the response to the previous ones, and are then sent
-// together. A message commits no entry that the follower has not confirmed.
+// together, with the commit index of that moment.
 func TestParallelWrite_Queue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
@@ -74,7 +74,7 @@ func TestParallelWrite_Queue(t *testing.T) {
 		synctest.Wait()
 		first.response <- &raft.AppendEntriesResponse{Success: true}
 		second := <-b.messages
-		if second.PrevLogEntry != 11 || len(second.Entries) != 2 || second.LeaderCommitIndex != 11 {
+		if second.PrevLogEntry != 11 || len(second.Entries) != 2 || second.LeaderCommitIndex != 12 {
 			t.Errorf("sent %+v", second.AppendEntriesRequest)
 		}
 		second.response <- nil

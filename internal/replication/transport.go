@@ -1,6 +1,7 @@
-// Package replication makes a raft leader replicate faster and send fewer
-// messages. It wraps the transport, the log store and the FSM that a program
-// gives to raft.NewRaft:
+// Package replication stands between hashicorp/raft and the network. It wraps
+// the transport, the log store and the FSM that [raft.NewRaft] receives. All
+// messages leave through the outbox and arrive through the inbox, which enforce
+// the invariants that raft lacks. On top of that, replication gets faster:
 //
 //   - A leader sends new entries to its followers while it writes them to its
 //     own disk.
@@ -10,11 +11,12 @@
 //     so that it can be limited.
 //   - A server learns that it has no vote only after that is committed.
 //
-// DESIGN.md explains why this is safe.
+// DESIGN.md has the invariant and the gain of each mechanism.
 package replication
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -33,11 +35,35 @@ const (
 	MaxAppendEntries = 128
 )
 
-// RaftTransport sends the messages of raft to other nodes.
-type RaftTransport interface {
+// Network carries messages between nodes. It may delay, lose, repeat and
+// reorder them. It must offer neither a pipeline nor a fast path for
+// heartbeats, which would bypass the outbox and the inbox.
+type Network interface {
 	raft.Transport
 	raft.WithPreVote
 	raft.WithClose
+
+	// EndBrokenTransfers fails the incoming snapshots that wait for their
+	// sender to reconnect.
+	EndBrokenTransfers()
+}
+
+// Options configure a [Transport]. All fields are required.
+type Options struct {
+	// HeartbeatTimeout is the value of [raft.Config.HeartbeatTimeout].
+	HeartbeatTimeout time.Duration
+
+	// Snapshot returns the last entry in this node's newest durable snapshot,
+	// or zeros. It must not block.
+	Snapshot func() (index, term uint64)
+
+	// Restart requests a restart of raft, whose memory no longer matches the
+	// disk. The transport has closed itself by then. Restart must not block.
+	Restart func()
+
+	// Spawn runs a function in a new goroutine and returns true, or returns
+	// false if the node is being closed.
+	Spawn func(func()) bool
 }
 
 // Transport is the transport for [raft.NewRaft]. On a leader, it keeps track of
@@ -45,7 +71,9 @@ type RaftTransport interface {
 // than raft would, and delay messages without news. It is safe for concurrent
 // use.
 type Transport struct {
-	RaftTransport
+	outbox
+	inbox          *inbox
+	raft           atomic.Pointer[raft.Raft] // nil before Start
 	spawn          func(func()) bool
 	heartbeatDelay time.Duration
 	closed         chan struct{} // closed by Close
@@ -80,15 +108,13 @@ var (
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// NewTransport returns a transport that sends its messages with inner.
-// heartbeatTimeout is the value of [raft.Config.HeartbeatTimeout]. spawn must
-// run the function that it receives in a new goroutine and return true, or
-// return false if the node is being closed.
-func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn func(func()) bool) *Transport {
-	return &Transport{
-		RaftTransport:  inner,
-		spawn:          spawn,
-		heartbeatDelay: heartbeatTimeout / heartbeatDelayDivisor,
+// NewTransport returns the transport for one run of raft. [raft.NewRaft] must
+// also receive the results of [Transport.WrapLogStore] and [Transport.WrapFSM],
+// and [Transport.Start] must follow.
+func NewTransport(network Network, o Options) *Transport {
+	t := &Transport{
+		spawn:          o.Spawn,
+		heartbeatDelay: o.HeartbeatTimeout / heartbeatDelayDivisor,
 		closed:         make(chan struct{}),
 		followers:      map[raft.ServerID]*followerProgress{},
 		emptyRelease:   make(chan struct{}),
@@ -96,12 +122,44 @@ func NewTransport(inner RaftTransport, heartbeatTimeout time.Duration, spawn fun
 		catchUps:       map[raft.ServerID]*catchUp{},
 		silentSince:    map[raft.ServerID]time.Time{},
 	}
+	t.outbox = outbox{network, func() uint64 {
+		if r := t.raft.Load(); r != nil {
+			return r.CurrentTerm()
+		}
+		return 0 // no other leader can change the log before the inbox runs
+	}}
+	t.inbox = &inbox{
+		network:       network,
+		lastSnapshot:  o.Snapshot,
+		snapshots:     &snapshotLock{slot: make(chan struct{}, 1)},
+		out:           make(chan raft.RPC),
+		slot:          make(chan struct{}, 1),
+		closed:        t.closed,
+		leaderTimeout: o.HeartbeatTimeout * 2 / 3,
+		restart: func() {
+			_ = t.Close() // the restart closes the network again
+			o.Restart()
+		},
+	}
+	return t
 }
 
-// Close closes the inner transport and releases all delayed messages.
+// Start begins to pass the requests of other nodes to r, the raft that uses
+// this transport.
+func (t *Transport) Start(r *raft.Raft) {
+	t.raft.Store(r)
+	t.inbox.raft = r
+	go t.inbox.run()
+}
+
+// Consumer returns the channel from which raft receives requests.
+func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox.out }
+
+// Close closes the network and releases all delayed messages. Call it before
+// [raft.Raft.Shutdown], which waits for goroutines that the transport delays.
 func (t *Transport) Close() error {
 	t.closeOnce.Do(func() { close(t.closed) })
-	return t.RaftTransport.Close()
+	return t.outbox.Close()
 }
 
 // AppendEntries sends a message of raft to a follower. It delays heartbeats and
@@ -111,7 +169,7 @@ func (t *Transport) Close() error {
 func (t *Transport) AppendEntries(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	if len(req.Entries) == 0 && req.PrevLogEntry == 0 {
+	if isHeartbeat(req) {
 		return t.sendHeartbeat(id, address, req, resp)
 	}
 	t.finishResponse(id, req.Term)

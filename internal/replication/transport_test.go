@@ -10,10 +10,19 @@ import (
 
 const testHeartbeatTimeout = 300 * time.Millisecond
 
+// newTestTransport returns the transport of a node without a snapshot.
+func newTestTransport(network Network) *Transport {
+	return NewTransport(network, Options{
+		HeartbeatTimeout: testHeartbeatTimeout,
+		Snapshot:         func() (index, term uint64) { return 0, 0 },
+		Spawn:            func(f func()) bool { go f(); return true },
+	})
+}
+
 // blockingTransport passes each message to the test, which decides on the
 // response.
 type blockingTransport struct {
-	RaftTransport
+	Network
 	messages chan *message
 }
 
@@ -43,7 +52,7 @@ func (b *blockingTransport) accept() {
 func newLeader(t *testing.T) (*Transport, *blockingTransport) {
 	t.Helper()
 	b := &blockingTransport{messages: make(chan *message)}
-	leader := NewTransport(b, testHeartbeatTimeout, func(f func()) bool { go f(); return true })
+	leader := newTestTransport(b)
 	result := sendToB(leader, newRequest(9, newEntries(10, 10, 3)))
 	b.accept()
 	if r := <-result; r.err != nil || !r.Success {

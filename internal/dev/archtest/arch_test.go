@@ -149,6 +149,8 @@ var allowedImports = map[string][]string{
 	"internal/dev/s3test":     {},
 	"internal/dev/simnet":     {},
 	"fsm/state/statetest":     {"fsm/fsmpb"},
+	"internal/dev/rafttest":   {},
+	"internal/dev/mutant":     {},
 	"internal/dev/simtest":    {},
 	// for the tests of host programs
 	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/memdisk", "internal/dev/simnet", "fsm/bucket/buckettest"},

@@ -1,7 +1,6 @@
-package peer
+package replication
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"slices"
@@ -12,32 +11,33 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/chaterr"
 )
 
-// interceptedTransport is raft's in-memory transport with an rpcInterceptor. It
-// also gives tests access to raft's heartbeat handler.
-type interceptedTransport struct {
+// memNetwork is raft's in-memory transport. It also gives tests access to
+// raft's heartbeat handler.
+type memNetwork struct {
 	*raft.InmemTransport
-	interceptor      *rpcInterceptor // nil for raft without the interceptor
 	heartbeatHandler func(raft.RPC)
 }
 
-func (s *interceptedTransport) SetHeartbeatHandler(f func(raft.RPC)) { s.heartbeatHandler = f }
+func (s *memNetwork) SetHeartbeatHandler(f func(raft.RPC)) { s.heartbeatHandler = f }
+func (*memNetwork) EndBrokenTransfers()                    {}
 
-func (s *interceptedTransport) Consumer() <-chan raft.RPC {
-	if s.interceptor == nil {
-		return s.InmemTransport.Consumer()
-	}
-	return s.interceptor.out
-}
-
-func (*interceptedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+func (*memNetwork) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
+
+// inboxOnly sends like raft alone, and receives through an inbox.
+type inboxOnly struct {
+	*memNetwork
+	wrapped *Transport
+}
+
+func (t inboxOnly) Consumer() <-chan raft.RPC { return t.wrapped.Consumer() }
+func (t inboxOnly) Close() error              { return t.wrapped.Close() }
 
 // slowLog delays writes to the log.
 type slowLog struct {
@@ -61,13 +61,14 @@ func (emptyFSM) Restore(io.ReadCloser) error         { return errors.New("no sna
 type member struct {
 	id    string
 	raft  *raft.Raft
-	trans *interceptedTransport
+	trans *memNetwork
+	inbox *inbox // nil for raft alone
 	logs  *raft.InmemStore
 	delay atomic.Int64 // delay of each write to the log
 }
 
 // newMembers starts a cluster of three servers.
-func newMembers(t *testing.T, withInterceptor bool) []*member {
+func newMembers(t *testing.T, withInbox bool) []*member {
 	t.Helper()
 	var all []*member
 	var c raft.Configuration
@@ -76,21 +77,22 @@ func newMembers(t *testing.T, withInterceptor bool) []*member {
 	}
 	for _, id := range []string{"a", "b", "c"} {
 		_, in := raft.NewInmemTransport(raft.ServerAddress(id))
-		m := &member{id: id, trans: &interceptedTransport{InmemTransport: in}, logs: raft.NewInmemStore()}
-		if withInterceptor {
-			m.trans.interceptor = newRPCInterceptor(in.Consumer(), 300*time.Millisecond, func() {})
-			t.Cleanup(m.trans.interceptor.close)
+		m := &member{id: id, trans: &memNetwork{InmemTransport: in}, logs: raft.NewInmemStore()}
+		wrapped := newTestTransport(m.trans)
+		var transport raft.Transport = m.trans
+		if withInbox {
+			transport, m.inbox = inboxOnly{m.trans, wrapped}, wrapped.inbox
 		}
 		conf := raft.DefaultConfig()
 		conf.LocalID, conf.Logger = raft.ServerID(id), hclog.NewNullLogger()
 		conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = 300*time.Millisecond, 300*time.Millisecond, 150*time.Millisecond
 		conf.CommitTimeout = 5 * time.Millisecond
 		var err error
-		if m.raft, err = raft.NewRaft(conf, emptyFSM{}, slowLog{m.logs, &m.delay}, m.logs, raft.NewInmemSnapshotStore(), m.trans); err != nil {
+		if m.raft, err = raft.NewRaft(conf, emptyFSM{}, slowLog{m.logs, &m.delay}, m.logs, raft.NewInmemSnapshotStore(), transport); err != nil {
 			t.Fatal(err)
 		}
-		if withInterceptor {
-			m.trans.interceptor.raft.Store(m.raft)
+		if withInbox {
+			wrapped.Start(m.raft)
 		}
 		t.Cleanup(func() { _ = m.raft.Shutdown().Error() })
 		for _, o := range all {
@@ -122,8 +124,8 @@ func waitLeader(t *testing.T, all []*member) *member {
 
 // With the heartbeat fast path, an old leader writes the next entry in the term
 // of the new leader, so that two logs have different entries with the same
-// index and term (hashicorp/raft#695). With the interceptor it does not.
-func TestInterceptor_Divergence(t *testing.T) {
+// index and term (hashicorp/raft#695). With the inbox it does not.
+func TestInbox_Divergence(t *testing.T) {
 	for _, fast := range []bool{true, false} {
 		wrong := 0
 		for range 10 {
@@ -168,7 +170,7 @@ func TestInterceptor_Divergence(t *testing.T) {
 
 // A follower starts an election on request of the leader, but not of another
 // server.
-func TestInterceptor_TimeoutNow(t *testing.T) {
+func TestInbox_TimeoutNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newMembers(t, true)
 		leader := waitLeader(t, all)
@@ -193,11 +195,11 @@ func TestInterceptor_TimeoutNow(t *testing.T) {
 }
 
 // While both followers write to their disks for longer than the lease, a leader
-// keeps its term with the interceptor, and loses it without.
-func TestInterceptor_Stability(t *testing.T) {
-	for _, withInterceptor := range []bool{false, true} {
+// keeps its term with the inbox, and loses it without.
+func TestInbox_Stability(t *testing.T) {
+	for _, withInbox := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			all := newMembers(t, withInterceptor)
+			all := newMembers(t, withInbox)
 			l := waitLeader(t, all)
 			term := l.raft.CurrentTerm()
 			for _, m := range all {
@@ -210,8 +212,8 @@ func TestInterceptor_Stability(t *testing.T) {
 					break
 				}
 			}
-			if lost := l.raft.CurrentTerm() != term || l.raft.State() != raft.Leader; lost == withInterceptor {
-				t.Errorf("interceptor %v: lost the term: %v", withInterceptor, lost)
+			if lost := l.raft.CurrentTerm() != term || l.raft.State() != raft.Leader; lost == withInbox {
+				t.Errorf("inbox %v: lost the term: %v", withInbox, lost)
 			}
 		})
 	}
@@ -220,7 +222,7 @@ func TestInterceptor_Stability(t *testing.T) {
 // A follower without contact to its leader votes for another server before
 // raft's timer expires. A follower with contact does not, nor does the leader.
 // No server votes for a candidate with an older log.
-func TestInterceptor_LostLeader(t *testing.T) {
+func TestInbox_LostLeader(t *testing.T) {
 	for name, tt := range map[string]struct {
 		withInbox    bool
 		disconnected time.Duration
@@ -228,12 +230,12 @@ func TestInterceptor_LostLeader(t *testing.T) {
 		old          bool // the candidate's log lacks an entry
 		want         bool
 	}{
-		"with contact":            {true, 0, false, false, false},
-		"after a lost heartbeat":  {true, 150 * time.Millisecond, false, false, false},
-		"without contact":         {true, 240 * time.Millisecond, false, false, true},
-		"without the interceptor": {false, 240 * time.Millisecond, false, false, false},
-		"at the leader":           {true, 0, true, false, false},
-		"an older log":            {true, 240 * time.Millisecond, false, true, false},
+		"with contact":           {true, 0, false, false, false},
+		"after a lost heartbeat": {true, 150 * time.Millisecond, false, false, false},
+		"without contact":        {true, 240 * time.Millisecond, false, false, true},
+		"without the inbox":      {false, 240 * time.Millisecond, false, false, false},
+		"at the leader":          {true, 0, true, false, false},
+		"an older log":           {true, 240 * time.Millisecond, false, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -270,9 +272,9 @@ func TestInterceptor_LostLeader(t *testing.T) {
 	}
 }
 
-// The interceptor answers only heartbeats of the current term, and only on a
+// The inbox answers only heartbeats of the current term, and only on a
 // follower.
-func TestInterceptor_Heartbeats(t *testing.T) {
+func TestInbox_Heartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newMembers(t, true)
 		l := waitLeader(t, all)
@@ -284,19 +286,17 @@ func TestInterceptor_Heartbeats(t *testing.T) {
 		term := l.raft.CurrentTerm()
 		for name, tt := range map[string]struct {
 			at   *member
-			req  any
+			req  *raft.AppendEntriesRequest
 			want bool
 		}{
 			"heartbeat":             {f, &raft.AppendEntriesRequest{Term: term}, true},
 			"of an old term":        {f, &raft.AppendEntriesRequest{Term: term - 1}, false},
 			"of a new term":         {f, &raft.AppendEntriesRequest{Term: term + 1}, false},
 			"at a leader":           {l, &raft.AppendEntriesRequest{Term: term}, false},
-			"with a commit index":   {f, &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 1}, false},
 			"with a previous entry": {f, &raft.AppendEntriesRequest{Term: term, PrevLogEntry: 1, PrevLogTerm: 1}, false},
 			"with entries":          {f, &raft.AppendEntriesRequest{Term: term, Entries: []*raft.Log{{Index: 1, Term: 1}}}, false},
-			"not of AppendEntries":  {f, &raft.RequestVoteRequest{Term: term}, false},
 		} {
-			resp := tt.at.trans.interceptor.answerHeartbeat(raft.RPC{Command: tt.req})
+			resp := tt.at.inbox.answerHeartbeat(tt.req)
 			if (resp != nil) != tt.want {
 				t.Errorf("%s: got %+v", name, resp)
 			}
@@ -324,6 +324,8 @@ func TestCheckRPC(t *testing.T) {
 		"first entries":                   {append1(0, 0, 3, entry(1, 1), entry(2, 3)), true},
 		"entries":                         {append1(7, 2, 3, entry(8, 2), entry(9, 3)), true},
 		"configuration":                   {append1(7, 2, 3, &raft.Log{Index: 8, Term: 3, Type: raft.LogConfiguration, Data: good}), true},
+		"commit of the last entry":        {&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 7, PrevLogTerm: 2, LeaderCommitIndex: 7}, true},
+		"commit without proof":            {&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 7, PrevLogTerm: 2, LeaderCommitIndex: 8}, false},
 		"term 0":                          {append1(0, 0, 0), false},
 		"a gap":                           {append1(7, 2, 3, entry(9, 3)), false},
 		"decreasing index":                {append1(7, 2, 3, entry(8, 3), entry(7, 3)), false},
@@ -358,37 +360,32 @@ func TestCheckRPC(t *testing.T) {
 	}
 }
 
-// If a snapshot is refused, by checkRPC or by raft, it is still read to its
-// end. Otherwise raft's transport would interpret its data, which users have
-// written, as further calls.
-func TestInterceptor_RefusedSnapshot(t *testing.T) {
+// A snapshot that is not installed is still read to its end. Otherwise raft's
+// transport would decode its data, which users have written, as further calls.
+func TestInbox_UnusedSnapshot(t *testing.T) {
 	for name, tt := range map[string]struct {
-		index uint64
-		want  string
+		index   uint64
+		version raft.ProtocolVersion
+		want    error
 	}{
-		"by checkRPC": {0, "snapshot of entry 0"},
-		"by raft":     {7, raft.ErrUnsupportedProtocol.Error()},
+		"rejected by checkRPC": {0, raft.ProtocolVersionMax, chaterr.ErrInvalid},
+		"rejected by raft":     {7, 99, raft.ErrUnsupportedProtocol},
+		"already in the log":   {1, raft.ProtocolVersionMax, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newRaftPair(t, nil)
-				p.handle = func(rpc raft.RPC) { // like raft's answer to an unknown protocol version
-					if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); !ok {
-						t.Errorf("raft was called: %+v", rpc.Command)
-					}
-					rpc.Respond(nil, raft.ErrUnsupportedProtocol)
+				all := newMembers(t, true)
+				data := strings.NewReader("written by users")
+				req := &raft.InstallSnapshotRequest{
+					RPCHeader: raft.RPCHeader{ProtocolVersion: tt.version}, SnapshotVersion: 1,
+					Term: 2, LastLogIndex: tt.index, LastLogTerm: 1, Size: data.Size(),
+					Configuration: raft.EncodeConfiguration(all[0].raft.GetConfiguration().Configuration()),
 				}
-				data := bytes.NewBuffer([]byte{1}) // the type of RequestVote
-				if err := codec.NewEncoder(data, &codec.MsgpackHandle{}).Encode(&raft.RequestVoteRequest{RPCHeader: fromA, Term: 1 << 63}); err != nil {
-					t.Fatal(err)
+				var resp raft.InstallSnapshotResponse
+				err := all[1].trans.InstallSnapshot("a", "a", req, &resp, data)
+				if !errors.Is(err, tt.want) || resp.Success != (tt.want == nil) || data.Len() > 0 {
+					t.Errorf("got %+v, %v, with %d unread bytes", resp, err, data.Len())
 				}
-				req := newSnapshot(data.Len())
-				req.LastLogIndex = tt.index
-				err := p.a.InstallSnapshot("b", "b", req, new(raft.InstallSnapshotResponse), data)
-				if err == nil || !strings.Contains(err.Error(), tt.want) {
-					t.Errorf("got %v", err)
-				}
-				time.Sleep(time.Second)
 			})
 		})
 	}

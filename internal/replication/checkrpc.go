@@ -1,4 +1,4 @@
-package peer
+package replication
 
 import (
 	"errors"
@@ -9,14 +9,10 @@ import (
 	"example.com/chat/internal/chaterr"
 )
 
-// errTransportClosed is the answer to calls that raft has not received before
-// the transport was closed.
-var errTransportClosed = errors.New("raft transport closed")
-
-// checkRPC refuses calls that no correct raft sends. raft does not validate
-// calls, and some invalid calls would make raft panic or damage its log. The
-// handshake has proved that the caller is a member, but even a defective member
-// must not be able to end the process of the host program.
+// checkRPC rejects requests that no correct node sends. Raft does not validate
+// requests, and some would make it panic or corrupt its log. The network has
+// proved that the sender is a member, but even a defective member must not be
+// able to end the process of the application.
 func checkRPC(command any) error {
 	var err error
 	switch c := command.(type) {
@@ -50,8 +46,8 @@ func checkCandidate(h raft.RPCHeader, term, lastTerm uint64) error {
 	return nil
 }
 
-// checkEntries requires consecutive indexes, terms that do not decrease, and
-// types that raft can apply.
+// checkEntries requires consecutive indexes, terms that do not decrease, types
+// that raft can apply, and a commit index that the message proves.
 func checkEntries(r *raft.AppendEntriesRequest) error {
 	if r.Term == 0 {
 		return errors.New("entries in term 0")
@@ -71,6 +67,9 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 		default:
 			return fmt.Errorf("entry %d has the type %v", index, e.Type)
 		}
+	}
+	if r.LeaderCommitIndex > index {
+		return fmt.Errorf("a message that ends with entry %d commits entry %d", index, r.LeaderCommitIndex)
 	}
 	return nil
 }
