@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -19,6 +20,8 @@ type Disk struct {
 	// log replaces raft-boltdb. As in raft-boltdb, each change is durable at
 	// once.
 	log *raft.InmemStore
+
+	writeFault atomic.Pointer[func() error] // see SetWriteFault
 
 	mu     sync.Mutex // guards the fields below
 	files  *vfs.MemFS
@@ -34,6 +37,18 @@ func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.files = d.files.CrashClone(vfs.CrashCloneCfg{})
+}
+
+// SetWriteFault makes the next write of log entries call fault first, which may
+// sleep or return an error. nil cancels a fault that has not occurred yet.
+func (d *Disk) SetWriteFault(fault func() error) { d.writeFault.Store(&fault) }
+
+// BeforeWrite runs the fault of [Disk.SetWriteFault], once.
+func (d *Disk) BeforeWrite() error {
+	if fault := d.writeFault.Swap(nil); fault != nil && *fault != nil {
+		return (*fault)()
+	}
+	return nil
 }
 
 // Files returns the file system of the disk. [Disk.Crash] replaces the file

@@ -110,7 +110,24 @@ func (l Location) openFiles(create bool) (*Log, error) {
 	if err := recoverPanic(func() error { return s.openSummary(l.FS, l.summaryPath()) }); err != nil {
 		return nil, errors.Join(err, recoverPanic(s.Close))
 	}
+	if l.Memory != nil {
+		return newLog(memoryStore{s, l.Memory}, s), nil
+	}
 	return newLog(s, s), nil
+}
+
+// memoryStore lets a disk in memory inject its faults. It is above all locks,
+// because a wait for a mutex stops the fake clock of synctest.
+type memoryStore struct {
+	Store
+	disk *memdisk.Disk
+}
+
+func (s memoryStore) StoreLogs(logs []*raft.Log) error {
+	if err := s.disk.BeforeWrite(); err != nil {
+		return err
+	}
+	return s.Store.StoreLogs(logs)
 }
 
 // ExtentAtOpen describes the entries that the log had when it was opened.

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,77 +14,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-var seeds = flag.Int("seeds", defaultSeeds, "number of random schedules of TestSim")
-
-// runRandomFaults is a random schedule of all kinds of faults.
-func runRandomFaults(s *simulation, l *clientLoad) {
-	const duration = 15 * time.Second
-	r := rand.New(rand.NewPCG(s.seed, 2))
-	pickMachine := func() *machine {
-		if l := s.leader(); l != nil && r.IntN(3) == 0 {
-			return l
-		}
-		return s.machines[r.IntN(len(s.machines))]
-	}
-	for start := time.Now(); time.Since(start) < duration && !s.hasViolations(); {
-		time.Sleep(time.Duration(50+r.IntN(1000)) * time.Millisecond)
-		m := pickMachine()
-		switch r.IntN(16) {
-		case 0, 1: // isolate a machine
-			for _, o := range s.machines {
-				if o != m {
-					s.net.Cut(m.addr, o.addr)
-				}
-			}
-		case 2: // a machine can send, but not receive
-			for _, o := range s.machines {
-				if o != m {
-					s.net.CutOneWay(o.addr, m.addr)
-				}
-			}
-		case 3, 4, 5:
-			s.net.HealAll()
-		case 6, 7:
-			if m.node() != nil {
-				m.crash()
-			} else {
-				m.start()
-			}
-		case 8:
-			for _, o := range s.machines {
-				if o.node() == nil {
-					o.start()
-				}
-			}
-		case 9:
-			m.disk.writeDelay.Store(int64(r.IntN(2)) * int64(time.Duration(r.IntN(500))*time.Millisecond))
-		case 10:
-			m.disk.failingWrite.Store(int64(1 + r.IntN(20)))
-		case 12:
-			s.createConflict(m, l, r)
-		case 13: // an election during which disks fail
-			if m.node() != nil {
-				m.crash()
-			}
-			for _, o := range s.machines {
-				o.disk.failingWrite.Store(int64(1 + r.IntN(4)))
-			}
-		case 14, 15:
-			s.sendLateTimeoutNow(m, s.leader(), l)
-		case 11:
-			if n := m.node(); n != nil {
-				ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-				_ = n.replica.TransferLeadership(ctx, "") // fails if there is no other voter
-				cancel()
-			}
-		}
-		for _, m := range s.machines {
-			if n := m.node(); n != nil && n.replica.Err() != nil {
-				m.crash()
-			}
-		}
-	}
-}
+var seeds = flag.Int("seeds", defaultSeeds, "scales the number of runs of TestSim_Reads, TestStability and TestFailover")
 
 // leader returns a machine whose node is the leader, or nil.
 func (s *simulation) leader() *machine {
@@ -201,21 +130,6 @@ func simulateAndCount(t *testing.T, nodes int, seed uint64, b bugs, script func(
 	return faults, reads
 }
 
-// TestSim runs random schedules of partitions, crashes, slow and failing disks
-// and leadership transfers on three and five nodes, while clients send and
-// read. Each term must have one leader, and each index and term one entry. All
-// nodes must publish the same events. They must have every acknowledged message
-// once, no read may be stale, and the states must be equal at the end.
-func TestSim(t *testing.T) {
-	for seed := range uint64(*seeds) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			for _, f := range simulate(t, 3+2*int(seed%2), seed, bugs{}, runRandomFaults) {
-				t.Error(f)
-			}
-		})
-	}
-}
-
 // runConflicts is a schedule that repeats createConflict.
 func runConflicts(s *simulation, l *clientLoad) {
 	r := rand.New(rand.NewPCG(s.seed, 3))
@@ -245,15 +159,14 @@ func TestSim_FindsBugs(t *testing.T) {
 		nodes  int
 		script func(*simulation, *clientLoad)
 	}{
-		"acknowledged before commit":   {bugs{acknowledgeUnknown: true}, 3, runRandomFaults},
-		"retry as a new operation":     {bugs{retryAsNewOperation: true}, 3, runRandomFaults},
-		"reads without the leader":     {bugs{staleReads: true}, 3, runRandomFaults},
+		"acknowledged before commit":   {bugs{acknowledgeUnknown: true}, 3, runDepositions},
+		"retry as a new operation":     {bugs{retryAsNewOperation: true}, 3, runDepositions},
+		"reads without the leader":     {bugs{staleReads: true}, 3, runDepositions},
 		"read before own commit":       {bugs{skipTermCheck: true}, 3, runDepositions},
 		"answers from before the read": {bugs{reuseOldTerms: true}, 3, runDepositions},
 		"answers of non-voters":        {bugs{countNonvoters: true}, 5, runDepositions},
 		"heartbeats on a fast path":    {bugs{heartbeatFastPath: true}, 3, runLateTimeouts},
 		"ignored snapshots":            {bugs{ignoreSnapshots: true}, 3, runConflicts},
-		"votes in two writes":          {bugs{splitVotes: true}, 3, runRandomFaults},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(100) {

@@ -344,9 +344,6 @@ func (m *machine) newStorage(l *raftlog.Log, timeout time.Duration, fail func(er
 		return nil, err
 	}
 	s.IgnoreSnapshots = m.sim.bugs.ignoreSnapshots
-	if m.sim.bugs.splitVotes {
-		s.StableStore = splitVotes{s.StableStore}
-	}
 	s.StableStore = &voteRecorder{StableStore: s.StableStore, m: m}
 	return s, m.checkVote(l)
 }
@@ -356,22 +353,6 @@ const (
 	voteTermKey      = "LastVoteTerm"
 	voteCandidateKey = "LastVoteCand"
 )
-
-// splitVotes stores a vote in two steps, as raft does without package raftlog:
-// first the term, with the candidate of the vote before, and then the
-// candidate.
-type splitVotes struct{ raft.StableStore }
-
-func (s splitVotes) SetUint64(key []byte, n uint64) error {
-	if err := s.StableStore.SetUint64(key, n); err != nil || string(key) != voteTermKey {
-		return err
-	}
-	candidate, err := s.Get([]byte(voteCandidateKey))
-	if err != nil && !isNotFound(err) {
-		return err
-	}
-	return s.Set([]byte(voteCandidateKey), candidate)
-}
 
 // isNotFound recognizes the error of a raft.StableStore for a missing key, as
 // raft does.

@@ -1,6 +1,6 @@
 // Package testenv lets tests replace the parts of a machine that make them slow
 // or that they cannot control: the disk, the wall clock, the cost of password
-// hashes, and the feature level of the binary.
+// hashes, the size of the log, and the feature level of the binary.
 //
 // Options for these parts would be of no use to host programs, and dangerous in
 // production. So a test registers its disk and its clock here, under the data
@@ -20,6 +20,7 @@ var (
 	disks      sync.Map // *memdisk.Disk by data directory
 	wallClocks sync.Map // func() time.Time by data directory
 	levels     sync.Map // uint32 by data directory
+	logBytes   sync.Map // uint64 by data directory
 )
 
 // MountDisk creates an empty disk in memory. A node with this data directory
@@ -74,6 +75,17 @@ func Level(dataDir string) uint32 {
 	value, _ := levels.Load(dataDir)
 	level, _ := value.(uint32)
 	return level
+}
+
+// SetLogBytes makes the nodes that are created with this data directory take a
+// snapshot after this many bytes of entries, and keep as many behind it.
+func SetLogBytes(dataDir string, bytes uint64) { logBytes.Store(dataDir, bytes) }
+
+// LogBytes returns the value of [SetLogBytes], or 0 for the default.
+func LogBytes(dataDir string) uint64 {
+	value, _ := logBytes.Load(dataDir)
+	bytes, _ := value.(uint64)
+	return bytes
 }
 
 // UseCheapHashes makes all new password hashes of this process cost

@@ -514,6 +514,10 @@ func (c *Cluster) Isolate(n *Node) {
 // [Cluster.Isolate].
 func (c *Cluster) Heal() { c.net.HealAll() }
 
+// HealLink is [Cluster.Heal] for the link between two nodes, in both
+// directions. a and b are the names of the nodes.
+func (c *Cluster) HealLink(a, b string) { c.net.Heal(hostAddr(a), hostAddr(b)) }
+
 // Dialer returns a function that connects to the nodes by their addresses, for
 // example for [client.WithDialer]. from is the name of the caller on the
 // simulated network, and can be any name.

@@ -3,21 +3,16 @@
 package simtest
 
 import (
-	"encoding/json"
 	"flag"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
+
+	"example.com/chat/internal/dev/mutant"
 )
 
 var bugs = flag.Bool("bugs", false, "run TestSimulation_FindsBugs, which compiles the nodes once for each bug")
 
 // TestSimulation_FindsBugs brings back defects that the nodes once had, and
-// expects that TestSimulation finds them. Each defect is a change of one source
-// file, which the go command compiles in the place of the real one: the nodes
-// contain no switch for it.
+// expects that TestSimulation finds them.
 func TestSimulation_FindsBugs(t *testing.T) {
 	if !*bugs {
 		t.Skip("run it with -bugs")
@@ -35,51 +30,12 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a server without data leads a cluster of one":        {"internal/node/node.go", serverID, "return nodeID", "founders", "message "},
 		"a leader does not know that it runs":                 {"membership/join.go", probeOld, callOld, "duplicates", "has replaced it"},
 		"a leader removes voters that it needs":               {"membership/serverchange.go", isSafe, "case !hasSuccessor:", "operators", "removed the quorum"},
+		"a leader reads without asking the voters":            {"internal/replica/readindex.go", "r.confirmTerm(ctx, run, term)", "true", "bursts", "a linearizable read"},
 		"a removed server returns":                            {"membership/join.go", isMarked, "if false {", "operators", "is a server again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			overlay := replaceCode(t, tt.file, tt.code, tt.replacement)
-			out, err := exec.Command("go", "test", "-tags", "heavy",
-				"-vet=off", "-overlay", overlay, ".", "-run", "TestSimulation$/"+tt.schedule, "-seeds", "30").CombinedOutput()
-			if err == nil || !strings.Contains(string(out), tt.violation) {
-				t.Errorf("TestSimulation has not found it: %v\n%s", err, out)
-			}
-			for line := range strings.Lines(string(out)) {
-				if strings.Contains(line, tt.violation) {
-					t.Log(strings.TrimSpace(line))
-					break
-				}
-			}
+			mutant.Expect(t, []mutant.Edit{{File: tt.file, Old: tt.code, New: tt.replacement}}, tt.violation,
+				"-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule, "-seeds", "100")
 		})
 	}
-}
-
-// replaceCode writes a file for the option -overlay of the go command, with a
-// changed copy of a source file.
-func replaceCode(t *testing.T, file, code, replacement string) (overlay string) {
-	t.Helper()
-	path, err := filepath.Abs(filepath.Join("..", "..", "..", file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if strings.Count(string(text), code) != 1 {
-		t.Fatalf("%s does not contain this code once, so the bug has to be described anew:\n%s", file, code)
-	}
-	changed := filepath.Join(t.TempDir(), filepath.Base(file))
-	if err := os.WriteFile(changed, []byte(strings.Replace(string(text), code, replacement, 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: changed}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	overlay = changed + ".json"
-	if err := os.WriteFile(overlay, list, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return overlay
 }

@@ -31,6 +31,7 @@ type load struct {
 	clients sync.WaitGroup
 	stopped atomic.Bool
 	paused  atomic.Bool
+	busy    atomic.Bool  // see useAllNodes
 	calls   atomic.Int32 // calls in progress
 
 	mu       sync.Mutex // guards what follows
@@ -123,6 +124,7 @@ func (l *load) randomSession(r *rand.Rand) *session {
 // pauses.
 func (l *load) start(clients int) {
 	l.clients.Go(l.watchServers)
+	l.clients.Go(l.useAllNodes)
 	for i := range clients {
 		l.clients.Go(func() {
 			r := rand.New(rand.NewPCG(l.seed, uint64(i+1)))
@@ -135,6 +137,22 @@ func (l *load) start(clients int) {
 				time.Sleep(time.Duration(r.Int64N(int64(pause))))
 			}
 		})
+	}
+}
+
+// useAllNodes starts a send and a read about every 50 ms while the load is
+// busy. It does not wait for them, so the calls that hang on one side of a
+// partition do not stop those on the other side.
+func (l *load) useAllNodes() {
+	r := rand.New(rand.NewPCG(l.seed, 100))
+	for n := uint64(0); !l.stopped.Load(); n++ {
+		time.Sleep(time.Duration(r.IntN(100)) * time.Millisecond)
+		if s := l.randomSession(r); s != nil && l.busy.Load() {
+			draft := &client.Draft{Text: fmt.Sprint("once ", n)}
+			own := rand.New(rand.NewPCG(l.seed, n))
+			l.clients.Go(func() { l.trySend(own, draft) })
+			l.clients.Go(func() { l.read(s) })
+		}
 	}
 }
 

@@ -3,12 +3,14 @@
 package simtest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"example.com/chat/internal/chaterr"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -55,7 +57,8 @@ func describeServers(status cluster.Status) string {
 }
 
 // watchServers checks each change that a leader makes to its servers: if most
-// voters ran before, most voters run afterwards.
+// voters ran before, most voters run afterwards. It also notices a node that
+// repairs its state, which would hide that the state had diverged.
 func (l *load) watchServers() {
 	before := map[*session]cluster.Status{}
 	for !l.stopped.Load() {
@@ -65,6 +68,9 @@ func (l *load) watchServers() {
 			running[status.NodeID] = true
 		}
 		for s, new := range now {
+			if errors.Is(s.node.Err(), chaterr.ErrDiverged) {
+				l.history.recordViolation("%s has another state than the majority", s.name)
+			}
 			old := before[s]
 			if old.Role == cluster.Leader && new.Role == cluster.Leader && old.Term == new.Term && hasQuorum(old, running) && !hasQuorum(new, running) {
 				l.history.recordViolation("%s has removed the quorum: the servers were %s, and are %s", s.name, describeServers(old), describeServers(new))

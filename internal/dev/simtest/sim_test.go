@@ -1,9 +1,10 @@
 //go:build heavy || long || race
 
 // Package simtest runs clusters of whole nodes through random schedules, in
-// fake time. The network fails, nodes crash, and operators add, remove and
-// replace nodes, change their addresses and lose their disks. Meanwhile clients
-// use all nodes, and all nodes together must have one history.
+// fake time. The network fails, disks stall and fail, nodes crash, and
+// operators add, remove and replace nodes, change their addresses and lose
+// their disks. Meanwhile clients use all nodes, and all nodes together must
+// have one history. Package rafttest runs many more schedules on raft alone.
 //
 // A schedule follows from its seed, except for the order in which Go runs
 // goroutines. This repeats one of them, with its steps:
@@ -25,6 +26,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/testenv"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -34,12 +36,13 @@ var seeds = flag.Int("seeds", defaultSeeds, "number of random schedules of TestS
 // simulation is one run of a schedule.
 type simulation struct {
 	*chattest.Cluster
-	t       *testing.T
-	rng     *rand.Rand
-	history *history
-	load    *load
-	steps   []string           // for people
-	bucket  *buckettest.Memory // nil without a continuous backup
+	t        *testing.T
+	rng      *rand.Rand
+	history  *history
+	load     *load
+	steps    []string           // for people
+	bucket   *buckettest.Memory // nil without a continuous backup
+	logBytes uint64             // see testenv.SetLogBytes
 
 	// one for each node ID: the nodes that the operator wants in the cluster
 	members []*chattest.Node
@@ -53,7 +56,7 @@ type simulation struct {
 	hosts int // hosts that nodes have moved to
 }
 
-// schedules are what TestSimulation runs. Each of those after the first two
+// schedules are what TestSimulation runs. Each of those after the first three
 // repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
@@ -62,8 +65,10 @@ var schedules = []struct {
 	founders []int
 	run      func(*simulation)
 }{
+	{"bursts", []int{3, 5}, (*simulation).runBursts},
 	{"faults", []int{1, 3, 5}, (*simulation).runFaults},
 	{"operators", []int{1, 3, 5}, (*simulation).runOperators},
+	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
 	{"founders", []int{1}, (*simulation).runFounders},
@@ -78,13 +83,17 @@ var schedules = []struct {
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		n := *seeds
-		if i > 1 {
+		if i > 2 {
 			n = (n + 4) / 5
 		}
 		t.Run(schedule.name, func(t *testing.T) {
+			hasFailed := t.Failed
 			for seed := range uint64(n) {
 				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 					t.Parallel()
+					if hasFailed() {
+						t.Skip("another seed has failed")
+					}
 					defer limitRealTime(t.Name()).Stop()
 					founders := schedule.founders[seed%uint64(len(schedule.founders))]
 					synctest.Test(t, func(t *testing.T) { simulate(t, seed, founders, schedule.name == "backups", schedule.run) })
@@ -103,12 +112,15 @@ const firstMessages = 150
 func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule func(*simulation)) {
 	s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 0)), history: newHistory(), removed: map[*chattest.Node]bool{}, retired: map[*chattest.Node]bool{}}
 	s.load = newLoad(s.history, seed)
+	if seed%4 < 2 {
+		s.logBytes = 8 << 10 // a node that was away needs a snapshot
+	}
 	if withBackup {
 		s.bucket = buckettest.NewMemory()
 	}
 	alone := founders == 1
 	s.Cluster = chattest.New(t, founders, chattest.WithOptions(func(_ int, o *chat.Options) {
-		if s.setBackup(o); alone {
+		if s.configure(o); alone {
 			o.Seeds = nil
 		}
 	}))
@@ -134,6 +146,12 @@ func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule
 	for _, v := range s.history.violations {
 		t.Error(v)
 	}
+}
+
+// configure completes the options of a new node.
+func (s *simulation) configure(o *chat.Options) {
+	s.setBackup(o)
+	testenv.SetLogBytes(o.DataDir, s.logBytes)
 }
 
 // runFaults disturbs the cluster in random ways.
@@ -204,6 +222,11 @@ const (
 func (s *simulation) settle() {
 	s.log("heal the network, start all nodes")
 	s.Heal()
+	for _, n := range s.Nodes {
+		testenv.Disk(n.Options.DataDir).SetWriteFault(nil)
+	}
+	synctest.Wait() // a write that has just failed stops its node
+	s.killFailed()
 	s.start(s.Nodes)
 	begin, acked := time.Now(), s.history.acknowledgements()
 	for i, missing := 0, "?"; missing != ""; time.Sleep(50 * time.Millisecond) {

@@ -25,6 +25,9 @@ var disturbances = []weightedStep{
 	{1, (*simulation).isolate},
 	{1, (*simulation).isolateOneWay},
 	{1, (*simulation).reset},
+	{2, (*simulation).partitionBriefly},
+	{1, (*simulation).holdResponses},
+	{1, (*simulation).delayWrites},
 	{2, func(s *simulation, _ *chattest.Node) { s.heal() }},
 	{2, (*simulation).kill},
 	{1, func(s *simulation, _ *chattest.Node) { s.start(s.members) }},
@@ -35,21 +38,18 @@ var disturbances = []weightedStep{
 	{5, func(s *simulation, _ *chattest.Node) { s.takeStep(requests) }},
 }
 
-// takeStep takes one random step.
+// takeStep takes one random step, and pauses.
 func (s *simulation) takeStep(steps []weightedStep) {
-	total := 0
-	for _, step := range steps {
-		total += step.weight
-	}
-	n := s.randomMember()
-	at := s.rng.IntN(total)
-	for _, step := range steps {
-		if at -= step.weight; at < 0 {
-			step.do(s, n)
-			break
-		}
-	}
+	s.pickStep(steps)(s, s.randomMember())
 	s.sleep([]time.Duration{50 * time.Millisecond, 2 * time.Second}[s.rng.IntN(2)])
+}
+
+func (s *simulation) pickStep(steps []weightedStep) func(*simulation, *chattest.Node) {
+	var choices []weightedStep
+	for _, step := range steps {
+		choices = append(choices, slices.Repeat([]weightedStep{step}, step.weight)...)
+	}
+	return choices[s.rng.IntN(len(choices))].do
 }
 
 // randomMember returns the leader in a third of all cases.
@@ -68,10 +68,9 @@ func (s *simulation) sleep(longest time.Duration) {
 	time.Sleep(time.Duration(s.rng.Int64N(int64(longest))))
 }
 
-// partition divides the nodes that run into two random groups, with first in
-// one and second in the other.
-func (s *simulation) partition(first, second *chattest.Node) {
-	var groups [2][]string
+// randomGroups divides the nodes that run into two groups, with first in one
+// and second, which may be nil, in the other.
+func (s *simulation) randomGroups(first, second *chattest.Node) (groups [2][]string) {
 	for _, n := range s.Nodes {
 		g := s.rng.IntN(2)
 		switch n {
@@ -84,6 +83,12 @@ func (s *simulation) partition(first, second *chattest.Node) {
 			groups[g] = append(groups[g], n.Name)
 		}
 	}
+	return groups
+}
+
+// partition separates two random groups until the network is healed.
+func (s *simulation) partition(first, second *chattest.Node) {
+	groups := s.randomGroups(first, second)
 	s.log("separate %v from %v", groups[0], groups[1])
 	for _, a := range groups[0] {
 		for _, b := range groups[1] {
@@ -182,7 +187,7 @@ func (s *simulation) move(n *chattest.Node) {
 func (s *simulation) add(id string, readReplica bool) *chattest.Node {
 	n := s.Add(func(o *chat.Options) {
 		o.NodeID, o.Seeds, o.ReadReplica = id, s.addresses(), readReplica
-		s.setBackup(o)
+		s.configure(o)
 	})
 	s.load.open(n)
 	return n
