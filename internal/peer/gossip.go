@@ -84,7 +84,7 @@ func (g *GossipTransport) PacketCh() <-chan *memberlist.Packet { return g.packet
 func (g *GossipTransport) StreamCh() <-chan net.Conn { return g.streams }
 
 // errNoName is returned for calls without a node name. With RequireNodeNames,
-// memberlist v0.7.0 makes none.
+// memberlist v0.6.0 makes none.
 var errNoName = errors.New("gossip: node name missing")
 
 // WriteTo is not supported; see errNoName.

@@ -52,15 +52,16 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 
 // isExpectedError reports whether the arguments of a line of raft describe an
 // error that is no fault of this node. Such an error is about another server,
-// about a log entry that the leader has removed and replaces by a snapshot, or
-// about the shutdown of raft.
+// about a log entry that the leader has removed and replaces by a snapshot,
+// about a snapshot without new entries, or about the shutdown of raft.
 func isExpectedError(args []any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
 			return true
 		}
 		err, ok := args[i+1].(error)
-		if ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown)) {
+		if ok && (errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown) ||
+			errors.Is(err, raft.ErrNothingNewToSnapshot)) {
 			return true
 		}
 	}

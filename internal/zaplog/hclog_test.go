@@ -19,9 +19,10 @@ func TestNewHC_Levels(t *testing.T) {
 	l.Error("failed to appendEntries to", "peer", raft.Server{ID: "n2"}, "error", errors.New("connection refused"))
 	l.Error("failed to make requestVote RPC", "target", raft.Server{ID: "n2"}, "error", errors.New("connection refused"))
 	l.Error("failed to get log", "index", 7, "error", fmt.Errorf("entry 7: %w", raft.ErrLogNotFound))
+	l.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
 	l.Warn("heartbeat timeout reached, starting election")
 	l.Info("election won")
-	for i, want := range []zapcore.Level{zap.ErrorLevel, zap.DebugLevel, zap.DebugLevel, zap.DebugLevel, zap.InfoLevel, zap.InfoLevel} {
+	for i, want := range []zapcore.Level{zap.ErrorLevel, zap.DebugLevel, zap.DebugLevel, zap.DebugLevel, zap.DebugLevel, zap.InfoLevel, zap.InfoLevel} {
 		if line := logs.All()[i]; line.Level != want {
 			t.Errorf("%q has level %v, want %v", line.Message, line.Level, want)
 		}
