@@ -2,6 +2,7 @@
 # which git ignores: as tool lines of go.mod they would burden everybody who imports the library.
 BUF_VERSION                = v1.75.0
 GOLANGCI_LINT_VERSION      = v2.15.0
+GOTESTSUM_VERSION          = v1.13.0
 PROTOC_GEN_OPENAPI_VERSION = v2.34.0
 PROTOC_GEN_GO_VERSION      = v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION = v1.6.2
@@ -11,8 +12,9 @@ GO  ?= go
 BIN := $(CURDIR)/.bin
 BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
+GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test systems bench bench-peers race long long-test long-race fuzz generate lint-proto checkgenerate checkcompat baseline client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy systems bench bench-peers race long long-test long-race long-browser fuzz generate lint-proto checkgenerate checkcompat baseline client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -29,6 +31,15 @@ lint: $(GOLANGCI_LINT)
 
 test:
 	$(GO) test ./...
+
+# These two suites depend on the timing of a browser and of other programs, so a test that fails gets one retry, and the
+# summary names it. No other target retries: a data race or a bad schedule often shows only once.
+RETRY_ONCE = $(GOTESTSUM) --rerun-fails=1 --rerun-fails-run-root-test --packages=./... -- -count=1 -timeout=10m
+test-browser: $(GOTESTSUM)
+	cd internal/dev/browsertest && $(RETRY_ONCE)
+
+test-deploy: $(GOTESTSUM)
+	cd internal/dev/deploytest && $(RETRY_ONCE)
 
 # bench runs each benchmark once, so that none rots; go test -bench . ./fsm/state and the like measure.
 bench:
@@ -47,13 +58,13 @@ systems:
 # The race detector makes tests several times slower. So race runs the tests of the packages that share the most between
 # goroutines, and long-race runs all. With more than one processor, the race detector of Go 1.26 crashes when two timers of
 # a synctest bubble fire at the same time (golang/go#78156).
-RACE = $(GO) run ./internal/dev/retest $(GO) test -race -cpu 1 -timeout 30m
+RACE = $(GO) test -race -cpu 1 -timeout 30m
 race:
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit ./internal/grpcdial \
-		./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replica ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit \
+		./internal/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
-long: long-test long-race bench bench-peers sizes fuzz
+long: long-test long-race long-browser bench bench-peers sizes fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 30m ./...
@@ -62,6 +73,10 @@ long-test:
 
 long-race:
 	$(RACE) ./...
+
+# long-browser has no retry, so it fails for the flaky tests that test-browser lets pass. It needs chromium and npm.
+long-browser: client
+	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -count=1 -timeout 20m ./...
 
 # fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the mend.
 FUZZTIME ?= 30s
@@ -160,6 +175,10 @@ $(BUF):
 $(GOLANGCI_LINT):
 	GOBIN=$(BIN) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 	mv $(BIN)/golangci-lint $@
+
+$(GOTESTSUM):
+	GOBIN=$(BIN) $(GO) install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
+	mv $(BIN)/gotestsum $@
 
 $(BIN)/protoc-gen-go: Makefile
 	GOBIN=$(BIN) $(GO) install google.golang.org/protobuf/cmd/protoc-gen-go@$(PROTOC_GEN_GO_VERSION)

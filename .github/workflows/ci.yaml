@@ -7,7 +7,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 45 # the gate takes 20 at most, and an empty build cache adds some
+    timeout-minutes: 45 # .ci/run takes 25 at most, and an empty build cache adds some
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5

@@ -14,7 +14,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make --keep-going long
+      - run: make --keep-going long # the runner's image has chromium and npm
       - name: Keep the inputs that a fuzz target has found
         if: failure()
         uses: actions/upload-artifact@v4

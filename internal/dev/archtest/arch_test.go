@@ -145,7 +145,6 @@ var allowedImports = map[string][]string{
 	"internal/dev/heavy":      {},
 	"internal/dev/proxytest":  {},
 	"internal/dev/readmetest": {},
-	"internal/dev/retest":     {},
 	"internal/dev/s3test":     {},
 	"internal/dev/simnet":     {},
 	"fsm/state/statetest":     {"fsm/fsmpb"},
