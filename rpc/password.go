@@ -124,8 +124,8 @@ func newPasswords(o Options) *passwords {
 // hashPassword returns the hash of a new password, as a PHC string.
 func (s *Service) hashPassword(ctx context.Context, password string) (phc string, err error) {
 	err = s.passwords.turns.Do(ctx, s.clientAddressOf(ctx).network, func() error {
-		phc, err = auth.HashPassword(password)
-		return err
+		phc = auth.HashPassword(password)
+		return nil
 	})
 	return phc, err
 }

@@ -2,14 +2,15 @@ package auth
 
 import (
 	"encoding/hex"
+	"errors"
 	"strings"
 	"testing"
 )
 
 func TestVerifyPassword(t *testing.T) {
-	phc, err := HashPassword("correct horse")
-	if err != nil || !strings.HasPrefix(phc, "$argon2id$v=19$m=19456,t=2,p=1$") {
-		t.Fatalf("hash %q, %v", phc, err)
+	phc := HashPassword("correct horse")
+	if !strings.HasPrefix(phc, "$argon2id$v=19$m=19456,t=2,p=1$") {
+		t.Fatalf("hash %q", phc)
 	}
 	for password, want := range map[string]bool{"correct horse": true, "correct Horse": false, "": false} {
 		if got, err := VerifyPassword(password, phc); got != want || err != nil {
@@ -19,9 +20,48 @@ func TestVerifyPassword(t *testing.T) {
 	if ok, err := VerifyPassword("anything", ""); ok || err != nil {
 		t.Errorf("without a hash: got %v, %v", ok, err)
 	}
-	if second, _ := HashPassword("correct horse"); second == phc {
+	if second := HashPassword("correct horse"); second == phc {
 		t.Error("two hashes have the same salt")
 	}
+}
+
+// referenceHash is the hash of "password" in the tests of the reference
+// implementation of Argon2.
+const (
+	referenceKey  = "nf65EOgLrQMR/uIPnA4rEsF5h7TKyQwu9U1bMCHGi/4"
+	referenceHash = "$argon2id$v=19$m=256,t=2,p=1$c29tZXNhbHQ$" + referenceKey
+)
+
+// Package argon2 panics for some of these hashes, and needs terabytes or hours
+// for others.
+func TestVerifyPassword_InvalidHash(t *testing.T) {
+	for part, replacements := range map[string][]string{
+		"$argon2id":        {"", "$argon2i", "x$argon2id"},
+		"v=19":             {"", "v=16"},
+		"m=256":            {"m=", "m=7", "m=-1", "m=0256", "m=131073", "m=4294967295", "m=4294967552"},
+		"t=2":              {"t=0", "t=11", "t=4294967295", "t= 2"},
+		"p=1":              {"p=0", "p=17", "p=256", "p=257", "p=1,x=1"},
+		"c29tZXNhbHQ":      {"", "c2FsdA", "c29tZXNhbHQ=", "c29tZXNhbHR", "!"},
+		referenceKey:       {"", "AA", referenceKey + "$", referenceKey + "\n", referenceKey + " x"},
+		"$" + referenceKey: {""},
+	} {
+		for _, replacement := range replacements {
+			phc := strings.Replace(referenceHash, part, replacement, 1)
+			if ok, err := VerifyPassword("password", phc); ok || !errors.Is(err, errInvalidHash) {
+				t.Errorf("%q: got %t, %v, want %v", phc, ok, err, errInvalidHash)
+			}
+		}
+	}
+}
+
+// No hash causes a panic, or matches a password that it was not derived from.
+func FuzzVerifyPassword(f *testing.F) {
+	f.Add(referenceHash)
+	f.Fuzz(func(t *testing.T, phc string) {
+		if ok, _ := VerifyPassword("another password", phc); ok {
+			t.Errorf("%q matches", phc)
+		}
+	})
 }
 
 func TestHashToken(t *testing.T) {
@@ -45,9 +85,7 @@ func TestReleasedFormat(t *testing.T) {
 	if got := NextToken(token, "hash"); got != "chs_Q3G4OTUXNYFYN3UHMPERA2XPFIRHH3KC" {
 		t.Errorf("the next token is %s", got)
 	}
-	// This hash is from the tests of the reference implementation of Argon2.
-	const phc = "$argon2id$v=19$m=256,t=2,p=1$c29tZXNhbHQ$nf65EOgLrQMR/uIPnA4rEsF5h7TKyQwu9U1bMCHGi/4"
-	if ok, err := VerifyPassword("password", phc); !ok {
+	if ok, err := VerifyPassword("password", referenceHash); !ok {
 		t.Errorf("a stored password is refused: %v", err)
 	}
 }

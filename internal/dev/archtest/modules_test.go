@@ -27,7 +27,6 @@ var clientModules = slices.Concat(grpcModules, []string{
 // modules for S3 and for browsers are not among them.
 var nodeModules = slices.Concat(clientModules, []string{
 	// These are our own choices.
-	"github.com/alexedwards/argon2id",     // hashes of passwords
 	"github.com/clipperhouse/uax29/v2",    // graphemes
 	"github.com/cockroachdb/pebble/v2",    // the state and the log
 	"github.com/hashicorp/memberlist",     // gossip
@@ -38,7 +37,7 @@ var nodeModules = slices.Concat(clientModules, []string{
 	"go.mau.fi/util",                      // tables of emoji and of letters that look alike
 	"go.uber.org/multierr",                // for zap
 	"go.uber.org/zap",                     // logs
-	"golang.org/x/crypto",                 // for argon2id
+	"golang.org/x/crypto",                 // password hashes
 	"golang.org/x/time",                   // rate limits
 
 	// This is the API of OpenTelemetry. Its SDK, otel/sdk, stays out.
