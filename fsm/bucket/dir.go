@@ -42,6 +42,8 @@ const (
 type Dir struct {
 	path        string
 	lastCleanup atomic.Int64 // in seconds since 1970
+
+	sync func(*os.File) error // tests replace it to simulate a power loss
 }
 
 var _ Bucket = (*Dir)(nil)
@@ -57,7 +59,7 @@ func OpenDir(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket: %w", err)
 	}
-	return &Dir{path: path}, nil
+	return &Dir{path: path, sync: (*os.File).Sync}, nil
 }
 
 // String returns the absolute path of the directory.
@@ -72,10 +74,10 @@ func (d *Dir) Put(ctx context.Context, key string, r io.Reader, size int64) erro
 	}
 	d.removeLeftovers()
 	unfinished := filepath.Join(d.path, unfinishedDir, rand.Text())
-	if err := makeDir(filepath.Dir(unfinished)); err != nil {
+	if err := d.makeDir(filepath.Dir(unfinished)); err != nil {
 		return err
 	}
-	if err = writeFile(unfinished, contextReader{ctx, ExactReader(r, size)}); err == nil {
+	if err = d.writeFile(unfinished, contextReader{ctx, ExactReader(r, size)}); err == nil {
 		err = d.rename(unfinished, path)
 	}
 	if err != nil {
@@ -84,7 +86,7 @@ func (d *Dir) Put(ctx context.Context, key string, r io.Reader, size int64) erro
 	return err
 }
 
-func writeFile(path string, r io.Reader) error {
+func (d *Dir) writeFile(path string, r io.Reader) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func writeFile(path string, r io.Reader) error {
 	for n := int64(syncBytes); err == nil && n == syncBytes; {
 		// The struct hides ReadFrom, which would allocate a smaller buffer.
 		if n, err = io.CopyBuffer(struct{ io.Writer }{f}, io.LimitReader(r, syncBytes), buffer); err == nil {
-			err = f.Sync()
+			err = d.sync(f)
 		}
 	}
 	return errors.Join(err, f.Close())
@@ -102,7 +104,7 @@ func writeFile(path string, r io.Reader) error {
 // rename moves a file to the path of its object, durably.
 func (d *Dir) rename(from, to string) (err error) {
 	for range renameAttempts {
-		if err = makeDir(filepath.Dir(to)); err == nil {
+		if err = d.makeDir(filepath.Dir(to)); err == nil {
 			err = os.Rename(from, to)
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
@@ -120,7 +122,7 @@ func (d *Dir) rename(from, to string) (err error) {
 func (d *Dir) syncParents(path string) error {
 	for path != d.path {
 		path = filepath.Dir(path)
-		if err := syncDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := d.syncDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -266,15 +268,15 @@ func (d *Dir) pathOf(ctx context.Context, key string) (string, error) {
 
 // makeDir durably creates a private directory and its parents, if they are
 // missing.
-func makeDir(path string) error {
+func (d *Dir) makeDir(path string) error {
 	err := os.Mkdir(path, 0o700)
 	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
-		if err = makeDir(parent); err == nil {
+		if err = d.makeDir(parent); err == nil {
 			err = os.Mkdir(path, 0o700)
 		}
 	}
 	if err == nil {
-		return syncDir(filepath.Dir(path))
+		return d.syncDir(filepath.Dir(path))
 	} else if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -282,7 +284,7 @@ func makeDir(path string) error {
 }
 
 // syncDir makes the entries of a directory durable.
-func syncDir(path string) error {
+func (d *Dir) syncDir(path string) error {
 	if runtime.GOOS == "windows" { // it cannot sync directories
 		return nil
 	}
@@ -290,7 +292,7 @@ func syncDir(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	return errors.Join(d.sync(f), f.Close())
 }
 
 // contextReader fails when its context has ended.
