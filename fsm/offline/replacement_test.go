@@ -8,9 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/datadir"
+	"example.com/chat/internal/files"
 	"example.com/chat/internal/node"
 )
 
@@ -63,5 +65,29 @@ func TestRestore_InvalidOptions(t *testing.T) {
 		if err := Restore(t.Context(), strings.NewReader(""), o); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: got %v", field, err)
 		}
+	}
+}
+
+// A restored directory and its new parents survive a power loss.
+func TestReplacement_Durable(t *testing.T) {
+	disk, durable := files.Disk, map[string]bool{}
+	defer func() { files.Disk = disk }()
+	files.Disk = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind != errorfs.OpFileSync {
+			return nil
+		}
+		names, err := disk.List(op.Path)
+		for _, name := range names {
+			durable[name] = true
+		}
+		return err
+	}))
+	dir := filepath.Join(t.TempDir(), "a", "b", "data")
+	path, err := createReplacement(dir)
+	if err := errors.Join(err, renameDir(path, dir)); err != nil {
+		t.Fatal(err)
+	}
+	if !durable["a"] || !durable["b"] || !durable["data"] {
+		t.Errorf("the durable names are %v, want a, b and data", durable)
 	}
 }

@@ -106,3 +106,17 @@ func TestPebbleFS_RemovesTables(t *testing.T) {
 		t.Errorf("left are %q, %v", names, err)
 	}
 }
+
+// A MANIFEST has a durable name before Pebble can create a marker for it.
+func TestPebbleFS_ManifestIsDurable(t *testing.T) {
+	const name = "/MANIFEST-000001"
+	on := vfs.NewCrashableMem()
+	f, err := pebbleFS{on, &faults{}}.Create(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := on.CrashClone(vfs.CrashCloneCfg{}).Stat(name); err != nil {
+		t.Errorf("after a power loss: %v", err)
+	}
+}

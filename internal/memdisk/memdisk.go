@@ -31,8 +31,9 @@ type Disk struct {
 // New returns an empty disk.
 func New() *Disk { return &Disk{log: raft.NewInmemStore(), files: vfs.NewCrashableMem()} }
 
-// Crash discards all file data that was not synced, as a power cut would. The
-// node must be closed first.
+// Crash discards all file data that was not synced, as a power loss would.
+// Later writes of a node that is still open are discarded, too, except for its
+// term and vote.
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
