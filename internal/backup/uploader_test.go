@@ -376,6 +376,26 @@ func TestExpiry(t *testing.T) {
 	}
 }
 
+// Under traffic, a log object has entries from before and after a base. Expiry
+// must keep that object, or no time until the next base could be restored.
+func TestExpiry_ObjectSpansBase(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.onPut("/log/", delay(7*time.Second)) // so that each object has several entries
+		first, spanned := c.bases()[0], false
+		for range 8 {
+			c.work(testWindow / 4)
+			oldest, log := c.bases()[0], collect(ListLog(t.Context(), c.contents(), c.id, 0))
+			if got, want := c.reach(oldest), log[len(log)-1].Last; got < want {
+				t.Fatalf("the oldest base %+v leads to entry %d, want %d", oldest, got, want)
+			}
+			spanned = spanned || oldest.Index > first.Index && log[0].First < oldest.Index && oldest.Index < log[0].Last
+		}
+		if !spanned {
+			t.Error("no expiry has met an object that spans the oldest base")
+		}
+	})
+}
+
 // The backup of an earlier cluster stays for a window after a restore, also
 // after a second restore.
 func TestExpiry_EarlierClusters(t *testing.T) {
