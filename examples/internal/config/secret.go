@@ -135,10 +135,10 @@ func CreateSecret(name string) error {
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // name is a second link to the file
 	_, err = fmt.Fprintln(f, rand.Text()+rand.Text())
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := os.Link(f.Name(), name); !errors.Is(err, fs.ErrExist) {
+	if err := PublishFile(f.Name(), name, os.Link); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/membership/cluster"
 )
@@ -58,7 +59,7 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	err = errors.Join(c.cluster.Backup(ctx, c.backupWriter(f)), f.Sync(), f.Close())
+	err = errors.Join(c.cluster.Backup(ctx, c.backupWriter(f)), f.Close())
 	if err != nil {
 		return err
 	}
@@ -66,7 +67,7 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), c.to); err != nil {
+	if err := config.PublishFile(f.Name(), c.to, os.Rename); err != nil {
 		return err
 	}
 	return c.print(

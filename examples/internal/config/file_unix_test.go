@@ -1,0 +1,26 @@
+//go:build unix
+
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// In any other order, a power loss could leave an incomplete file, or none.
+func TestPublishFile_Durable(t *testing.T) {
+	dir := t.TempDir()
+	temp := filepath.Join(dir, "temp")
+	if err := os.WriteFile(temp, []byte("x"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	err := publishFile(temp, filepath.Join(dir, "final"),
+		func(from, to string) error { got = append(got, "rename"); return os.Rename(from, to) },
+		func(f *os.File) error { got = append(got, "sync "+f.Name()); return f.Sync() })
+	if want := []string{"sync " + temp, "rename", "sync " + dir}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
