@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/hashicorp/memberlist"
 )
 
 // TestDescribeSeeds: the list of seeds has the reason why gossip could not
@@ -29,5 +31,15 @@ func TestDescribeSeeds(t *testing.T) {
 	m.recordGossipResult("b:1", errors.New(strings.Repeat("x", 10_000)))
 	if got := len(m.describeSeeds()); got > 400 || len(m.gossipErrors) != 1 {
 		t.Errorf("%d bytes, %d errors", got, len(m.gossipErrors))
+	}
+}
+
+// Without a transport, memberlist would listen on a TCP and a UDP port, and
+// accept unauthenticated gossip there.
+func TestGossipConfig_NoOwnPort(t *testing.T) {
+	transport := &memberlist.MockTransport{}
+	m := &Membership{options: Options{Transport: transport}}
+	if got := m.gossipConfig().Transport; got != transport {
+		t.Errorf("memberlist uses the transport %v, want that of the options", got)
 	}
 }

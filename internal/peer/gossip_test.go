@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat/internal/dev/simnet"
+	"example.com/chat/internal/peer/peerpb"
 )
 
 // gossipNode is a memberlist over tunnels on a gRPC server with default
@@ -308,4 +309,53 @@ func TestGossip_Shutdown(t *testing.T) {
 			t.Errorf("%d queues are left", got)
 		}
 	})
+}
+
+// memberlist trusts its input, so it must receive no packet and no stream
+// before the caller has completed the handshake. The attackers here send their
+// data whatever the node responds.
+func TestGossip_OnlyAuthenticated(t *testing.T) {
+	for _, purpose := range []Purpose{GossipPackets, GossipStream} {
+		synctest.Test(t, func(t *testing.T) {
+			n := simnet.New(0)
+			a, b := newGossipNode(t, n, "a", false), newGossipNode(t, n, "b", false)
+			arrives := func() bool {
+				select {
+				case <-b.gossip.PacketCh():
+				case <-b.gossip.StreamCh():
+				case <-time.After(2 * handshakeTimeout):
+					return false
+				}
+				return true
+			}
+			gossip := []byte("gossip")
+			var recorded [][]byte
+			c := dialRecorded(t, a.tunnels, purpose, &recorded, nil)
+			if _, err := c.Write(gossip); err != nil || !arrives() {
+				t.Fatalf("%s of an authenticated node does not arrive: %v", purpose, err)
+			}
+			synctest.Wait()
+			helloWith := func(secret []byte) []byte {
+				o := testOptions("a", n.Dialer("a"))
+				o.Secret = secret
+				return newHello(t, NewTunnels(o), func(h *peerpb.Hello) { h.Purpose = string(purpose) })
+			}
+			for name, frames := range map[string][][]byte{
+				"no hello":                        {gossip, gossip},
+				"no secret":                       {helloWith(nil), gossip},
+				"another secret":                  {helloWith([]byte("another secret")), gossip},
+				"a recorded hello":                recorded[:1],
+				"a recorded hello and plain text": {recorded[0], gossip},
+				"a recorded tunnel":               recorded,
+			} {
+				stream := openUnauthenticatedStream(t, n)
+				for _, frame := range frames {
+					_ = stream.Send(&peerpb.TunnelRequest{Data: frame}) // the node may have ended the stream
+				}
+				if arrives() {
+					t.Errorf("%s with %s has reached memberlist", purpose, name)
+				}
+			}
+		})
+	}
 }
