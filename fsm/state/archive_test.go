@@ -336,9 +336,14 @@ func TestArchive_LargeRooms(t *testing.T) {
 	h.checkRefused(alice, nil, &ArchiveRoom{Room: rooms[0]}, chaterr.ErrLimit)
 	h.mustApply(bob, &JoinRoom{Room: rooms[1]})
 	h.checkRefused(bob, nil, &JoinRoom{Room: rooms[0]}, chaterr.ErrLimit)
+	h.checkRefused(Actor{}, nil, &AdminSetRole{Room: rooms[0], Name: "bob", Role: RoleMember}, chaterr.ErrLimit)
+	room = h.mustApply(Actor{}, &EnsureRoom{Key: "large"}).Room
+	h.applyEntry(grow)
+	h.checkRefused(Actor{}, nil, &EnsureRoom{Key: "large", Members: []string{"bob"}}, chaterr.ErrLimit)
 	h.checkActive(bob, rooms[1], h.createRooms(bob, 2)[1])
 	h.mustApply(bob, &SendMessage{Target: ToRoom(rooms[1]), Text: "x"})
 	h.checkActive(alice, rooms[0], rooms[1])
+	h.mustApply(bob, &JoinRoom{Room: h.mustApply(alice, &CreateRoom{Name: "small"}).Room})
 }
 
 // TestRevokeInRooms: the leader continues in the rooms of a disabled or deleted

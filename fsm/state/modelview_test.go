@@ -25,6 +25,7 @@ func (m *model) checkViews(h *harness) {
 	m.checkSinks(h, v)
 	m.checkFiles(h, v)
 	m.checkStreams(h, v)
+	m.checkReaders(h, v)
 	for id, room := range m.rooms {
 		if room.parent != nil {
 			m.checkThread(h, v, id)
