@@ -47,7 +47,7 @@ func (s accountService) ExportAccount(
 // exportProfile returns the account and the sessions of the caller.
 func (s *Service) exportProfile(ctx context.Context, v *state.View) ([]*chatpb.ExportRecord, error) {
 	caller := callerFromContext(ctx)
-	a, exists, err := v.Account(caller.Account)
+	a, exists, err := v.ExportAccount(caller.Account)
 	if err != nil || !exists {
 		return nil, cmp.Or(err, chaterr.ErrUnauthenticated)
 	}

@@ -175,6 +175,16 @@ func (r *reader) profile(account uint64) *fsmpb.Profile {
 	return p
 }
 
+// shownProfile returns what others see of the profile p of an account. A
+// disabled account shows nothing, because its profile may be the abuse for
+// which it was disabled.
+func shownProfile(a *fsmpb.Account, p *fsmpb.Profile) *fsmpb.Profile {
+	if a.GetDisabled() {
+		return &fsmpb.Profile{}
+	}
+	return p
+}
+
 // accountID returns the account with a canonical name, or 0.
 func (r *reader) accountID(name string) uint64 { return r.readID(nameKey(keyName, name)) }
 
@@ -186,7 +196,8 @@ func (r *reader) accountName(account uint64) string {
 	return ""
 }
 
-// Account is the data of an account that a View returns.
+// Account is the data of an account that a View returns. While the account is
+// disabled, DisplayName, AvatarURI and Data are empty.
 type Account struct {
 	ID              uint64
 	Name            string
@@ -217,6 +228,7 @@ type Account struct {
 type Privacy struct{ HidePresence, HideReadMarkers, RefuseNewContacts bool }
 
 func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
+	p = shownProfile(a, p)
 	return Account{
 		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
 		p.DisplayName, p.AvatarUri, p.Data,
@@ -258,8 +270,10 @@ func (v *View) AccountName(id uint64) (name string, ok bool, err error) {
 func (v *View) IsBot(account uint64) bool { return v.account(account).GetKind() == Bot }
 
 // DisplayName returns the display name of an account. It is empty if the
-// account has none, and after an error of the view.
-func (v *View) DisplayName(account uint64) string { return v.profile(account).DisplayName }
+// account has none or is disabled, and after an error of the view.
+func (v *View) DisplayName(account uint64) string {
+	return shownProfile(v.account(account), v.profile(account)).DisplayName
+}
 
 // Accounts calls f for each account that matches and whose name comes after
 // afterName, sorted by name, until f returns false. It examines at most limit
@@ -273,6 +287,6 @@ func (v *View) Accounts(
 			return true
 		}
 		a := v.account(id)
-		return a == nil || f(newAccount(id, a, profile))
+		return a == nil || !match(name, shownProfile(a, profile).DisplayName) || f(newAccount(id, a, profile))
 	})
 }

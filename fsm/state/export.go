@@ -88,6 +88,15 @@ func (v *View) Export(account uint64, from ExportCursor, yield func(item any) bo
 	return ExportCursor{}, v.err
 }
 
+// ExportAccount is [View.Account] for an export, which also has the profile of
+// a disabled account.
+func (v *View) ExportAccount(id uint64) (a Account, ok bool, err error) {
+	a, ok, _ = v.Account(id) // the view keeps the error
+	p := v.profile(id)
+	a.DisplayName, a.AvatarURI, a.Data = p.DisplayName, p.AvatarUri, p.Data
+	return a, ok, v.err
+}
+
 // exportSection describes records of an account whose keys consist of a prefix
 // and an ID.
 type exportSection struct {

@@ -73,8 +73,8 @@ func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess
 		return FileOfMessage
 	case status == fileRoomAvatar && v.seesRoom(account, f.Room):
 		return FileOfRoom
-	case status == fileAccountAvatar: // strangers see an avatar, too
-		return FileOfAccount
+	case status == fileAccountAvatar && (isHost || account == f.Account || !v.account(f.Account).GetDisabled()):
+		return FileOfAccount // also without a shared room
 	default:
 		return 0
 	}

@@ -142,7 +142,7 @@ func (m *model) checkFiles(h *harness, v *View) {
 			case !hasPlace:
 				want = reader == f.account && f.confirmed && !f.wasUsed
 			case p.room == nil:
-				want = true
+				want = reader == f.account || !m.accounts[f.account].disabled
 			case p.seq == 0:
 				want = p.room.isVisible(reader)
 			case p.room.deleted || p.room.top().deleted:

@@ -145,7 +145,7 @@ func (m *model) checkAccounts(h *harness, v *View) {
 	h.t.Helper()
 	for _, account := range m.accountIDs {
 		a := m.accounts[account]
-		if got, _, err := v.Account(account); err != nil || got.DisplayName != a.displayName || got.Kind != a.kind || got.Operator != a.operator || got.Disabled != a.disabled {
+		if got, _, err := v.ExportAccount(account); err != nil || got.DisplayName != a.displayName || got.Kind != a.kind || got.Operator != a.operator || got.Disabled != a.disabled {
 			h.t.Fatalf("account %d is %+v, %v, want %+v", account, got, err, a)
 		}
 		h.checkArchive(v, account)

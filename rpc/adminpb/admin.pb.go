@@ -30,7 +30,8 @@ type ManagedAccount struct {
 	// With login_time and operator, and without privacy.
 	Account *chatpb.Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
-	// data remains.
+	// data remains, but only its export has its display name, avatar and custom
+	// data.
 	Disabled bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// The bytes that count towards the quota; see chat.v1.Settings.quota_bytes.
 	StoredBytes int64 `protobuf:"varint,3,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`

@@ -1,0 +1,54 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestDisabled_HidesProfile expects that no call shows or finds the profile of
+// a disabled account, except its export, and that the profile returns with the
+// account.
+func TestDisabled_HidesProfile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.PublicDirectory = true }))
+		ctx, host := t.Context(), c.Leader().Admin()
+		alice, eve := c.Client("alice"), mustGet(c.Leader().Client(ctx, "eve"))
+		defer eve.Close()
+		room := mustGet(alice.CreateRoom(ctx, "lobby")).ID
+		mustGet(eve.JoinRoom(ctx, "lobby"))
+		const pixel = "GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff" +
+			",\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;"
+		avatar := mustGet(eve.Upload(ctx, strings.NewReader(pixel), client.UploadOptions{})).URI
+		mustGet(eve.UpdateAccount(ctx, client.AccountUpdate{DisplayName: new("Rude"), AvatarURI: &avatar, Data: new("x")}))
+
+		for _, disabled := range []bool{true, false} {
+			managed := mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", Disabled: &disabled}))
+			a := mustGet(alice.Accounts(ctx, "eve"))[0]
+			file, err := alice.Download(ctx, avatar)
+			if err == nil {
+				file.Close()
+			}
+			for what, isShown := range map[string]bool{
+				"display name": a.DisplayName != "", "avatar": a.AvatarURI != "", "data": a.Data != "", "file": err == nil,
+				"operator's view": strings.Contains(managed.String(), "Rude"),
+				"account search":  len(collect(t, alice.SearchAccounts(ctx, "rude"))) > 0,
+				"member search":   len(collect(t, alice.SearchMembers(ctx, room, "rude"))) > 0,
+			} {
+				if isShown == disabled {
+					t.Errorf("disabled is %v, and the %s is shown: %v", disabled, what, isShown)
+				}
+			}
+			var export strings.Builder
+			if must(eve.Export(ctx, &export)); !strings.Contains(export.String(), "Rude") {
+				t.Errorf("the export lacks the profile: %s", &export)
+			}
+			mustGet(eve.Download(ctx, avatar)).Close()
+		}
+	})
+}
