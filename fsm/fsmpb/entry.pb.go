@@ -105,6 +105,7 @@ const (
 	Kind_KIND_APPEND_POST                  Kind = 73
 	Kind_KIND_STOP_MESSAGE                 Kind = 74
 	Kind_KIND_INTERRUPT_MESSAGES           Kind = 75
+	Kind_KIND_EXPIRE_INVITATIONS           Kind = 76
 )
 
 // Enum value maps for Kind.
@@ -186,6 +187,7 @@ var (
 		73: "KIND_APPEND_POST",
 		74: "KIND_STOP_MESSAGE",
 		75: "KIND_INTERRUPT_MESSAGES",
+		76: "KIND_EXPIRE_INVITATIONS",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -264,6 +266,7 @@ var (
 		"KIND_APPEND_POST":                  73,
 		"KIND_STOP_MESSAGE":                 74,
 		"KIND_INTERRUPT_MESSAGES":           75,
+		"KIND_EXPIRE_INVITATIONS":           76,
 	}
 )
 
@@ -5074,6 +5077,52 @@ func (x *ExpireGuest) GetAccount() uint64 {
 	return 0
 }
 
+// ExpireInvitations removes the oldest invitations that were sent before a
+// time, and announces their end.
+type ExpireInvitations struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BeforeMs      int64                  `protobuf:"varint,1,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireInvitations) Reset() {
+	*x = ExpireInvitations{}
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireInvitations) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireInvitations) ProtoMessage() {}
+
+func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireInvitations.ProtoReflect.Descriptor instead.
+func (*ExpireInvitations) Descriptor() ([]byte, []int) {
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *ExpireInvitations) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
 // ExpireNames releases the former names of accounts and public rooms that were
 // given up before a time. One command releases only some hundred names, so the
 // leader repeats it if there are more.
@@ -5086,7 +5135,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5147,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5160,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -5148,7 +5197,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5160,7 +5209,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5173,7 +5222,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5265,7 +5314,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5277,7 +5326,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5290,7 +5339,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5325,7 +5374,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5337,7 +5386,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5350,7 +5399,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5379,7 +5428,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5391,7 +5440,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5404,7 +5453,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5427,7 +5476,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5439,7 +5488,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5452,7 +5501,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5493,7 +5542,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5505,7 +5554,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5518,7 +5567,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5541,7 +5590,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5553,7 +5602,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5566,7 +5615,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5601,7 +5650,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5613,7 +5662,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5626,7 +5675,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -5653,7 +5702,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5665,7 +5714,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5678,7 +5727,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5707,7 +5756,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5719,7 +5768,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5732,7 +5781,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5789,7 +5838,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5801,7 +5850,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5814,7 +5863,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5844,7 +5893,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5856,7 +5905,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5869,7 +5918,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5896,7 +5945,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5908,7 +5957,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5921,7 +5970,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -5941,7 +5990,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6002,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6015,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6002,7 +6051,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6014,7 +6063,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6027,7 +6076,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6137,7 +6186,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6149,7 +6198,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6162,7 +6211,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6271,7 +6320,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6283,7 +6332,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6354,7 +6403,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6366,7 +6415,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6540,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6552,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6545,7 +6594,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6557,7 +6606,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_chat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6952,7 +7001,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\anetwork\x18\x05 \x01(\rR\anetwork\"\x0e\n" +
 	"\fRenewSession\"'\n" +
 	"\vExpireGuest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\x04R\aaccount\"*\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\"0\n" +
+	"\x11ExpireInvitations\x12\x1b\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"*\n" +
 	"\vExpireNames\x12\x1b\n" +
 	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xc5\x03\n" +
 	"\x12AdminUpdateAccount\x12\x12\n" +
@@ -7063,7 +7114,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xe5\x0e\n" +
+	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -7142,7 +7193,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13KIND_APPEND_MESSAGE\x10H\x12\x14\n" +
 	"\x10KIND_APPEND_POST\x10I\x12\x15\n" +
 	"\x11KIND_STOP_MESSAGE\x10J\x12\x1b\n" +
-	"\x17KIND_INTERRUPT_MESSAGES\x10K*\xaa\x02\n" +
+	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
+	"\x17KIND_EXPIRE_INVITATIONS\x10L*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -7233,7 +7285,7 @@ func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
 var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: chat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
@@ -7307,33 +7359,34 @@ var file_chat_fsm_v1_entry_proto_goTypes = []any{
 	(*CreateGuest)(nil),                // 69: chat.fsm.v1.CreateGuest
 	(*RenewSession)(nil),               // 70: chat.fsm.v1.RenewSession
 	(*ExpireGuest)(nil),                // 71: chat.fsm.v1.ExpireGuest
-	(*ExpireNames)(nil),                // 72: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 73: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 74: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 75: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 76: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 77: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 78: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 79: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 80: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 81: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 82: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 83: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 84: chat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 85: chat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 86: chat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 87: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 88: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 89: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 90: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 91: chat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 92: chat.fsm.v1.InterruptMessages.Message
+	(*ExpireInvitations)(nil),          // 72: chat.fsm.v1.ExpireInvitations
+	(*ExpireNames)(nil),                // 73: chat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 74: chat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 75: chat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 76: chat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 77: chat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 78: chat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 79: chat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 80: chat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 81: chat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 82: chat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 83: chat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 84: chat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 85: chat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 86: chat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 87: chat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 88: chat.fsm.v1.Settings
+	(*Result)(nil),                     // 89: chat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 90: chat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 91: chat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 92: chat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 93: chat.fsm.v1.InterruptMessages.Message
 }
 var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
 	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	90, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	89, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
+	91, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
+	90, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
 	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
 	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
 	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
@@ -7348,18 +7401,18 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	4,  // 15: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
 	4,  // 16: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
 	43, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	92, // 18: chat.fsm.v1.InterruptMessages.messages:type_name -> chat.fsm.v1.InterruptMessages.Message
+	93, // 18: chat.fsm.v1.InterruptMessages.messages:type_name -> chat.fsm.v1.InterruptMessages.Message
 	43, // 19: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
 	5,  // 20: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
 	4,  // 21: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	87, // 22: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
+	88, // 22: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
 	38, // 23: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
 	39, // 24: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
 	49, // 25: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
 	40, // 26: chat.fsm.v1.AppendPost.append:type_name -> chat.fsm.v1.AppendMessage
 	6,  // 27: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
 	1,  // 28: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	91, // 29: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
+	92, // 29: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
 	43, // 30: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
 	31, // [31:31] is the sub-list for method output_type
 	31, // [31:31] is the sub-list for method input_type
@@ -7383,16 +7436,16 @@ func file_chat_fsm_v1_entry_proto_init() {
 		(*SendMessage_RoomKey)(nil),
 	}
 	file_chat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[66].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[80].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
+	file_chat_fsm_v1_entry_proto_msgTypes[81].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   86,
+			NumMessages:   87,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

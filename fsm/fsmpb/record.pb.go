@@ -1583,9 +1583,11 @@ type Member struct {
 	ArchiveNumber uint32 `protobuf:"varint,28,opt,name=archive_number,json=archiveNumber,proto3" json:"archive_number,omitempty"`
 	// Whether another account has opened the direct room, and this account has
 	// neither opened it nor sent a message to it.
-	ByStranger    bool `protobuf:"varint,29,opt,name=by_stranger,json=byStranger,proto3" json:"by_stranger,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ByStranger bool `protobuf:"varint,29,opt,name=by_stranger,json=byStranger,proto3" json:"by_stranger,omitempty"`
+	// Time of the invitation, while inviter is set.
+	InvitationTimeMs int64 `protobuf:"varint,30,opt,name=invitation_time_ms,json=invitationTimeMs,proto3" json:"invitation_time_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -1819,6 +1821,13 @@ func (x *Member) GetByStranger() bool {
 		return x.ByStranger
 	}
 	return false
+}
+
+func (x *Member) GetInvitationTimeMs() int64 {
+	if x != nil {
+		return x.InvitationTimeMs
+	}
+	return 0
 }
 
 // Message is a message in a room. Its key contains the room and the number of
@@ -4039,7 +4048,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	" \x01(\x04R\x05payer\x12+\n" +
 	"\x11announced_members\x18\v \x01(\x04R\x10announcedMembers\x12!\n" +
 	"\fimport_index\x18\f \x01(\x04R\vimportIndex\x12#\n" +
-	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\x82\b\n" +
+	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xb0\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4077,7 +4086,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rarchive_index\x18\x1b \x01(\x04R\farchiveIndex\x12%\n" +
 	"\x0earchive_number\x18\x1c \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x18\x1d \x01(\bR\n" +
-	"byStranger\"\xfd\a\n" +
+	"byStranger\x12,\n" +
+	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xfd\a\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

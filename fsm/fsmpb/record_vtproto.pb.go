@@ -578,6 +578,13 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.InvitationTimeMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InvitationTimeMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf0
+	}
 	if m.ByStranger {
 		i--
 		if m.ByStranger {
@@ -1763,6 +1770,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.ByStranger {
 		n += 3
+	}
+	if m.InvitationTimeMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.InvitationTimeMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4138,6 +4148,25 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ByStranger = bool(v != 0)
+		case 30:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field InvitationTimeMs", wireType)
+			}
+			m.InvitationTimeMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.InvitationTimeMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

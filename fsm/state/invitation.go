@@ -24,9 +24,12 @@ func (t *tx) invite(room uint64, rec *fsmpb.Room, inviter *fsmpb.Member, account
 	t.putRoom(room, rec, t.updateMember(room, rec, account, m))
 }
 
-// isVoid reports whether the inviter has lost the right to invite since the
-// invitation m.
+// isVoid reports whether the invitation m has expired, or its inviter has lost
+// the right to invite.
 func (r *reader) isVoid(room uint64, m *fsmpb.Member) bool {
+	if isOlder(m.InvitationTimeMs, r.logTimeMS, InvitationLifetime.Milliseconds()) {
+		return true // expireInvitations may not have reached it yet
+	}
 	if a := r.activeAccount(m.Inviter); a == nil || a.Disabled {
 		return true // revokeInRooms may not have reached the room yet
 	}
@@ -111,6 +114,34 @@ func (t *tx) removeVoidInvitations(room, first uint64, limit int) (examined int,
 		t.put(key(keyDetails, room), details)
 	}
 	return examined, next != 0
+}
+
+// expireInvitations removes up to maxRevoked old invitations.
+func (t *tx) expireInvitations(c *ExpireInvitations) *Result {
+	t.scanInvitations(c.BeforeMs, maxRevoked, t.endInvitation)
+	return &Result{}
+}
+
+// HasInvitationsBefore reports whether [ExpireInvitations] with this time would
+// remove an invitation.
+func (v *View) HasInvitationsBefore(beforeMS int64) (found bool, err error) {
+	v.scanInvitations(beforeMS, 1, func(_, _ uint64) { found = true })
+	return found, v.err
+}
+
+// scanInvitations calls f for up to limit invitations from before a time.
+func (r *reader) scanInvitations(beforeMS int64, limit int, f func(account, room uint64)) {
+	end := key(keyList, 0, listInvitations, uint64(max(beforeMS, 0)))
+	r.scan(key(keyList, 0, listInvitations), end, func(k, _ []byte) bool {
+		f(keyNumber(k, 3), keyNumber(k, 4))
+		limit--
+		return limit > 0
+	})
+}
+
+// invitationKey returns the entry of the invitation m in listInvitations.
+func invitationKey(account, room uint64, m *fsmpb.Member) []byte {
+	return key(keyList, 0, listInvitations, uint64(m.InvitationTimeMs), account, room)
 }
 
 // limitInvitations removes an open invitation of an account that has

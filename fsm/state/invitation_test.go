@@ -198,3 +198,28 @@ func TestRevocation_Bounded(t *testing.T) {
 		t.Errorf("%v are invited after %d steps, want %v after 2", invited, steps, want)
 	}
 }
+
+// TestInvitation_Expires expects that an old invitation is void even before the
+// leader removes it, and that the removal spares members and new invitations.
+func TestInvitation_Expires(t *testing.T) {
+	r := newTeam(t)
+	bob, carol, dave := r.addUser("bob"), r.addUser("carol"), r.addUser("dave")
+	for _, name := range []string{"bob", "carol", "dave"} {
+		r.setRole(r.alice, name, RoleInvited)
+	}
+	r.nowMS += InvitationLifetime.Milliseconds()
+	r.mustApply(r.login(bob.Account, 1), &JoinRoom{Room: r.room})
+	r.nowMS++
+	carol = r.login(carol.Account, 1)
+	r.checkRefused(carol, nil, &JoinRoom{Room: r.room}, chaterr.ErrNoSuchRoom)
+	if room, err := r.newView().VisibleRoom(dave.Account, r.room); err == nil {
+		t.Errorf("an expired invitation shows %+v", room)
+	}
+
+	r.setRole(r.login(r.alice.Account, 1), "carol", RoleInvited)
+	r.mustApply(Actor{}, &ExpireInvitations{BeforeMs: r.nowMS - InvitationLifetime.Milliseconds()})
+	r.mustApply(carol, &JoinRoom{Room: r.room})
+	if found, err := r.newView().HasInvitationsBefore(r.nowMS + 1); found || err != nil || r.countRecords(keyInvitation) > 0 {
+		t.Errorf("an invitation is left; error: %v", err)
+	}
+}

@@ -60,6 +60,10 @@ const (
 	// listStreams belongs to the cluster, and has the sender, the room and the
 	// number of each open message.
 	listStreams
+
+	// listInvitations belongs to the cluster, and has the time, the invited
+	// account and the room of each open invitation.
+	listInvitations
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and

@@ -154,6 +154,15 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.changeAccount(actor, payload, r)
 	case *RecordRefusal, *RenewSession, *ExpireGuest, *CleanRevocation, *ExpireOperations:
 		return 0
+	case *ExpireInvitations:
+		for _, room := range m.rooms {
+			for account, member := range room.members {
+				if member.role == RoleInvited && member.invitedMS < p.BeforeMs {
+					room.setRole(account, RoleNone)
+				}
+			}
+		}
+		return 0
 	case *ExpireNames:
 		maps.DeleteFunc(m.heldNames, func(_ string, deleteMS int64) bool { return deleteMS < p.BeforeMs })
 		maps.DeleteFunc(m.heldRooms, func(_ string, h modelHold) bool { return h.timeMS < p.BeforeMs })

@@ -29,6 +29,7 @@ type modelRoom struct {
 type modelMember struct {
 	role         Role
 	inviter      uint64
+	invitedMS    int64
 	silenced     bool // it was a reader when it left
 	joined       int  // number of its last join among those of the room
 	restrictedBy Role
@@ -379,7 +380,7 @@ func (m *model) setRole(room *modelRoom, actor uint64, p *SetRole) fsmpb.Reason 
 		room.members[actor].role = RoleModerator
 	}
 	room.setRole(account, p.Role)
-	room.members[account].inviter = actor
+	room.members[account].inviter, room.members[account].invitedMS = actor, m.nowMS
 	room.restrict(account, mine)
 	return 0
 }

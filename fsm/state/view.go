@@ -45,7 +45,7 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 		return nil, err
 	}
 	return &View{
-		reader: reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index},
+		reader: reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index, logTimeMS: meta.TimeMs},
 		meta:   meta, db: s.db, snapshot: snapshot, release: release,
 	}, nil
 }

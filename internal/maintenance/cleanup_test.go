@@ -183,3 +183,21 @@ func TestCleanup_PassAfterFailedPass(t *testing.T) {
 		}
 	})
 }
+
+func TestCleanup_Invitations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, c := newFakeLeader(t)
+		l.mustApply(&state.RegisterAccount{Name: "bob", PasswordHash: "h"})
+		l.mustApply(&state.SetRole{Room: l.room, Name: "bob", Role: state.RoleInvited})
+		for _, past := range []time.Duration{-time.Minute, time.Minute} {
+			l.ahead = state.InvitationLifetime + past
+			if err := c.removeExpiredData(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			isOpen, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(v.TimeMS() + 1) })
+			if err != nil || isOpen != (past < 0) {
+				t.Errorf("%v after the expiry, the invitation is open: %v, %v", past, isOpen, err)
+			}
+		}
+	})
+}

@@ -21,10 +21,10 @@ const (
 	maxTrimsInFlight = 12
 )
 
-// removeExpiredData removes expired reports, guests, uploads, held names and
-// operations, and the expired messages of rooms that have a retention of their
-// own. The state has lists of all these, so the work does not depend on the
-// size of the state.
+// removeExpiredData removes expired reports, guests, uploads, invitations, held
+// names and operations, and the expired messages of rooms that have a retention
+// of their own. The state has lists of all these, so the work does not depend
+// on the size of the state.
 func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	now, err := c.replica.ExpiryTime(ctx)
 	if err != nil {
@@ -37,6 +37,9 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 		return err
 	}
 	if err := c.abandonExpiredUploads(ctx, now); err != nil {
+		return err
+	}
+	if err := c.removeExpiredInvitations(ctx, now); err != nil {
 		return err
 	}
 	if err := c.releaseExpiredNames(ctx, now); err != nil {
@@ -85,6 +88,22 @@ func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) erro
 			return err
 		}
 	}
+}
+
+// removeExpiredInvitations removes the invitations that are older than
+// [state.InvitationLifetime], for one cleanupTurn.
+func (c *Cleanup) removeExpiredInvitations(ctx context.Context, now time.Time) error {
+	before := now.Add(-state.InvitationLifetime).UnixMilli()
+	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
+		found, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(before) })
+		if err != nil || !found {
+			return err
+		}
+		if err := c.propose(ctx, &state.ExpireInvitations{BeforeMs: before}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // releaseExpiredNames releases the names of the accounts that were deleted

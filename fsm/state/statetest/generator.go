@@ -291,7 +291,7 @@ func (g *Generator) cleanupPayload() proto.Message {
 	if g.IntN(3) == 0 {
 		room = pick(g, g.threads)
 	}
-	switch g.IntN(9) {
+	switch g.IntN(10) {
 	case 0, 1:
 		return &fsmpb.CleanRoom{Room: room}
 	case 2:
@@ -306,6 +306,8 @@ func (g *Generator) cleanupPayload() proto.Message {
 		return &fsmpb.CleanReactions{Room: room, Seq: g.Uint64N(4), Accounts: []uint64{pick(g, g.Accounts)}, Last: true}
 	case 7:
 		return &fsmpb.ExpireOperations{}
+	case 8:
+		return &fsmpb.ExpireInvitations{BeforeMs: g.timeMS - g.Int64N(20_000)}
 	default:
 		return &fsmpb.CleanAccount{Account: account}
 	}
