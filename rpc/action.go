@@ -286,7 +286,7 @@ func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state
 		c = record
 	}
 	s.setLimits(ctx, c)
-	return c, nil
+	return c, s.setRequester(ctx, c)
 }
 
 // proposalError returns the error of a call, for the outcome of a command from

@@ -166,6 +166,7 @@ func toMessage(m state.Message) *chatpb.Message {
 		Seq:              m.Seq,
 		Sender:           m.Sender,
 		System:           m.System,
+		Requester:        m.Requester,
 		Type:             m.Type,
 		Text:             m.Text,
 		CreateTime:       toTimestamp(m.TimeMS),

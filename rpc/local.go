@@ -10,11 +10,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/requester"
 	"example.com/chat/internal/tracing"
 )
 
@@ -92,6 +94,7 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 	if err != nil {
 		return err
 	}
+	ctx = metadata.AppendToOutgoingContext(ctx, requester.Metadata(ctx)...)
 	if err = conn.Invoke(ctx, method, req, resp); err != nil && grpcerr.Reason(err) == "" {
 		return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, cmp.Or(context.Cause(ctx), err))
 	}

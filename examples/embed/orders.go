@@ -85,7 +85,8 @@ func (s *shop) placeOrder(ctx context.Context, name string) (id string, err erro
 		return "", errNoSuchItem
 	}
 	o := s.orders.add(order{Item: catalog[i], Buyer: buyer, Seller: seller})
-	return o.ID, s.openConversation(ctx, o)
+	// The card counts towards the buyer's quota, and is erased with the buyer.
+	return o.ID, s.openConversation(chat.OnBehalfOf(ctx, buyer.ID), o)
 }
 
 // orderServiceDesc describes the gRPC service of the shop, whose server has no

@@ -860,7 +860,12 @@ type Command struct {
 	Pool uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
 	// If the caller is a bot: the room for whose rates the command counts, or 0.
 	// The state ignores it.
-	RateRoom      uint64 `protobuf:"varint,9,opt,name=rate_room,json=rateRoom,proto3" json:"rate_room,omitempty"`
+	RateRoom uint64 `protobuf:"varint,9,opt,name=rate_room,json=rateRoom,proto3" json:"rate_room,omitempty"`
+	// Account on whose behalf the application acts. That account pays for what
+	// the command stores, and its quota applies even if it is a bot or the
+	// command is exempt. 0 means nobody. If the field is not set, the reply of a
+	// bot is on behalf of the user to whom it replies.
+	Requester     *uint64 `protobuf:"varint,10,opt,name=requester,proto3,oneof" json:"requester,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -954,6 +959,13 @@ func (x *Command) GetPool() uint64 {
 func (x *Command) GetRateRoom() uint64 {
 	if x != nil {
 		return x.RateRoom
+	}
+	return 0
+}
+
+func (x *Command) GetRequester() uint64 {
+	if x != nil && x.Requester != nil {
+		return *x.Requester
 	}
 	return 0
 }
@@ -6651,7 +6663,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x120\n" +
-	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\x82\x02\n" +
+	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\xb3\x02\n" +
 	"\aCommand\x12%\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12!\n" +
 	"\foperation_id\x18\x02 \x01(\fR\voperationId\x12\x18\n" +
@@ -6661,7 +6673,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06intent\x18\x06 \x01(\fR\x06intent\x12\x16\n" +
 	"\x06exempt\x18\a \x01(\bR\x06exempt\x12\x12\n" +
 	"\x04pool\x18\b \x01(\x04R\x04pool\x12\x1b\n" +
-	"\trate_room\x18\t \x01(\x04R\brateRoom\"\xd1\a\n" +
+	"\trate_room\x18\t \x01(\x04R\brateRoom\x12!\n" +
+	"\trequester\x18\n" +
+	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
+	"\n" +
+	"_requester\"\xd1\a\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7426,6 +7442,7 @@ func file_chat_fsm_v1_entry_proto_init() {
 	if File_chat_fsm_v1_entry_proto != nil {
 		return
 	}
+	file_chat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
 	file_chat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}

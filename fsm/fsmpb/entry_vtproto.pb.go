@@ -104,6 +104,11 @@ func (m *Command) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Requester != nil {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.Requester))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.RateRoom != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RateRoom))
 		i--
@@ -653,6 +658,9 @@ func (m *Command) SizeVT() (n int) {
 	if m.RateRoom != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.RateRoom))
 	}
+	if m.Requester != nil {
+		n += 1 + protohelpers.SizeOfVarint(uint64(*m.Requester))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1194,6 +1202,26 @@ func (m *Command) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Requester", wireType)
+			}
+			var v uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Requester = &v
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1079,7 +1079,9 @@ type Room struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  RoomKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=chat.fsm.v1.RoomKind" json:"kind,omitempty"`
 	// Empty for direct rooms.
-	Name         string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Account that has created the room, or on whose behalf a thread or a room
+	// with a key was created. It is charged for the record.
 	Creator      uint64 `protobuf:"varint,3,opt,name=creator,proto3" json:"creator,omitempty"`
 	CreateTimeMs int64  `protobuf:"varint,4,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
 	// Number of the last message.
@@ -1569,8 +1571,8 @@ type Member struct {
 	RestrictedBy Role `protobuf:"varint,22,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
 	// Room.last_edit at the time at which the account has last read the room.
 	ReadEdit uint64 `protobuf:"varint,23,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
-	// Account whose command has created the record, and which is charged for it.
-	// It never changes.
+	// Account whose command has created the record, or the requester of that
+	// command. It is charged for the record, and never changes.
 	Payer uint64 `protobuf:"varint,24,opt,name=payer,proto3" json:"payer,omitempty"`
 	// Log index of the last message that the host program has added in the name
 	// of the account while the account was not a member.
@@ -1878,10 +1880,15 @@ type Message struct {
 	// Time at which an open message has begun or last grown. The end of the
 	// message clears the field, but a deletion does not. So the field is set for
 	// exactly the messages that sinks do not know.
-	AppendTimeMs  int64    `protobuf:"varint,28,opt,name=append_time_ms,json=appendTimeMs,proto3" json:"append_time_ms,omitempty"`
-	Choices       []string `protobuf:"bytes,29,rep,name=choices,proto3" json:"choices,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AppendTimeMs int64    `protobuf:"varint,28,opt,name=append_time_ms,json=appendTimeMs,proto3" json:"append_time_ms,omitempty"`
+	Choices      []string `protobuf:"bytes,29,rep,name=choices,proto3" json:"choices,omitempty"`
+	// Account on whose behalf the message was sent, or 0. It pays for the message
+	// in place of the sender, and remains when the message is deleted.
+	Requester uint64 `protobuf:"varint,30,opt,name=requester,proto3" json:"requester,omitempty"`
+	// Whether readers may know the requester.
+	ShowsRequester bool `protobuf:"varint,31,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -2117,6 +2124,20 @@ func (x *Message) GetChoices() []string {
 	return nil
 }
 
+func (x *Message) GetRequester() uint64 {
+	if x != nil {
+		return x.Requester
+	}
+	return 0
+}
+
+func (x *Message) GetShowsRequester() bool {
+	if x != nil {
+		return x.ShowsRequester
+	}
+	return false
+}
+
 // File describes an object in the bucket. Its key is the ID of the file.
 type File struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -2138,7 +2159,9 @@ type File struct {
 	// Number of reports with a copy of that message.
 	Reports uint64 `protobuf:"varint,10,opt,name=reports,proto3" json:"reports,omitempty"`
 	// As in ReserveFile.
-	UrlKey        []byte `protobuf:"bytes,11,opt,name=url_key,json=urlKey,proto3" json:"url_key,omitempty"`
+	UrlKey []byte `protobuf:"bytes,11,opt,name=url_key,json=urlKey,proto3" json:"url_key,omitempty"`
+	// Account that pays for the file in place of the uploader, or 0.
+	Requester     uint64 `protobuf:"varint,12,opt,name=requester,proto3" json:"requester,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2248,6 +2271,13 @@ func (x *File) GetUrlKey() []byte {
 		return x.UrlKey
 	}
 	return nil
+}
+
+func (x *File) GetRequester() uint64 {
+	if x != nil {
+		return x.Requester
+	}
+	return 0
 }
 
 // FileUsage counts the files of an account, of a pool, or of the cluster.
@@ -2956,11 +2986,11 @@ type Report struct {
 	Resolution    string         `protobuf:"bytes,9,opt,name=resolution,proto3" json:"resolution,omitempty"`
 	// Name of the sender of the reported message, while the report is open.
 	SenderName string `protobuf:"bytes,10,opt,name=sender_name,json=senderName,proto3" json:"sender_name,omitempty"`
-	// Whether this sender was erased while the report was open. The resolution
-	// then removes the sender's copies.
-	SenderErased  bool `protobuf:"varint,11,opt,name=sender_erased,json=senderErased,proto3" json:"sender_erased,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The sender and the requester of that message, if they were erased while the
+	// report was open. The resolution then removes their copies.
+	ErasedAccounts []uint64 `protobuf:"varint,11,rep,packed,name=erased_accounts,json=erasedAccounts,proto3" json:"erased_accounts,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -3063,11 +3093,11 @@ func (x *Report) GetSenderName() string {
 	return ""
 }
 
-func (x *Report) GetSenderErased() bool {
+func (x *Report) GetErasedAccounts() []uint64 {
 	if x != nil {
-		return x.SenderErased
+		return x.ErasedAccounts
 	}
-	return false
+	return nil
 }
 
 // Sinks contains all sinks. There is one such record, because the sinks are few
@@ -4087,7 +4117,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0earchive_number\x18\x1c \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x18\x1d \x01(\bR\n" +
 	"byStranger\x12,\n" +
-	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xfd\a\n" +
+	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xc4\b\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4119,7 +4149,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"import_key\x18\x1a \x01(\x06R\timportKey\x12;\n" +
 	"\fstream_state\x18\x1b \x01(\x0e2\x18.chat.fsm.v1.StreamStateR\vstreamState\x12$\n" +
 	"\x0eappend_time_ms\x18\x1c \x01(\x03R\fappendTimeMs\x12\x18\n" +
-	"\achoices\x18\x1d \x03(\tR\achoices\"\xad\x02\n" +
+	"\achoices\x18\x1d \x03(\tR\achoices\x12\x1c\n" +
+	"\trequester\x18\x1e \x01(\x04R\trequester\x12'\n" +
+	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xcb\x02\n" +
 	"\x04File\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.chat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -4134,7 +4166,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x03seq\x18\t \x01(\x04R\x03seq\x12\x18\n" +
 	"\areports\x18\n" +
 	" \x01(\x04R\areports\x12\x17\n" +
-	"\aurl_key\x18\v \x01(\fR\x06urlKey\"\xd1\x01\n" +
+	"\aurl_key\x18\v \x01(\fR\x06urlKey\x12\x1c\n" +
+	"\trequester\x18\f \x01(\x04R\trequester\"\xd1\x01\n" +
 	"\tFileUsage\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
@@ -4185,7 +4218,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06Hidden\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xa1\x03\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xa5\x03\n" +
 	"\x06Report\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\x04R\breporter\x12\x16\n" +
@@ -4200,8 +4233,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"resolution\x12\x1f\n" +
 	"\vsender_name\x18\n" +
 	" \x01(\tR\n" +
-	"senderName\x12#\n" +
-	"\rsender_erased\x18\v \x01(\bR\fsenderErased\x1aH\n" +
+	"senderName\x12'\n" +
+	"\x0ferased_accounts\x18\v \x03(\x04R\x0eerasedAccounts\x1aH\n" +
 	"\x04Copy\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
 	"\amessage\x18\x02 \x01(\v2\x14.chat.fsm.v1.MessageR\amessage\"|\n" +

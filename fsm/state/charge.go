@@ -92,7 +92,7 @@ func decodeAs[T any, P interface {
 	return record
 }
 
-// messageCharge returns the bytes that the sender pays for a message. They do
+// messageCharge returns the bytes that messagePayer pays for a message. They do
 // not include what other accounts attach to the message.
 func messageCharge(m *fsmpb.Message) int64 {
 	if m.DeleteTimeMs != 0 {

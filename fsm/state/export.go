@@ -186,15 +186,17 @@ func (e *exportPage) addMessages(lastIndex, lastHidden uint64) (done bool) {
 				size = exportHiddenCost
 			}
 			e.budget -= exportScanCost + size
-			e.addMessage(room, e.at.Seq, &m)
+			e.addMessage(room, e.at.Seq, &m, e.at.Seq > lastHidden)
 		}
 		return done
 	})
 	return done
 }
 
-func (e *exportPage) addMessage(room, seq uint64, m *fsmpb.Message) {
-	if m.Sender == e.owner {
+// addMessage exports a requested message only if the account can read it,
+// because a bot may have written it for others.
+func (e *exportPage) addMessage(room, seq uint64, m *fsmpb.Message, isReadable bool) {
+	if m.Sender == e.owner || m.Requester == e.owner && isReadable {
 		e.budget -= (1 + len(m.Mentions)) * exportLookupCost
 		own := newMessage(room, seq, m, e.accountName)
 		// Reactions, pins and replies are the data of other accounts.

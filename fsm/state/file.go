@@ -52,7 +52,7 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 		return newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	f := &fsmpb.File{
-		Status: fileReserved, Account: t.account, TimeMs: t.batch.meta.TimeMs,
+		Status: fileReserved, Account: t.account, Requester: t.requester, TimeMs: t.batch.meta.TimeMs,
 		Name: c.Name, SizeBytes: c.SizeBytes, UrlKey: c.UrlKey,
 	}
 	if r := t.checkFileLimits(f); r != nil {

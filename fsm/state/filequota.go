@@ -16,10 +16,12 @@ const dailyUploadFactor = 2
 
 // checkFileLimits returns a refusal if the actor may not reserve a file.
 func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
-	s, u, size := t.settings(), t.fileUsage(t.account), int64(f.SizeBytes)
-	a := t.reader.account(t.account)
+	s, u, size := t.settings(), t.fileUsage(t.payer()), int64(f.SizeBytes)
+	a := t.activeAccount(t.payer())
 	quota, grants := t.fileQuota(s, a, u)
-	switch _, today := t.uploadsToday(t.account); {
+	switch _, today := t.uploadsToday(t.payer()); {
+	case a == nil:
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
 	case f.SizeBytes > uint64(s.GetMaxFileBytes()):
 		return newRefusal(fsmpb.Reason_REASON_FILE_TOO_LARGE)
 	case quota == 0:
@@ -35,13 +37,27 @@ func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
 	}
 }
 
-// fileQuota returns the quota of the actor, whose records a and u are, and how
+// takeOverFile makes the requester of a message pay for one of its files, which
+// a bot may have uploaded at its own cost. The caller writes the record.
+func (t *tx) takeOverFile(f *fsmpb.File, requester uint64) (refusal *Result) {
+	if requester != 0 && requester != f.Requester {
+		u := t.fileUsage(requester)
+		quota, grants := t.fileQuota(t.settings(), t.reader.account(requester), u)
+		if quota != 0 && (u.Bytes+int64(f.SizeBytes))/grants > quota {
+			return newRefusal(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)
+		}
+	}
+	f.Requester = requester
+	return nil
+}
+
+// fileQuota returns the quota of the payer, whose records a and u are, and how
 // often it was granted. 0 means no limit. The rules are those of exceedsQuota.
 func (t *tx) fileQuota(s *Settings, a *fsmpb.Account, u *fsmpb.FileUsage) (bytes, grants int64) {
 	switch {
 	case u.QuotaBytes != nil:
 		return *u.QuotaBytes, 1
-	case t.byHost || kindOf(a) == Bot:
+	case t.requester == 0 && (t.byHost || kindOf(a) == Bot):
 		return 0, 1
 	case kindOf(a) == Guest:
 		return s.GetGuestFileQuotaBytes(), t.quotaYears(a)
@@ -74,28 +90,32 @@ func (t *tx) uploadsToday(account uint64) (id uint64, u *fsmpb.FileUsage) {
 // The number of uploads never falls, because a failed upload also leaves a
 // record, and costs the leader a deletion.
 func (t *tx) countUpload(f *fsmpb.File, n int64) {
-	id, u := t.uploadsToday(f.Account)
+	id, u := t.uploadsToday(filePayer(f))
 	u.DayBytes, u.DayFiles = max(0, u.DayBytes+n*int64(f.SizeBytes)), u.DayFiles+max(0, n)
 	t.put(key(keyFileUsage, id), u)
 }
 
-// countFile updates the usage of the uploader and that of the cluster for a
+// countFile updates the usage of the payer and that of the cluster for a
 // change of a file. Both versions may be nil.
 func (t *tx) countFile(before, after *fsmpb.File) {
+	if isCharged(before) && isCharged(after) && filePayer(before) != filePayer(after) {
+		t.countFile(before, nil)
+		before = nil
+	}
 	files := oneIf(isCharged(after)) - oneIf(isCharged(before))
 	unused := oneIf(isUnused(after)) - oneIf(isUnused(before))
 	if files == 0 && unused == 0 {
 		return
 	}
 	f := cmp.Or(before, after)
-	for _, id := range []uint64{f.Account, 0} {
+	for _, id := range []uint64{filePayer(f), 0} {
 		u := t.fileUsage(id)
 		u.Files, u.Bytes, u.Unused = u.Files+files, u.Bytes+files*int64(f.SizeBytes), u.Unused+unused
 		t.put(key(keyFileUsage, id), u)
 	}
 }
 
-// isCharged reports whether a file, which may be nil, counts for its uploader.
+// isCharged reports whether a file, which may be nil, counts for its payer.
 // Evidence does not, because the usage would reveal the report.
 func isCharged(f *fsmpb.File) bool { return f != nil && f.Status < fileEvidence }
 

@@ -14,7 +14,7 @@ import (
 // attachFiles replaces the attachments of the message seq of a room. It returns
 // a refusal if the sender may not use one of the stored files.
 func (t *tx) attachFiles(room, seq uint64, m *fsmpb.Message, attachments []*Attachment) *Result {
-	use := fileUse{status: fileInMessage, account: m.Sender, room: room, seq: seq}
+	use := fileUse{status: fileInMessage, account: m.Sender, requester: m.Requester, room: room, seq: seq}
 	if r := t.replaceFiles(filesOf(m.Attachments), filesOf(attachments), use); r != nil {
 		return r
 	}
@@ -113,6 +113,7 @@ func appendFileID(ids []string, uri string) []string {
 type fileUse struct {
 	status             fsmpb.FileStatus
 	account, room, seq uint64
+	requester          uint64 // of the message, or 0
 }
 
 // replaceFiles changes the files of a place. It keeps those that are in both
@@ -153,6 +154,9 @@ func (t *tx) useFile(id string, use fileUse) (refusal *Result) {
 		return newRefusal(fsmpb.Reason_REASON_FILE_IN_USE)
 	case use.status != fileInMessage && !isSmallImage(f):
 		return newRefusal(fsmpb.Reason_REASON_BAD_AVATAR)
+	}
+	if r := t.takeOverFile(f, use.requester); r != nil {
+		return r
 	}
 	f.Status, f.Room, f.Seq = use.status, use.room, use.seq
 	t.putFile(id, f)

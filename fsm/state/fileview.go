@@ -86,7 +86,8 @@ func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess
 // The messages of an erased account and expired messages stay until the cleanup
 // reaches them. Their files do not wait for that.
 func (v *View) readsFileOfMessage(account uint64, f *fsmpb.File, nowMS int64) (ok bool) {
-	if v.has(key(keyList, 0, listErasedAccounts, f.Account)) {
+	if v.has(key(keyList, 0, listErasedAccounts, f.Account)) ||
+		f.Requester != 0 && v.has(key(keyList, 0, listErasedAccounts, f.Requester)) {
 		return false
 	}
 	if account == f.Account {

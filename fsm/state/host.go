@@ -28,7 +28,9 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 	rec := t.room(room)
 	if rec == nil {
 		room = t.newID()
-		rec = &fsmpb.Room{Kind: PrivateRoom, Name: c.Key, Keyed: true, CreateTimeMs: t.batch.meta.TimeMs}
+		rec = &fsmpb.Room{
+			Kind: PrivateRoom, Name: c.Key, Keyed: true, Creator: t.payer(), CreateTimeMs: t.batch.meta.TimeMs,
+		}
 		t.setID(nameKey(keyRoomKey, c.Key), room)
 	}
 	t.updateKeyedRoom(room, rec, c)
@@ -52,7 +54,7 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	details := t.details(room)
 	displayName, data := *cmp.Or(c.DisplayName, &details.DisplayName), *cmp.Or(c.Data, &details.Data)
 	if displayName != details.DisplayName || data != details.Data {
-		details.DisplayName, details.Data, details.Payer = displayName, data, 0
+		details.DisplayName, details.Data, details.Payer = displayName, data, t.payer()
 	} else if proto.Equal(rules, rec.Rules) {
 		return
 	}

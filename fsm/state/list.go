@@ -64,6 +64,10 @@ const (
 	// listInvitations belongs to the cluster, and has the time, the invited
 	// account and the room of each open invitation.
 	listInvitations
+
+	// listRequested belongs to an account, and has the rooms and threads in
+	// which a message was sent on its behalf.
+	listRequested
 )
 
 // listKeys returns the entries of a message in all lists except listSaved and

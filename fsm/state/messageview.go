@@ -16,6 +16,7 @@ type Message struct {
 	Seq              uint64
 	Sender           string // empty if the account is deleted, or with System
 	System           bool   // the host program has posted it without a sender
+	Requester        string // on whose behalf it was sent, if readers may know that
 	Type             string
 	Text             string
 	TimeMS           int64
@@ -41,7 +42,7 @@ type Message struct {
 
 // Bytes returns the approximate size of the message in memory.
 func (m *Message) Bytes() int {
-	n := len(m.Sender) + len(m.Text) + len(m.Type) + len(m.Data)
+	n := len(m.Sender) + len(m.Requester) + len(m.Text) + len(m.Type) + len(m.Data)
 	for _, a := range m.Attachments {
 		n += len(a.Uri) + len(a.ThumbnailUri) + len(a.Name) + len(a.MediaType) + len(a.Data)
 	}
@@ -76,6 +77,9 @@ func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Me
 		Silent: m.Silent, Attachments: m.Attachments, Data: m.Data, Reactions: m.Reactions, PinTimeMS: m.PinTimeMs,
 		Thread: m.Thread, ThreadReplies: m.ThreadReplies, ThreadReplyTimeMS: m.ThreadReplyTimeMs,
 		StreamState: m.StreamState, Choices: m.Choices,
+	}
+	if m.ShowsRequester {
+		out.Requester = name(m.Requester)
 	}
 	for _, account := range m.Mentions {
 		if mentioned := name(account); mentioned != "" {

@@ -206,7 +206,7 @@ func (h *harness) checkFileRecords() {
 			default:
 				add(recorded, 1, fileListKey(id, f))
 			}
-			for _, owner := range []uint64{f.Account, 0} {
+			for _, owner := range []uint64{filePayer(f), 0} {
 				add(recorded, oneIf(isCharged(f)), "files", owner)
 				add(recorded, oneIf(isCharged(f))*int64(f.SizeBytes), "bytes", owner)
 				add(recorded, oneIf(isUnused(f)), "unused", owner)

@@ -9,7 +9,7 @@ import (
 )
 
 type modelMessage struct {
-	sender            uint64
+	sender, requester uint64
 	text, data, typ   string
 	sentMS            int64
 	revision          uint32
@@ -62,7 +62,9 @@ func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
 			continue
 		}
 		msg := &room.messages[seq-1]
-		if msg.sender == p.Account {
+		isBotToUser := msg.requester == 0 && room.isDirect() && room.role(p.Account) == RoleMember &&
+			m.sender(msg).kind == Bot && !m.sender(msg).deleted
+		if msg.sender == p.Account || msg.requester == p.Account || isBotToUser {
 			msg.delete()
 		}
 		for key := range msg.reactions {
@@ -74,7 +76,7 @@ func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
 
 // delete keeps only the sender and the time.
 func (m *modelMessage) delete() {
-	*m = modelMessage{sender: m.sender, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
+	*m = modelMessage{sender: m.sender, requester: m.requester, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
 }
 
 // changeMessage applies a command of a member to a message.
@@ -84,7 +86,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	}
 	msg, role := &room.messages[seq-1], room.role(account)
 	if _, ok := payload.(*DeleteMessages); ok {
-		if msg.sender != account && role < RoleModerator {
+		if msg.sender != account && msg.requester != account && role < RoleModerator {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {

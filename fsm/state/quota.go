@@ -8,11 +8,14 @@ import (
 )
 
 // settleCharges adds the charges of a command that has succeeded to the usage
-// of the accounts. It returns false if the command must be refused after all,
-// because it adds to the records of an actor who is then above the quota. A
-// command that adds nothing is never refused.
-func (t *tx) settleCharges(d decodedCommand) bool {
+// of the accounts. It returns a refusal if the command adds to the records of
+// an actor who is then above the quota, or if checkRequester does. A command
+// that adds nothing is never rejected.
+func (t *tx) settleCharges(d decodedCommand) (refusal *Result) {
 	t.chargeChanges()
+	if r := t.checkRequester(); r != nil {
+		return r
+	}
 	hasOperation := len(d.command.OperationId) > 0
 	if hasOperation {
 		t.charge(t.account, 0) // so that the loop reaches the actor
@@ -39,12 +42,12 @@ func (t *tx) settleCharges(d decodedCommand) bool {
 			pooled = t.addRecentBytes(u.Pool, t.usage(u.Pool), c.bytes+operation)
 		}
 		if isActor && !d.kind.admin {
-			if t.overQuota = t.exceedsQuota(d.command, u, own, pooled); t.overQuota && c.bytes > 0 {
-				return false
+			if t.overQuota = t.actorExceedsQuota(u, own, pooled); t.overQuota && c.bytes > 0 {
+				return newRefusal(fsmpb.Reason_REASON_QUOTA_EXCEEDED)
 			}
 		}
 	}
-	return true
+	return nil
 }
 
 // addRecentBytes adds bytes that count until the end of the next day to the
@@ -59,27 +62,43 @@ func (t *tx) addRecentBytes(id uint64, u *fsmpb.Usage, bytes int64) int64 {
 	return totalBytes(u, now)
 }
 
-// exceedsQuota reports whether the actor of a command stores too much. u is the
-// actor's record, and own and pooled are the totals of the actor and its pool.
-func (t *tx) exceedsQuota(c *Command, u *fsmpb.Usage, own, pooled int64) bool {
+// actorExceedsQuota is exceedsQuota for the actor. Bots and the application
+// have only a quota of their own.
+func (t *tx) actorExceedsQuota(u *fsmpb.Usage, own, pooled int64) bool {
+	return t.exceedsQuota(t.account, u, own, pooled, t.clusterQuota()) &&
+		(u.QuotaBytes != nil || !t.byHost && kindOf(t.reader.account(t.account)) != Bot)
+}
+
+// isAboveQuota is exceedsQuota for the stored usage of an account.
+func (r *reader) isAboveQuota(account uint64, clusterQuota int64) bool {
+	u := r.usage(account)
+	pooled := totalBytes(r.usage(currentPool(u, r.logTimeMS)), r.logTimeMS)
+	return r.exceedsQuota(account, u, totalBytes(u, r.logTimeMS), pooled, clusterQuota)
+}
+
+// exceedsQuota reports whether an account stores too much. u is its record, and
+// own and pooled are the totals of the account and its pool.
+func (r *reader) exceedsQuota(account uint64, u *fsmpb.Usage, own, pooled, clusterQuota int64) bool {
 	if u.QuotaBytes != nil {
 		return *u.QuotaBytes > 0 && own > *u.QuotaBytes
 	}
+	if clusterQuota == 0 || max(own, pooled/PoolFactor) <= clusterQuota {
+		return false
+	}
+	return max(own/r.quotaYears(r.account(account)), pooled/PoolFactor) > clusterQuota
+}
+
+func (t *tx) clusterQuota() int64 {
 	if t.batch.quota == nil { // decoding the settings for each message would allocate
 		t.batch.quota = t.settings().QuotaBytes
 	}
-	quota := *t.batch.quota
-	if quota == 0 || c.Exempt || max(own, pooled/PoolFactor) <= quota {
-		return false
-	}
-	a := t.reader.account(t.account)
-	return kindOf(a) != Bot && max(own/t.quotaYears(a), pooled/PoolFactor) > quota
+	return *t.batch.quota
 }
 
 // quotaYears returns how often an account has received the quotas of the
 // cluster.
-func (t *tx) quotaYears(a *fsmpb.Account) int64 {
-	return 1 + max(0, t.batch.meta.TimeMs-a.GetCreateTimeMs())/quotaPeriod.Milliseconds()
+func (r *reader) quotaYears(a *fsmpb.Account) int64 {
+	return 1 + max(0, r.logTimeMS-a.GetCreateTimeMs())/quotaPeriod.Milliseconds()
 }
 
 // totalBytes returns the bytes that count towards the quota at a time.

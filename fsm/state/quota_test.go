@@ -27,7 +27,7 @@ func (h *harness) checkUsage() {
 			got[lastNumber(k)] = decodeAs[fsmpb.Usage](r, k, v).RecordBytes
 		case k[0] == keyMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
-			want[m.Sender] += messageCharge(m)
+			want[messagePayer(m)] += messageCharge(m)
 		case rule.of != nil:
 			c := rule.of(r, k, v)
 			want[c.account] += c.bytes
@@ -68,6 +68,11 @@ func TestQuota_Recount(t *testing.T) {
 				want.checkUsage()
 			}
 			cs := want.randomCommands(g)
+			for _, c := range cs {
+				if AddsData(c) && len(g.Accounts) > 0 && g.IntN(4) == 0 {
+					c.Requester = new(g.Accounts[g.IntN(len(g.Accounts))])
+				}
+			}
 			results := want.applyEntry(cs...)
 			g.Learn(cs, results)
 			for _, r := range results {

@@ -42,7 +42,7 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 		}
 		copied := &fsmpb.Message{
 			TimeMs: original.TimeMs, Sender: original.Sender, Revision: original.Revision,
-			Text: truncateText(original.Text, maxContextText),
+			Text: truncateText(original.Text, maxContextText), Requester: t.erasedWith(m.parent, original),
 		}
 		if seq == c.Seq {
 			copied.Text, copied.Attachments, copied.Data = original.Text, original.Attachments, original.Data
@@ -88,6 +88,9 @@ func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
 	keys := [][]byte{key(keyList, rec.Reporter, listReports, id)}
 	for _, c := range rec.Copies {
 		keys = append(keys, key(keyList, c.Message.Sender, listReports, id))
+		if c.Message.Requester != 0 {
+			keys = append(keys, key(keyList, c.Message.Requester, listReports, id))
+		}
 	}
 	if rec.Resolver != 0 {
 		keys = append(keys, key(keyList, rec.Resolver, listReports, id))
@@ -95,9 +98,9 @@ func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
 	return keys
 }
 
-// eraseFromReport removes everything that an account has written from a report.
-// The sender of the reported message could thus remove the evidence, so the
-// copies of this sender stay while the report is open.
+// eraseFromReport removes everything that an account has written or requested
+// from a report. The sender or requester of the reported message could thus
+// remove the evidence, so their copies stay while the report is open.
 func (t *tx) eraseFromReport(id, account uint64) {
 	var rec fsmpb.Report
 	if !t.get(key(keyReport, id), &rec) {
@@ -109,8 +112,8 @@ func (t *tx) eraseFromReport(id, account uint64) {
 	if rec.Resolver == account {
 		rec.Resolution = ""
 	}
-	if rec.ResolveTimeMs == 0 && account == reportedSender(&rec) {
-		rec.SenderErased = true
+	if rec.ResolveTimeMs == 0 && belongsTo(reportedMessage(&rec), account) {
+		rec.ErasedAccounts = append(rec.ErasedAccounts, account)
 	} else {
 		t.eraseCopies(&rec, account)
 	}
@@ -120,30 +123,32 @@ func (t *tx) eraseFromReport(id, account uint64) {
 // releaseEvidence removes what only an open report may keep of a deleted
 // sender. The caller writes the record.
 func (t *tx) releaseEvidence(rec *fsmpb.Report) {
-	if rec.SenderErased {
-		t.eraseCopies(rec, reportedSender(rec))
+	for _, account := range rec.ErasedAccounts {
+		t.eraseCopies(rec, account)
 	}
-	rec.SenderName, rec.SenderErased = "", false
+	rec.SenderName, rec.ErasedAccounts = "", nil
 }
 
 // eraseCopies removes the content of an account's messages from a report. The
 // caller writes the record.
 func (t *tx) eraseCopies(rec *fsmpb.Report, account uint64) {
 	for _, c := range rec.Copies {
-		if c.Message.Sender == account {
-			c.Message = &fsmpb.Message{TimeMs: c.Message.TimeMs, Sender: account, DeleteTimeMs: t.batch.meta.TimeMs}
+		if m := c.Message; belongsTo(m, account) {
+			c.Message = &fsmpb.Message{
+				TimeMs: m.TimeMs, Sender: m.Sender, Requester: m.Requester, DeleteTimeMs: t.batch.meta.TimeMs,
+			}
 		}
 	}
 }
 
-// reportedSender returns the sender of the message that a report is about.
-func reportedSender(rec *fsmpb.Report) uint64 {
+// reportedMessage returns the copy of the message that a report is about.
+func reportedMessage(rec *fsmpb.Report) *fsmpb.Message {
 	for _, c := range rec.Copies {
 		if c.Seq == rec.Seq {
-			return c.Message.Sender
+			return c.Message
 		}
 	}
-	return 0
+	return nil
 }
 
 // deleteReports deletes reports. It ignores those that do not exist.
@@ -204,7 +209,7 @@ func (v *View) report(id uint64) (r Report, ok bool) {
 func (v *View) reportView(id uint64, rec *fsmpb.Report) Report {
 	r := Report{ID: id, Reporter: v.accountName(rec.Reporter), Reason: rec.Reason}
 	name := func(account uint64) string {
-		if account == reportedSender(rec) && rec.SenderName != "" {
+		if account == reportedMessage(rec).GetSender() && rec.SenderName != "" {
 			return rec.SenderName
 		}
 		return v.accountName(account)

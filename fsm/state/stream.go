@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"strings"
 
 	"example.com/chat/fsm/fsmpb"
@@ -61,6 +62,9 @@ func (t *tx) appendText(m *openedMessage, c *AppendMessage) *Result {
 		return newRefusal(fsmpb.Reason_REASON_WRONG_OFFSET)
 	case len(m.Text)+len(added) > MaxText:
 		return newRefusal(fsmpb.Reason_REASON_TEXT_TOO_LONG)
+	}
+	if t.requester = cmp.Or(m.Requester, t.requester); added == "" {
+		t.requester = 0 // a complete answer gets its choices even above the quota
 	}
 	offset := uint32(len(m.Text))
 	if m.Text += added; len(c.Choices) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/requester"
 	"example.com/chat/internal/tracing"
 	"example.com/chat/rpc/client"
 )
@@ -50,6 +51,7 @@ func (a *Answer) SetChoices(labels ...string) { a.writer.SetChoices(labels...) }
 func (t *term) answer(c *conversation, q *question, f Func) error {
 	exported, m := t.export(q), q.message
 	ctx, span := tracing.StartCall(t.ctx, "Bot")
+	ctx = requester.NewContext(ctx, requester.User{Name: m.Sender, Account: q.asker})
 	// The writer outlives the function, because it has to end the message.
 	writing, stopWriting := context.WithTimeout(ctx, t.Timeout+changeTimeout)
 	defer stopWriting()

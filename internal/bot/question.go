@@ -33,6 +33,7 @@ const (
 type question struct {
 	message state.Message
 	room    state.Room
+	asker   uint64 // account of the sender
 	// attempt is the number of answers that the message has. If there is one,
 	// unfinished is the message in which the last answer has broken off.
 	attempt    int
@@ -112,14 +113,19 @@ func (t *term) readMessage(v *state.View, room, seq uint64) (found *state.Messag
 	return found
 }
 
-// readQuestion returns nil if a message is no question, or is answered. The
-// view keeps its errors.
+// readQuestion returns nil if a message is no question, is answered, or must
+// get no answer. The view keeps its errors.
 func (t *term) readQuestion(v *state.View, m *state.Message) *question {
 	if self, _, _ := v.Account(t.account.ID); self.Disabled || !t.isQuestion(v, m) {
 		return nil
 	}
 	if v.TimeMS()-m.TimeMS > maxAge.Milliseconds() {
 		t.warn("a bot has skipped messages", zap.Time("since", time.UnixMilli(m.TimeMS)))
+		return nil
+	}
+	// A user can send many questions before the first answer is stored.
+	asker, _, _ := v.AccountByName(m.Sender)
+	if asker.Disabled || v.IsAboveQuota(asker.ID) {
 		return nil
 	}
 	room, err := v.Room(t.account.ID, m.Room)
@@ -132,7 +138,7 @@ func (t *term) readQuestion(v *state.View, m *state.Message) *question {
 		parent, _ := v.Room(t.account.ID, room.Parent) // readable, as its thread is
 		room.Members, room.Key = parent.Members, parent.Key
 	}
-	q := &question{message: *m, room: room}
+	q := &question{message: *m, room: room, asker: asker.ID}
 	for q.attempt < maxAttempts && t.hasAnswer(v, m.Room, m.Seq, q.attempt) {
 		q.attempt++
 	}
@@ -161,8 +167,7 @@ func (t *term) isQuestion(v *state.View, m *state.Message) bool {
 func (t *term) readLastAnswer(
 	v *state.View, room state.Room, first uint64,
 ) (answered uint64, unfinished *state.Message) {
-	// A long answer has several messages, of which only the first is a
-	// reply. The view keeps the error.
+	// The view keeps the error.
 	_, _ = v.Messages(t.account.ID, room.ID, first+1, room.LastSeq, state.AllMessages, true, maxExamined,
 		func(m state.Message) bool {
 			if m.Sender != t.account.Name {

@@ -163,7 +163,8 @@ var (
 
 	// ErrQuotaExceeded means that the account would store more than its quota,
 	// alone or together with the guests or new accounts from its address.
-	// Delete messages, or ask an operator for a higher quota.
+	// The answers of bots count for the user who has asked. Delete messages or
+	// such answers, or ask an operator for a higher quota.
 	ErrQuotaExceeded = errors.New(
 		"the storage quota is used up; delete messages, or ask an operator for a higher quota")
 

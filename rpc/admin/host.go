@@ -107,7 +107,8 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 
 // Post sends a message without a sender to any room or thread; see
 // [client.Message.System]. The rules of the room and the hooks of the host
-// program do not apply.
+// program do not apply. A reply to a user counts towards that user's quota, and
+// is erased with that user. chat.OnBehalfOf does the same for any post.
 //
 // After [client.ErrUnknownOutcome], the message may have been sent. Set
 // [client.Draft.OperationID] to the OperationID of the returned receipt, and

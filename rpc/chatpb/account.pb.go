@@ -1011,6 +1011,7 @@ type DeleteAccountRequest struct {
 	// Also delete all messages and reactions of the account, in all rooms. This
 	// takes some minutes. After a deletion without erase, only an operator can
 	// erase the account, and needs the ID of one of its messages for that.
+	// The answers of bots to the user are deleted too; see Message.requester.
 	// An open report about the account keeps its copies; see Report.
 	Erase         bool `protobuf:"varint,3,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1367,7 +1368,8 @@ type ExportRecord_Room struct {
 }
 
 type ExportRecord_Message struct {
-	// A message of the user, even if the user can no longer read its room. The
+	// A message of the user, even if the user can no longer read its room, or
+	// an answer to the user that the user can read; see Message.requester. The
 	// message has no reactions, pin or thread.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3,oneof"`
 }

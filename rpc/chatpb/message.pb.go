@@ -249,7 +249,12 @@ type Message struct {
 	StreamState StreamState `protobuf:"varint,47,opt,name=stream_state,json=streamState,proto3,enum=chat.v1.StreamState" json:"stream_state,omitempty"`
 	// Labels that clients offer as buttons. A click sends the label as an
 	// ordinary message whose reply_to is this message.
-	Choices       []string `protobuf:"bytes,48,rep,name=choices,proto3" json:"choices,omitempty"`
+	Choices []string `protobuf:"bytes,48,rep,name=choices,proto3" json:"choices,omitempty"`
+	// The user whom a bot or the application answers with this message. The
+	// message counts towards the quota of that user, who can delete it, and is
+	// erased with that user. The field is only set in a reply to that user, and
+	// in that user's direct room with the sender.
+	Requester     string `protobuf:"bytes,49,opt,name=requester,proto3" json:"requester,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -450,6 +455,13 @@ func (x *Message) GetChoices() []string {
 		return x.Choices
 	}
 	return nil
+}
+
+func (x *Message) GetRequester() string {
+	if x != nil {
+		return x.Requester
+	}
+	return ""
 }
 
 // MessageId identifies a message.
@@ -877,6 +889,10 @@ type SendRequest struct {
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// The sequence number of a message in the same room that this message replies
 	// to.
+	//
+	// The reply of a bot to a user belongs to that user, unless the bot has a
+	// quota of its own; see Message.requester. It fails with QUOTA_EXCEEDED if
+	// the user is above the quota, and with NO_SUCH_USER if the user is deleted.
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the users whom the message mentions, at most 50. The cluster
 	// does not extract them from the text. It drops the names of users who do not
@@ -3170,7 +3186,7 @@ var File_chat_v1_message_proto protoreflect.FileDescriptor
 
 const file_chat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\a\n" +
+	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb0\a\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3199,7 +3215,8 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
 	"\x06system\x18. \x01(\bR\x06system\x127\n" +
 	"\fstream_state\x18/ \x01(\x0e2\x14.chat.v1.StreamStateR\vstreamState\x12\x18\n" +
-	"\achoices\x180 \x03(\tR\achoices\"6\n" +
+	"\achoices\x180 \x03(\tR\achoices\x12\x1c\n" +
+	"\trequester\x181 \x01(\tR\trequester\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xef\x01\n" +

@@ -175,7 +175,8 @@ type MessageServiceClient interface {
 	// that are already deleted. If one message cannot be deleted, the call
 	// deletes none.
 	//
-	// Callers: the sender of the messages, and moderators of the room.
+	// Callers: the sender of the messages, the user on whose behalf they were
+	// sent (see Message.requester), and moderators of the room.
 	//
 	// Reasons:
 	//
@@ -594,7 +595,8 @@ type MessageServiceServer interface {
 	// that are already deleted. If one message cannot be deleted, the call
 	// deletes none.
 	//
-	// Callers: the sender of the messages, and moderators of the room.
+	// Callers: the sender of the messages, the user on whose behalf they were
+	// sent (see Message.requester), and moderators of the room.
 	//
 	// Reasons:
 	//

@@ -54,8 +54,8 @@ const (
 // A write may end within a character. The writer cleans the text as described
 // for [Draft.Text], and replaces bytes that are not UTF-8 with U+FFFD. After
 // the first line end above 15 KiB, and at 16 KiB at the latest, the text
-// continues in a new message. Only the first message has the other content of
-// the draft, and only the last message has the choices.
+// continues in a new message. Each message has [Draft.ReplyTo], but only the
+// first has the other content of the draft, and only the last has the choices.
 type MessageWriter struct {
 	ctx     context.Context
 	message streamedMessage // only run uses it
@@ -295,7 +295,7 @@ func (m *streamedMessage) beginNext(ctx context.Context) error {
 	}
 	hash := sha256.Sum256(id[:])
 	copy(id[6:], hash[:]) // after the time
-	m.draft, m.isFull = Draft{OperationID: id.String(), Silent: m.draft.Silent}, false
+	m.draft, m.isFull = Draft{OperationID: id.String(), ReplyTo: m.draft.ReplyTo, Silent: m.draft.Silent}, false
 	return m.open(ctx, "")
 }
 

@@ -1098,7 +1098,8 @@ paths:
         that are already deleted. If one message cannot be deleted, the call
         deletes none.
       description: |-
-        Callers: the sender of the messages, and moderators of the room.
+        Callers: the sender of the messages, the user on whose behalf they were
+        sent (see Message.requester), and moderators of the room.
 
         Reasons:
 
@@ -2406,6 +2407,7 @@ definitions:
           Also delete all messages and reactions of the account, in all rooms. This
           takes some minutes. After a deletion without erase, only an operator can
           erase the account, and needs the ID of one of its messages for that.
+          The answers of bots to the user are deleted too; see Message.requester.
           An open report about the account keeps its copies; see Report.
   DeleteAccountResponse:
     type: object
@@ -2476,7 +2478,8 @@ definitions:
       message:
         $ref: '#/definitions/Message'
         description: |-
-          A message of the user, even if the user can no longer read its room. The
+          A message of the user, even if the user can no longer read its room, or
+          an answer to the user that the user can read; see Message.requester. The
           message has no reactions, pin or thread.
       reactions:
         $ref: '#/definitions/ExportedReactions'
@@ -3158,6 +3161,13 @@ definitions:
         description: |-
           Labels that clients offer as buttons. A click sends the label as an
           ordinary message whose reply_to is this message.
+      requester:
+        type: string
+        description: |-
+          The user whom a bot or the application answers with this message. The
+          message counts towards the quota of that user, who can delete it, and is
+          erased with that user. The field is only set in a reply to that user, and
+          in that user's direct room with the sender.
     description: Message is a message in a room.
   MessageFilter:
     type: string
@@ -3809,6 +3819,10 @@ definitions:
         description: |-
           The sequence number of a message in the same room that this message replies
           to.
+
+          The reply of a bot to a user belongs to that user, unless the bot has a
+          quota of its own; see Message.requester. It fails with QUOTA_EXCEEDED if
+          the user is above the quota, and with NO_SUCH_USER if the user is deleted.
       mentions:
         type: array
         items:

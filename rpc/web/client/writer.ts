@@ -46,8 +46,8 @@ type Ending = "finish" | "interrupt";
  * sends nothing for a minute, the cluster marks the message as interrupted.
  *
  * After a line end above 15 KiB, and at 16 KiB at the latest, the text continues
- * in a new message. Only the first message has the other content of the draft,
- * and only the last one has the choices.
+ * in a new message. Each message has replyTo, but only the first has the other
+ * content of the draft, and only the last one has the choices.
  */
 export class MessageWriter {
   /**
@@ -164,7 +164,7 @@ export class MessageWriter {
         return;
       }
       await this.#append(text, "finish");
-      this.#draft = { silent: this.#draft.silent };
+      this.#draft = { replyTo: this.#draft.replyTo, silent: this.#draft.silent };
       [this.#message, this.#offset] = [undefined, 0];
     }
   }

@@ -41,7 +41,8 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const row = anchor.closest<HTMLElement>(".row")!; // the button may disappear
   const isOwn = m.sender === user;
   const isThread = room.id !== key;
-  const mayDelete = (isOwn && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
+  const isPayer = isOwn || m.requester === user;
+  const mayDelete = (isPayer && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
   const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
   const items = [
     maySend(key) && { label: t("reply"), run: () => composerOf(row)?.reply(m) },

@@ -1,0 +1,100 @@
+package state
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"example.com/chat/internal/chaterr"
+)
+
+// newHelpDesk returns a team with a bot. Message 1 is a question of eve.
+func newHelpDesk(t *testing.T) (*team, Actor) {
+	r := newTeam(t)
+	bot := r.add("bot", RoleMember)
+	r.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", Kind: Bot})
+	bot.Session = r.mustApply(Actor{}, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot")}).Session
+	r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), Text: "?"})
+	return r, bot
+}
+
+func TestRequester_Charges(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	start, text := r.usage(r.eve.Account).Bytes, strings.Repeat("x", 1000)
+	expect := func(after string, want int64) {
+		t.Helper()
+		r.checkUsage()
+		if got := r.usage(r.eve.Account).Bytes - start; got != want {
+			t.Errorf("after %s, eve pays %d bytes more, want %d", after, got, want)
+		}
+	}
+	reply, id := &SendMessage{Target: ToRoom(r.room), Text: text, ReplyTo: 1, Stream: true}, r.newULID()
+	r.apply(bot, id, reply)
+	r.mustApply(bot, &AppendMessage{Room: r.room, Seq: 2, Offset: 1000, Text: text})
+	r.setQuota(2000)
+	if result := r.apply(bot, id, reply); !result.Duplicate {
+		t.Errorf("a retry above the quota: got %v", result)
+	}
+	r.checkRefused(bot, nil, reply, chaterr.ErrQuotaExceeded)
+	r.checkRefused(bot, nil, &AppendMessage{Room: r.room, Seq: 2, Offset: 2000, Text: "x"}, chaterr.ErrQuotaExceeded)
+	r.mustApply(bot, &AppendMessage{Room: r.room, Seq: 2, Offset: 2000, Finish: true})
+	r.checkRefused(bot, nil, &UpdateMessage{Room: r.room, Seq: 2, Text: text + text + text}, chaterr.ErrQuotaExceeded)
+	expect("the answer", messageBytes+2000)
+	r.mustApply(bot, &UpdateMessage{Room: r.room, Seq: 2, Text: text})
+	r.checkRefused(r.eve, nil, &UpdateMessage{Room: r.room, Seq: 2, Text: "forged"}, chaterr.ErrNotAllowed)
+	expect("an edit", messageBytes+1000)
+
+	r.mustApply(r.alice, &SendMessage{Target: ToRoom(r.room), Text: "!", ReplyTo: 1})
+	r.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", QuotaBytes: new(int64(1 << 20))})
+	r.mustApply(bot, reply)
+	expect("the replies of a user and of a bot with a quota", messageBytes+1000)
+	r.mustApply(Actor{}, &TrimRoom{Room: r.room, FirstSeq: 3})
+	expect("the expiry", -messageBytes-1)
+}
+
+func TestRequester_Files(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	r.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{FileQuotaBytes: new(int64(15))}})
+	reply := func() *SendMessage {
+		return &SendMessage{Target: ToRoom(r.room), ReplyTo: 1, Attachments: attach(r.upload(bot, "text/plain", 10))}
+	}
+	r.mustApply(bot, reply())
+	r.checkRefused(bot, nil, reply(), chaterr.ErrQuotaExceeded)
+	reserve := r.newCommand(bot, nil, &ReserveFile{Id: r.newFileID(), SizeBytes: 10})
+	reserve.Exempt, reserve.Requester = true, &r.eve.Account
+	if err := Err(r.applyEntry(reserve)[0]); !errors.Is(err, chaterr.ErrQuotaExceeded) {
+		t.Errorf("an upload on behalf of eve: got %v", err)
+	}
+	r.mustApply(r.eve, &DeleteMessages{Room: r.room, Seqs: []uint64{2}})
+	r.mustApply(bot, reply())
+	r.checkUsage()
+}
+
+// TestRequester_Deleted: without an erasure an answer stays, but cannot grow.
+func TestRequester_Deleted(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	r.mustApply(bot, &SendMessage{Target: ToRoom(r.room), Text: "a", ReplyTo: 1, Stream: true})
+	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve"})
+	r.checkRefused(bot, nil, &AppendMessage{Room: r.room, Seq: 2, Offset: 1, Text: "b"}, chaterr.ErrNoSuchUser)
+	r.mustApply(bot, &AppendMessage{Room: r.room, Seq: 2, Offset: 1, Interrupt: true})
+	if m := r.newView().message(r.room, 2); m.Text != "a" {
+		t.Errorf("the answer is %v", m)
+	}
+}
+
+// TestRequester_Report: the copy of a reported answer is evidence until the
+// report is resolved, and is then erased with its requester.
+func TestRequester_Report(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	r.mustApply(bot, &SendMessage{Target: ToRoom(r.room), Text: "answer", ReplyTo: 1})
+	r.mustApply(r.alice, &ReportMessage{Room: r.room, Seq: 2})
+	id := r.newView().meta.LastId
+	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve", Erase: true})
+	r.mustApply(Actor{}, &CleanAccount{Account: r.eve.Account})
+	for _, want := range []string{"answer", ""} {
+		if report, _ := r.newView().report(id); report.Message.Text != want || report.Message.Sender != "bot" {
+			t.Errorf("the report has %+v, want the text %q", report.Message, want)
+		}
+		r.mustApply(Actor{}, &AdminResolveReport{Report: id})
+	}
+}

@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat"
+	"example.com/chat/fsm/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+func storedBytes(t *testing.T, c *chattest.Cluster, user string) int64 {
+	return mustGet(c.Leader().Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: user})).Account.StoredBytes
+}
+
+// TestRequester_Quota sends many questions before the first answer. It expects
+// that the calls end at the quota of the user, who learns why and can make
+// room, and that no user can make another user pay.
+func TestRequester_Quota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const quota, size = 30 << 10, 4600
+		var calls atomic.Int32
+		c := chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {
+			Answer: func(_ context.Context, _ chat.Question, a *chat.Answer) error {
+				calls.Add(1)
+				time.Sleep(time.Second)
+				a.SetChoices("More")
+				_, err := io.WriteString(a, strings.Repeat("x", size))
+				return err
+			},
+		}}))
+		ctx, alice, eve := t.Context(), c.Client("alice"), c.Client("eve")
+		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(quota))}))
+		room := roomWith(t, c, "help", "alice", "eve", "bot")
+		for range 20 {
+			mustGet(eve.Send(chat.OnBehalfOf(ctx, "alice"), room, client.Draft{Text: "?"}))
+		}
+		time.Sleep(30 * time.Second)
+		all := answers(t, eve, room)
+		if got := storedBytes(t, c, "eve"); got > quota+size+200 || len(all) != 6 || calls.Load() != 6 {
+			t.Fatalf("eve stores %d bytes after %d calls and %d answers, want 6 of both", got, calls.Load(), len(all))
+		}
+		if got := storedBytes(t, c, "alice"); got > 500 {
+			t.Errorf("alice pays %d bytes", got)
+		}
+		last := all[5]
+		if last.StreamState != 0 || last.Requester != "eve" {
+			t.Errorf("the last answer is %v, and belongs to %q", last.StreamState, last.Requester)
+		}
+		_, err := eve.Send(ctx, room, client.Draft{Text: "?"})
+		expectError(t, err, client.ErrQuotaExceeded)
+
+		expectError(t, alice.Delete(ctx, last.RoomID, last.Seq), client.ErrNotAllowed)
+		must(eve.Delete(ctx, last.RoomID, all[0].Seq, last.Seq))
+		ask(t, eve, room, "?")
+		ask(t, alice, room, "?")
+		if time.Sleep(5 * time.Second); len(answers(t, eve, room)) != 8 {
+			t.Error("the bot has not answered both users")
+		}
+	})
+}
+
+// TestRequester_OrdinaryUse expects that the default quota lasts for 50 long
+// answers every day, however many appends they have.
+func TestRequester_OrdinaryUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {
+			Answer: func(_ context.Context, _ chat.Question, a *chat.Answer) error {
+				for range 46 {
+					mustGet(io.WriteString(a, strings.Repeat("x", 100)))
+					time.Sleep(250 * time.Millisecond)
+				}
+				return nil
+			},
+		}}))
+		ask(t, c.Client("alice"), roomWith(t, c, "help", "alice", "bot"), strings.Repeat("?", 200))
+		time.Sleep(15 * time.Second)
+		if got := storedBytes(t, c, "alice"); got < 4800 || got*50*365 > state.DefaultQuota {
+			t.Errorf("a question with its answer costs %d bytes", got)
+		}
+	})
+}
+
+// TestRequester_Erasure repeats a user's address in each way that bots and the
+// application have, and expects that the erasure leaves none of it.
+func TestRequester_Erasure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const address = "12 Elm Road"
+		var c *chattest.Cluster
+		staff, erased, lateErr := client.ToKey("staff"), make(chan struct{}), make(chan error, 1)
+		answer := func(ctx context.Context, q chat.Question, a *chat.Answer) error {
+			if q.Room.Key == "late" {
+				<-erased
+				lateErr <- echo(ctx, q, a)
+				return nil
+			}
+			text := q.Message.Text
+			file := mustGet(q.Client.Upload(ctx, strings.NewReader(text), client.UploadOptions{}))
+			card := client.Draft{Type: "card", Text: text, Attachments: []client.Attachment{file}}
+			mustGet(q.Client.Send(ctx, client.ToRoom(q.Room.ID), card))
+			mustGet(c.Nodes[0].Admin().PostAs(ctx, "", staff, client.Draft{Text: "internal: " + text}))
+			_, err := io.WriteString(a, strings.Repeat(text, 2000)) // in two messages
+			return err
+		}
+		c = chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: answer}}))
+		ctx, host, alice, bob := t.Context(), c.Leader().Admin(), c.Client("alice"), c.Client("bob")
+		mustGet(host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "remote", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		remote := mustGet(client.Dial(ctx, []string{c.Nodes[0].Addr}, client.WithDialer(c.Dialer("remote")), client.WithTrustedNetwork(),
+			client.WithToken(mustGet(host.CreateToken(ctx, &adminpb.CreateTokenRequest{User: "remote"})).Token)))
+		defer remote.Close()
+		roomWith(t, c, "staff", "bob")
+		group := roomWith(t, c, "group", "alice", "bob", "bot", "remote")
+		question := ask(t, alice, group, address)
+		ask(t, bob, group, "stays")
+		rooms := []client.Target{staff, group}
+		for _, to := range []client.Target{
+			client.ToUser("bot"), client.ToThread(question.RoomID, question.Seq), roomWith(t, c, "late", "alice", "bot"),
+		} {
+			rooms = append(rooms, client.ToRoom(ask(t, alice, to, address).RoomID))
+		}
+		reply := client.Draft{Text: address, ReplyTo: question.Seq}
+		w := remote.Stream(ctx, group, reply)
+		mustGet(io.WriteString(w, strings.Repeat(address, 2000)))
+		must(w.Close())
+		rooms = append(rooms, client.ToRoom(mustGet(remote.Send(ctx, client.ToUser("alice"), client.Draft{Text: address})).RoomID))
+		mustGet(host.PostAs(ctx, "", group, reply))
+		mustGet(host.PostAs(chat.OnBehalfOf(ctx, "Alice"), "", group, client.Draft{Text: address}))
+		mustGet(host.PostAs(chat.OnBehalfOf(ctx, ""), "", group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
+		time.Sleep(3 * time.Second)
+
+		var export strings.Builder
+		must(alice.Export(ctx, &export))
+		if s := export.String(); !strings.Contains(s, address+address) || strings.Contains(s, "internal") || strings.Contains(s, "stays") {
+			t.Error("the export lacks the answers, or has messages for others")
+		}
+		if m := collect(t, bob.History(ctx, staff, client.Query{}))[0]; m.Requester != "" {
+			t.Errorf("a note in another room reveals %q", m.Requester)
+		}
+		file := answers(t, alice, group)[0].Attachments[0].URI
+
+		mustGet(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "alice", Erase: true}))
+		expectError(t, host.Download(ctx, file, io.Discard), client.ErrNoSuchFile)
+		time.Sleep(61 * time.Second)
+		must(mustGet(c.Leader().Client(ctx, "alice")).Close()) // a new account with her name
+		close(erased)
+		_, err := remote.Send(ctx, group, reply)
+		if late := <-lateErr; !errors.Is(late, client.ErrNoSuchUser) || !errors.Is(err, client.ErrNoSuchUser) {
+			t.Errorf("late answers: got %v and %v, want %v", late, err, client.ErrNoSuchUser)
+		}
+		kept := 0
+		for _, room := range rooms {
+			for _, m := range collect(t, host.History(ctx, room, client.Query{})) {
+				if strings.Contains(m.Text, "stays") {
+					kept++
+				} else if m.Text != "" {
+					t.Errorf("message %s:%d of %q remains: %.30q", m.RoomID, m.Seq, m.Sender, m.Text)
+				}
+			}
+		}
+		if kept != 5 {
+			t.Errorf("%d messages of others remain, want 5", kept)
+		}
+	})
+}
