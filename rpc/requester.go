@@ -12,7 +12,14 @@ import (
 // a ban or a deletion.
 func (s *Service) setRequester(ctx context.Context, c *state.Command) error {
 	user, ok := requester.FromCall(ctx)
-	if !ok || !state.AddsData(c) || !isLocal(ctx) {
+	if !ok || !state.AddsData(c) {
+		return nil
+	}
+	if user.IsCaller && c.Account != 0 { // anybody may give up privileges
+		c.Requester, c.Exempt, c.RateRoom = new(c.Account), false, 0
+		return nil
+	}
+	if !isLocal(ctx) {
 		return nil
 	}
 	account, err := s.findRequester(ctx, user)

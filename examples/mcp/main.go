@@ -23,7 +23,8 @@
 // has read in another room. So give the agent an account of its own, which is a
 // member only of the rooms that it needs. The token itself can always send, so
 // an agent that can read its configuration is held back only by the roles of
-// the account.
+// the account. Its messages have the rate limits and the quota of an ordinary
+// user, even if the account is a bot.
 package main
 
 import (

@@ -103,6 +103,7 @@ type receipt struct {
 }
 
 func (t tools) sendMessage(ctx context.Context, in sendInput) (receipt, error) {
+	ctx = client.WithUserLimits(ctx) // other users can give the agent orders
 	r, err := t.client.Send(ctx, client.ToRoom(in.Room), client.Draft{Text: in.Text, ReplyTo: in.ReplyTo})
 	return receipt{r.Seq}, err
 }

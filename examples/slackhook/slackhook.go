@@ -14,6 +14,12 @@
 // choose its room or its sender, and it mentions nobody: <!channel> is only
 // shown as text.
 //
+// A hook has the rate limits and the quota of an ordinary user, even if its
+// account is a bot. Above a rate limit, the status is 429 with Retry-After. At
+// the quota, it is 403 until an operator raises the quota, or messages are
+// deleted or expire. The hooks of one account share these limits, and erasing
+// the account deletes their messages.
+//
 // The format has no ID for a request. If a tool repeats a request whose answer
 // was lost or had the status 503, the message can therefore appear twice.
 package slackhook
@@ -132,7 +138,7 @@ func (h *handler) send(ctx context.Context, hook route, body io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.client.Send(ctx, hook.To, client.Draft{Text: text})
+	_, err = h.client.Send(client.WithUserLimits(ctx), hook.To, client.Draft{Text: text})
 	return err
 }
 

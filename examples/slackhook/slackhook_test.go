@@ -21,7 +21,11 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -120,6 +124,57 @@ func TestHandler(t *testing.T) {
 			t.Errorf("got these logs, want 6 lines with the name of the hook and none with its token:\n%s", logs)
 		}
 	})
+}
+
+// TestHandler_Limits floods a hook whose client has no limits of its own.
+func TestHandler_Limits(t *testing.T) {
+	for name, dial := range map[string]func(*testing.T, *chattest.Cluster) (*client.Client, error){
+		"application": func(t *testing.T, c *chattest.Cluster) (*client.Client, error) {
+			return c.Leader().Client(t.Context(), "alerts")
+		},
+		"remote bot": func(t *testing.T, c *chattest.Cluster) (*client.Client, error) {
+			ctx, host := t.Context(), c.Leader().Admin()
+			_, err := host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "alerts", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT})
+			must(t, err)
+			created, err := host.CreateToken(ctx, &adminpb.CreateTokenRequest{User: "alerts"})
+			must(t, err)
+			return client.Dial(ctx, []string{c.Nodes[0].Addr},
+				client.WithDialer(c.Dialer("hook")), client.WithTrustedNetwork(), client.WithToken(created.Token))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+					o.Limits = chat.Limits{MessagesPerSecond: 2}
+				}))
+				alerts, err := dial(t, c)
+				must(t, err)
+				defer alerts.Close()
+				ctx, host, hook := t.Context(), c.Leader().Admin(), Hook{Token: rand.Text(), To: client.ToKey("ops")}
+				_, err = host.EnsureRoom(ctx, admin.Room{Key: "ops", Members: []string{"alerts"}})
+				must(t, err)
+				_, err = host.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(16 << 10))})
+				must(t, err)
+				handler, err := NewHandler(alerts, nil, hook)
+				must(t, err)
+				flood := func() (w *httptest.ResponseRecorder) {
+					for i := 0; i == 0 || i < 20 && w.Code == http.StatusOK; i++ {
+						w = httptest.NewRecorder()
+						body := strings.NewReader(`{"text": "` + strings.Repeat("x", 1000) + `"}`)
+						handler.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/hooks/"+hook.Token, body))
+					}
+					return w
+				}
+				if w := flood(); w.Code != http.StatusTooManyRequests || w.Header().Get("Retry-After") == "" {
+					t.Errorf("above the rate limit: got %d with %v, want 429 with Retry-After", w.Code, w.Header())
+				}
+				time.Sleep(30 * time.Second)
+				if w := flood(); w.Code != http.StatusForbidden {
+					t.Errorf("at the quota: got %d, want 403", w.Code)
+				}
+			})
+		})
+	}
 }
 
 // TestHandler_SlowBodies expects that a hook reads only a few bodies at once.

@@ -15,6 +15,7 @@ import (
 const (
 	nameKey    = "chat-requester-bin" // a name need not be ASCII
 	accountKey = "chat-requester-account"
+	callerKey  = "chat-user-limits"
 )
 
 // User is the user on whose behalf calls are made. The zero value is nobody.
@@ -24,6 +25,10 @@ type User struct {
 	// Account is the ID of the user's account, or 0 if it is not known. It
 	// tells a deleted account from a new account with the same name.
 	Account uint64
+
+	// IsCaller replaces the other fields: the calls are on behalf of the
+	// account that makes them, with the limits of an ordinary user.
+	IsCaller bool
 }
 
 type contextKey struct{}
@@ -33,6 +38,12 @@ func NewContext(ctx context.Context, u User) context.Context {
 	return context.WithValue(ctx, contextKey{}, u)
 }
 
+// IsCaller reports whether ctx is from [NewContext] with [User.IsCaller].
+func IsCaller(ctx context.Context) bool {
+	u, _ := ctx.Value(contextKey{}).(User)
+	return u.IsCaller
+}
+
 // Metadata returns the keys and values that a client adds to a call, or nil if
 // ctx is not from [NewContext].
 func Metadata(ctx context.Context) []string {
@@ -40,17 +51,23 @@ func Metadata(ctx context.Context) []string {
 	if !ok {
 		return nil
 	}
+	if u.IsCaller {
+		return []string{callerKey, "true"}
+	}
 	return []string{nameKey, u.Name, accountKey, strconv.FormatUint(u.Account, 10)}
 }
 
-// FromCall returns the user in the metadata of an incoming call. Trust it only
-// for a call within the process.
+// FromCall returns the user in the metadata of an incoming call. Trust a name
+// only for a call within the process.
 func FromCall(ctx context.Context) (u User, ok bool) {
+	if len(metadata.ValueFromIncomingContext(ctx, callerKey)) > 0 {
+		return User{IsCaller: true}, true
+	}
 	names := metadata.ValueFromIncomingContext(ctx, nameKey)
 	accounts := metadata.ValueFromIncomingContext(ctx, accountKey)
 	if len(names) == 0 || len(accounts) == 0 {
 		return u, false
 	}
 	account, err := strconv.ParseUint(accounts[0], 10, 64)
-	return User{names[0], account}, err == nil
+	return User{Name: names[0], Account: account}, err == nil
 }
