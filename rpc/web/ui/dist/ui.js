@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-PXUKSLKX.js";
-export * from "./ui/index-SK7FTF7H.js";
+import "./ui/chunk-VPEGEUHQ.js";
+export * from "./ui/index-AKJTPH6P.js";

@@ -512,6 +512,7 @@ export type DeleteAccountRequest = Message<"chat.v1.DeleteAccountRequest"> & {
    * Also delete all messages and reactions of the account, in all rooms. This
    * takes some minutes. After a deletion without erase, only an operator can
    * erase the account, and needs the ID of one of its messages for that.
+   * The answers of bots to the user are deleted too; see Message.requester.
    * An open report about the account keeps its copies; see Report.
    *
    * @generated from field: bool erase = 3;
@@ -626,7 +627,8 @@ export type ExportRecord = Message<"chat.v1.ExportRecord"> & {
     case: "room";
   } | {
     /**
-     * A message of the user, even if the user can no longer read its room. The
+     * A message of the user, even if the user can no longer read its room, or
+     * an answer to the user that the user can read; see Message.requester. The
      * message has no reactions, pin or thread.
      *
      * @generated from field: chat.v1.Message message = 4;

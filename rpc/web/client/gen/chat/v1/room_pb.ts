@@ -1664,6 +1664,8 @@ export const RoomService: GenService<{
    * operator. Repeating a restriction raises its rank to that of the caller,
    * and the ban of a READER keeps the higher of both ranks.
    *
+   * An invitation expires after 30 days. The user can then be invited again.
+   *
    * An invitation ends for good when its inviter loses the right to invite: the
    * inviter leaves, is removed, banned, disabled or deleted, or no longer has
    * the role in Rules.invite. From then on, no method shows or accepts the

@@ -37,7 +37,8 @@ export type ManagedAccount = Message<"chat.admin.v1.ManagedAccount"> & {
 
   /**
    * The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
-   * data remains.
+   * data remains, but only its export has its display name, avatar and custom
+   * data.
    *
    * @generated from field: bool disabled = 2;
    */
