@@ -197,3 +197,16 @@ func TestAnswer(t *testing.T) {
 		tab.expect(fmt.Sprintf(`outline(%s, { streamState: StreamState.OPEN })`, text), c[1])
 	}
 }
+
+// TestAnswer_Delete: members can delete the answers for which they pay.
+func TestAnswer_Delete(t *testing.T) {
+	pages.enter(t)
+	_, ben, room := newPair(t)
+	question := ben.send(room, "Where do I live?")
+	_, err := room.site.node.Admin().Post(t.Context(), room.ID, client.Draft{Text: "In Elm Road", ReplyTo: question})
+	must(t, err)
+	tab := ben.openRoom(room)
+	tab.openMenu("In Elm Road", "Delete for everybody")
+	tab.click("dialog button", "Delete")
+	tab.sees(".row.deleted", "Message deleted")
+}
