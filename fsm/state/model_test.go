@@ -470,7 +470,7 @@ func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *R
 	return func(actor Actor, payload proto.Message) *Result {
 		op := h.newULID()
 		got, want := proto.CloneOf(h.apply(actor, op, payload)), m.apply(actor, op, payload)
-		if got.Index, got.TimeMs, got.FreedSpace = 0, 0, false; !proto.Equal(got, want) {
+		if got.Index, got.TimeMs, got.FreedSpace, got.ExtraBytes = 0, 0, false, 0; !proto.Equal(got, want) {
 			h.t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
 		}
 		return got
