@@ -19,6 +19,27 @@ const (
 
 func isTag(r rune) bool { return firstTag <= r && r <= cancelTag }
 
+func isSkinTone(r rune) bool { return 0x1f3fb <= r && r <= 0x1f3ff }
+
+// emojiVariants replaces the sequences that keyboards offer as variants of one
+// emoji (UTS 51, section 2). Its input has no skin tones and no selectors.
+var emojiVariants = strings.NewReplacer(
+	"\u200d♀", "", "\u200d♂", "", // gender
+	"\u200d🦰", "", "\u200d🦱", "", "\u200d🦲", "", "\u200d🦳", "", // hair
+	"\u200d➡", "", // direction
+	// These emoji become sequences when they have two different skin tones.
+	"🫱\u200d🫲", "🤝", "🧑\u200d❤\u200d🧑", "💑", "🧑\u200d❤\u200d💋\u200d🧑", "💏",
+	"👩\u200d🤝\u200d👨", "👫", "👩\u200d🤝\u200d👩", "👭", "👨\u200d🤝\u200d👨", "👬",
+)
+
+// foldEmojiVariants applies emojiVariants until no variant is left.
+func foldEmojiVariants(s string) string {
+	for before := ""; s != before && strings.ContainsRune(s, zeroWidthJoiner); {
+		before, s = s, emojiVariants.Replace(s)
+	}
+	return s
+}
+
 // mayBeEmoji reports whether a character can be a part of an emoji with
 // joiners. Phones have newer emoji than the tables of Go, so unassigned
 // characters count too.

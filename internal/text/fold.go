@@ -28,8 +28,9 @@ import (
 // strokes, the optional vowel marks of Arabic and Hebrew, and invisible
 // characters. It gives one form to digits, to apostrophes, to dashes, to
 // hiragana and katakana, and to letters that differ only by the keyboard. Marks
-// that make another letter stay, as in й, ぎ and का. An emoji loses only its
-// variation selectors. Bytes that are not UTF-8 become U+FFFD.
+// that make another letter stay, as in й, ぎ and का. An emoji loses its
+// variation selectors, skin tone, gender sign, hair and direction. Bytes that
+// are not UTF-8 become U+FFFD.
 //
 // Folding a result again does not change it.
 func Fold(s string) string {
@@ -41,6 +42,9 @@ func Fold(s string) string {
 	b.Grow(len(s))
 	inEmoji := false
 	for i, r := range s {
+		if inEmoji && isSkinTone(r) {
+			continue
+		}
 		c := lookupChar(r)
 		if c.folded != "" {
 			b.WriteString(c.folded)
@@ -51,7 +55,7 @@ func Fold(s string) string {
 	}
 	// Folding can bring a letter and its mark together, as in the half-width
 	// ｷﾞ.
-	return norm.NFC.String(b.String())
+	return norm.NFC.String(foldEmojiVariants(b.String()))
 }
 
 // continuesEmoji reports whether the invisible character at the start of s
@@ -60,7 +64,7 @@ func Fold(s string) string {
 func continuesEmoji(s string) bool {
 	if rest, ok := strings.CutPrefix(s, "\u200d"); ok {
 		next, _ := utf8.DecodeRuneInString(rest)
-		return lookupChar(next).class == classEmoji && lookupChar(next).folded != ""
+		return lookupChar(next).class == classEmoji && lookupChar(next).folded != "" && !isSkinTone(next)
 	}
 	r, _ := utf8.DecodeRuneInString(s)
 	return lookupChar(r).class == classEmoji

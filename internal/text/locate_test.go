@@ -20,6 +20,7 @@ func TestLocate(t *testing.T) {
 		{"c++ plan", "[plan] c, not [C++]."},
 		{"فاتورة مسئول", "أين ال[فاتورة] ال[مسؤُول]"},
 		{"ガイド ab12", "[ｶﾞｲﾄﾞ]は[ＡＢ１２]です"},
+		{"👍 🤝 🤷 ok", "[👍🏽] [🫱🏻\u200d🫲🏿] [🤷🏽\u200d♀️] is [ok]"},
 		{"↔ 👩🏽‍💻", "swap [↔️] # [👩🏽‍💻] [↔]"},
 		{"absent", "nothing"},
 		{"a", strings.Repeat("[a] ", MaxRanges) + "a"},

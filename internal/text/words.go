@@ -69,12 +69,11 @@ func charClassOf(r rune) charClass {
 // isEmojiPart reports whether a character is an emoji or occurs in the
 // composition of one (UTS 51, section 1.4).
 func isEmojiPart(r rune) bool {
-	const firstSkinTone, lastSkinTone = 0x1f3fb, 0x1f3ff
 	// No library exports the property Extended_Pictographic. But only such a
 	// character forms one cluster with a joiner and an emoji (UAX 29, GB11).
 	probe := string(r) + "\u200d😀"
 	return graphemes.FromString(probe).First() == probe || unicode.Is(unicode.Regional_Indicator, r) ||
-		r == zeroWidthJoiner || r == keycap || isTag(r) || firstSkinTone <= r && r <= lastSkinTone
+		r == zeroWidthJoiner || r == keycap || isTag(r) || isSkinTone(r)
 }
 
 // AppendWords appends the words of a text to b. The words are folded as by
