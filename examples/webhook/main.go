@@ -8,6 +8,16 @@
 // libraries for Standard Webhooks do the same in other languages. The body of a
 // request is one chat.v1.Event as JSON. Events that are private to one user,
 // such as read markers, are not sent.
+//
+// A receiver responds with one of these statuses:
+//
+//   - 2xx if it has processed the event, or does not know its kind. That
+//     includes a ping, which is the empty event {}.
+//   - 5xx or 429 if it has a fault of its own. The event is retried, and later
+//     events wait.
+//   - 4xx if it can never process this event. The sender skips and logs the
+//     event, but only if the receiver accepts pings. So a receiver that rejects
+//     everything, for example because of a wrong secret, loses nothing.
 package main
 
 import (

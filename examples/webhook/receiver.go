@@ -26,7 +26,8 @@ const (
 // newReceiver returns a handler that calls process for each event with a valid
 // signature. An event can arrive more than once. If that matters, process
 // should store the cursor of the event in the same transaction as its result,
-// and ignore events whose cursor it has stored before.
+// and ignore events whose cursor it has stored before. It must ignore unknown
+// kinds of events, such as pings, and return an error only if a retry can help.
 func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
