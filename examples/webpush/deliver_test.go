@@ -32,6 +32,7 @@ type scene struct {
 	service  pushService
 	sender   *Sender // of the first node
 	requests atomic.Int32
+	outage   atomic.Int32 // the status of all responses, or 0
 	ada, ben *client.Client
 	room     string
 
@@ -46,6 +47,9 @@ type scene struct {
 // RoundTrip counts the requests to the push service.
 func (s *scene) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.requests.Add(1)
+	if status := s.outage.Load(); status != 0 {
+		return &http.Response{StatusCode: int(status), Body: http.NoBody}, nil
+	}
 	return s.service.RoundTrip(r)
 }
 
@@ -276,8 +280,8 @@ func TestDeliver_BadEndpoints(t *testing.T) {
 			s.expect(strings.Repeat("<", 300), n, n)
 		}
 		// The slow service gets the first message, and the last one after its
-		// timeout.
-		if time.Sleep(3 * requestTimeout); s.requests.Load() != 10+1+1+2 || len(s.sender.users) > 0 {
+		// timeout. Only the last one is retried.
+		if time.Sleep(3 * requestTimeout); s.requests.Load() != 10+1+1+3 || len(s.sender.users) != 1 {
 			t.Errorf("%d requests, and %d users wait", s.requests.Load(), len(s.sender.users))
 		}
 	})
@@ -307,4 +311,42 @@ func TestMerge(t *testing.T) {
 			t.Errorf("got %v, want %s", got, want)
 		}
 	}
+}
+
+// A notification outlasts a push service that rejects everything, unless its
+// message is read meanwhile.
+func TestDeliver_Outage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		outage := func(status int32, during func()) {
+			s.outage.Store(status)
+			during()
+			time.Sleep(5 * time.Second)
+			s.outage.Store(0)
+			time.Sleep(5 * time.Second)
+		}
+		outage(503, func() {
+			seq := s.send("read")
+			time.Sleep(time.Second)
+			check(s.ben.MarkRead(s.ctx, s.room, seq))
+		})
+		s.expect("", 0, 0)
+		for i, status := range []int32{400, 401, 413, 503} {
+			outage(status, func() { s.send(fmt.Sprint(status)) })
+			s.expect(fmt.Sprint(status), i+1, i+1)
+		}
+	})
+}
+
+// A push service that never recovers does not keep the place of its user.
+func TestRetryLater_Ends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, start := newSender(t), time.Now()
+		for n, ok := (notification{Action: actionShow}), true; ok; n, ok = s.dequeue("ben") {
+			s.retryLater("ben", n)
+		}
+		if got := time.Since(start); got.Round(time.Hour) != time.Hour || len(s.queues) > 0 {
+			t.Errorf("%d queues are left after %v, want none after about an hour", len(s.queues), got)
+		}
+	})
 }

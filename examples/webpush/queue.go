@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -35,7 +36,13 @@ func (s *Sender) enqueue(ctx context.Context, node *chat.Node, r chat.Recipient,
 		defer func() { <-s.users }()
 		removed := map[string]bool{} // waiting messages still have these tokens
 		for n, ok := s.dequeue(r.User); ok; n, ok = s.dequeue(r.User) {
-			s.notifyUser(node, r.User, n, removed)
+			if n.backoff > 0 && n.term != node.Status().Term {
+				continue // only the new leader would learn of a deletion
+			}
+			if failed := s.notifyUser(node, r.User, n, removed); failed && n.Action == actionShow {
+				n.term = node.Status().Term
+				s.retryLater(r.User, n)
+			}
 		}
 	})
 	return nil
@@ -69,28 +76,59 @@ func merge(queue []notification, n notification) []notification {
 	return append(queue[max(0, len(queue)+1-maxQueued):], n)
 }
 
+// retryLater returns a notification to the queue of a user, where later events
+// can still change or remove it. Retries get only half of the places for users,
+// so that one broken push service does not block the others.
+func (s *Sender) retryLater(user string, n notification) {
+	if n.backoff == maxBackoff || len(s.users) > maxUsers/2 {
+		return
+	}
+	n.backoff = max(minBackoff, 2*n.backoff)
+	n.retryTime = time.Now().Add(n.backoff)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	queue := []notification{n}
+	for _, later := range s.queues[user] {
+		queue = merge(queue, later)
+	}
+	s.queues[user] = queue
+}
+
+// dequeue waits until a push message of a user is due. It returns false if the
+// queue is empty.
 func (s *Sender) dequeue(user string) (n notification, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	queue := s.queues[user]
-	if len(queue) == 0 || s.ctx.Err() != nil {
-		delete(s.queues, user)
-		return n, false
+	for len(s.queues[user]) > 0 && s.ctx.Err() == nil {
+		queue := s.queues[user]
+		if i := slices.IndexFunc(queue, func(n notification) bool { return time.Until(n.retryTime) <= 0 }); i >= 0 {
+			n = queue[i]
+			s.queues[user] = slices.Delete(queue, i, i+1)
+			return n, true
+		}
+		s.mu.Unlock()
+		select {
+		case <-time.After(minBackoff):
+		case <-s.ctx.Done():
+		}
+		s.mu.Lock()
 	}
-	s.queues[user] = queue[1:]
-	return queue[0], true
+	delete(s.queues, user)
+	return n, false
 }
 
 // notifyUser sends a push message to each device of a user, the newest session
-// first. It adds the tokens that are no longer valid to removed.
-func (s *Sender) notifyUser(node *chat.Node, user string, n notification, removed map[string]bool) {
+// first. It adds the tokens that are no longer valid to removed. failed is true
+// if a push service has failed, and none has accepted the message.
+func (s *Sender) notifyUser(node *chat.Node, user string, n notification, removed map[string]bool) (failed bool) {
 	n.Badge, _ = node.Badge(s.ctx, user) // 0 after an error, which the next message corrects
 	s.mu.Lock()
 	needed := s.devices.setBadge(user, n)
 	s.mu.Unlock()
 	if !needed {
-		return
+		return false
 	}
+	accepted := false
 	content, _ := json.Marshal(n) // never fails
 	for _, token := range slices.Backward(n.tokens) {
 		if removed[token] {
@@ -99,6 +137,7 @@ func (s *Sender) notifyUser(node *chat.Node, user string, n notification, remove
 		s.requests <- struct{}{}
 		err := s.postMessage(s.ctx, token, content)
 		<-s.requests
+		accepted, failed = accepted || err == nil, failed || errors.Is(err, errService)
 		if errors.Is(err, errUnsubscribed) {
 			removed[token] = true
 			ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
@@ -106,10 +145,11 @@ func (s *Sender) notifyUser(node *chat.Node, user string, n notification, remove
 			cancel()
 		}
 		if s.ctx.Err() != nil {
-			return
+			return false
 		}
 		if err != nil {
 			s.log.Info("cannot send a push notification", zap.String("user", user), zap.Error(err))
 		}
 	}
+	return failed && !accepted
 }

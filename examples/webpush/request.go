@@ -27,6 +27,7 @@ var pushServices = []string{
 
 var (
 	errNotPushService = errors.New("the endpoint is not an https URL of a known push service")
+	errService        = errors.New("push service") // any other failure, which a retry may overcome
 	errUnsubscribed   = errors.New("the push service does not know the subscription")
 )
 
@@ -64,7 +65,7 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 	req.Header.Set("TTL", "86400") // seconds for which the service waits for the device
 	res, err := s.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
+		return fmt.Errorf("%w %s: %w", errService, req.URL.Host, errors.Unwrap(err))
 	}
 	// Only the status counts.
 	_ = res.Body.Close()
@@ -72,7 +73,7 @@ func (s *Sender) postMessage(ctx context.Context, token string, content []byte) 
 	case code == http.StatusGone, code == http.StatusNotFound:
 		return errUnsubscribed
 	case code/100 != 2:
-		return fmt.Errorf("%s answers with status %d", req.URL.Host, code)
+		return fmt.Errorf("%w %s responds with status %d", errService, req.URL.Host, code)
 	default:
 		return nil
 	}

@@ -25,9 +25,11 @@
 // and removes a token that its service does not know.
 //
 // A slow service must not delay the notifications of everybody else. So the
-// sink does not wait, and each notification gets one attempt in the background.
-// The notification is lost if the push service refuses it, or if the process is
-// killed during the attempt. The message stays unread in any case.
+// sink does not wait, and notifications are sent in the background. One that
+// reaches no device of its user is retried with backoff for about an hour,
+// unless its message is read or deleted meanwhile. Waiting notifications are
+// only in memory, so a failover drops them. The message stays unread in any
+// case.
 //
 // # FCM and APNs
 //
@@ -79,6 +81,10 @@ const (
 	// maxUsers is the maximum number of users with waiting notifications, and
 	// maxQueued is the maximum number of notifications that wait for one user.
 	maxUsers, maxQueued = 10_000, 32
+
+	// The backoff of a notification doubles from minBackoff to maxBackoff.
+	// After that, the notification is dropped.
+	minBackoff, maxBackoff = time.Second, 2048 * time.Second
 
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
@@ -135,6 +141,11 @@ type notification struct {
 	Badge int `json:"badge"`
 
 	tokens []string
+
+	// These fields are zero until an attempt has failed.
+	backoff   time.Duration
+	retryTime time.Time
+	term      uint64 // of the leader that made the attempt
 }
 
 // covers reports whether n updates or closes the notification shown.
