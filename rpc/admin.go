@@ -29,11 +29,9 @@ type changeRequest interface {
 	GetOperationId() string
 }
 
-// proposeChange proposes a command with this payload, and writes the request r
-// to the audit log.
+// proposeChange proposes a command with this payload and the operation ID of r.
 func (s adminService) proposeChange(ctx context.Context, r changeRequest, payload proto.Message) error {
 	_, err := s.proposeCommand(ctx, r.GetOperationId(), payload)
-	s.logChange(ctx, r, err)
 	return err
 }
 

@@ -86,9 +86,7 @@ func (s adminService) CreateAccount(
 	if err != nil {
 		return nil, err
 	}
-	logged := proto.CloneOf(r)
-	logged.Password = hidePassword(r.Password)
-	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
+	a, err := s.changeAccount(ctx, r, r.Password, &state.AdminUpdateAccount{
 		Name: name, Skeleton: skeleton, HostUser: hostUser,
 		Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator,
 	})
@@ -109,9 +107,7 @@ func (s adminService) UpdateAccount(
 	if err != nil {
 		return nil, err
 	}
-	logged := proto.CloneOf(r)
-	logged.Password = hidePassword(r.Password)
-	a, err := s.changeAccount(ctx, logged, r.Password, &state.AdminUpdateAccount{
+	a, err := s.changeAccount(ctx, r, r.Password, &state.AdminUpdateAccount{
 		Name:           name,
 		Kind:           state.AccountKind(r.Kind),
 		Operator:       r.Operator,
@@ -133,8 +129,7 @@ func hidePassword(password string) string {
 }
 
 // changeAccount proposes a change of an account, and returns the account
-// afterwards. If password is not empty, the change includes its hash. The
-// request r goes to the audit log, so it must not contain the password.
+// afterwards. If password is not empty, the change includes its hash.
 func (s adminService) changeAccount(
 	ctx context.Context, r changeRequest, password string, change *state.AdminUpdateAccount,
 ) (account *adminpb.ManagedAccount, err error) {
@@ -162,7 +157,7 @@ func (s adminService) changeAccount(
 		}
 	}
 	result, err := s.propose(ctx, command)
-	if s.logChange(ctx, r, err); err != nil {
+	if err != nil {
 		return nil, explain(err, chaterr.ErrInvalid,
 			"only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
 	}
@@ -203,7 +198,7 @@ func (s adminService) CreateToken(
 	token := auth.NewToken()
 	hash, _ := auth.HashToken(token)
 	_, err = s.proposeCommand(ctx, "", &state.AdminCreateToken{Name: name, TokenHash: hash, Label: r.Label})
-	if s.logChange(ctx, r, err); err != nil {
+	if err != nil {
 		err = explain(err, chaterr.ErrNotAllowed,
 			"the bot belongs to the host program; use the credentials of the cluster")
 		return nil, explain(err, chaterr.ErrInvalid, "only bots get tokens; create an account of the kind BOT")

@@ -2,16 +2,12 @@ package rpc
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
@@ -88,11 +84,7 @@ func (s *Service) authorizeOperator(ctx context.Context, method string) (context
 		err = errNoOperator
 		s.logSecurity(ctx, noOperator, a.Name, zap.String("method", method))
 	}
-	c := adminCaller{name: a.Name, started: time.Now()}
-	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
-		c.address = addr.Unmap().String()
-	}
-	return context.WithValue(ctx, adminCallerKey{}, c), err
+	return s.withOperator(ctx, a.Name), err
 }
 
 // maxOperatorLoginAge is how long after its login an operator's account may
@@ -118,21 +110,4 @@ func (s *Service) requireRecentLogin(ctx context.Context, c *state.Command) erro
 		s.logSecurity(ctx, oldOperatorLogin, caller.name)
 	}
 	return err
-}
-
-// logChange writes the request of a change to the audit log, unless err says
-// that the change was not made. req must contain no password.
-func (s *Service) logChange(ctx context.Context, req proto.Message, err error) {
-	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) {
-		return
-	}
-	caller, key := adminCallerFromContext(ctx), "account"
-	if caller.isTrusted {
-		key = "operator" // as in the lines for changes of the servers
-	}
-	text, _ := protojson.Marshal(req) // cannot fail for a request that was validated
-	method := strings.TrimSuffix(string(proto.MessageName(req).Name()), "Request")
-	s.options.Logger.Named("audit").Info("an operator has called "+method,
-		zap.String(key, caller.name), zap.String("address", caller.address), zap.Time("started", caller.started),
-		zap.Reflect("request", json.RawMessage(text)), zap.Error(err))
 }

@@ -42,6 +42,13 @@ func (s fileService) DownloadFile(
 		if err := d.checkAccess(); err != nil {
 			return err
 		}
+		if d.file.Access == state.FileOfReport { // only operators have this access
+			operator, err := s.accountByID(callerFromContext(t.ctx).Account)
+			if err != nil {
+				return err
+			}
+			s.audit(s.withOperator(t.ctx, operator.Name), downloadMethod, r, nil)
+		}
 		if r.Offset > uint64(d.file.Size) {
 			return grpcerr.Invalid("offset", "is %d, but the file has only %d bytes", r.Offset, d.file.Size)
 		}

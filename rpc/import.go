@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/state"
@@ -330,10 +329,6 @@ func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOut
 	if result.Room != 0 {
 		c.response.RoomId = formatRoomID(result.Room)
 	}
-	caller := adminCallerFromContext(ctx)
-	c.options.Logger.Named("audit").Info("an operator has called ImportMessages",
-		zap.String("operator", caller.name), zap.String("address", caller.address),
-		zap.String("room", c.response.RoomId), zap.Int("messages", len(result.ImportOutcomes)))
 	return result.ImportOutcomes, nil
 }
 

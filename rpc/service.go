@@ -479,7 +479,8 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 				return err
 			}
 			markAuthenticated(ctx)
-			if resp, err = s.runUnary(ctx, info.FullMethod, req, handle); err != nil {
+			resp, err = s.runUnary(ctx, info.FullMethod, req, handle)
+			if s.audit(ctx, info.FullMethod, req, err); err != nil {
 				s.pauseFailedCall(ctx, err)
 				return s.retryIfHostUser(ctx, err)
 			}
@@ -583,6 +584,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 					return nil, err
 				}
 				markAuthenticated(ctx)
+				s.audit(ctx, method, nil, nil)
 				return s.responses.CountStream(ctx, callerFromContext(ctx).Account, stream), nil
 			}
 			var wrapped grpc.ServerStream = &singleRequestStream{stream, authorizeStream}
