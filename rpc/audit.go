@@ -35,7 +35,7 @@ var unauditedMethods = []string{
 // strings may be passwords or messages, which must stay out of the log.
 var auditedStrings = []protoreflect.Name{
 	"confirmed_users", "direct_users", "key", "label", "members", "name", "operation_id", "pattern", "report_id",
-	"resolution", "room_id", "room_key", "room_name", "sender", "uri", "user",
+	"resolution", "room_id", "room_key", "room_name", "sender", "source_id", "uri", "user",
 }
 
 // These limits keep the line for an invalid request short.

@@ -65,6 +65,8 @@ type importCall struct {
 	request   *adminpb.ImportMessagesRequest
 	response  adminpb.ImportMessagesResponse
 	confirmed map[string]bool // the account names of request.ConfirmedUsers
+	// readersErr is not nil if the room must get no new messages.
+	readersErr error
 
 	// The fields below belong to the next command.
 	command     *state.ImportMessages
@@ -94,6 +96,9 @@ func (s hostService) ImportMessages(
 		}
 	}
 	err := c.beginCommand()
+	if err == nil {
+		err = c.addMembers(ctx)
+	}
 	for i := 0; i < len(r.Messages) && err == nil; i++ {
 		if cost := importCost(r.Messages[i]); c.cost+cost > state.MaxImportCost || c.bytes > maxImportBytes {
 			if err = cmp.Or(c.proposeImport(ctx), c.beginCommand()); err != nil {
@@ -123,13 +128,17 @@ func importCost(m *adminpb.ImportedMessage) int {
 // beginCommand begins a command for the room of the request.
 func (c *importCall) beginCommand() (err error) {
 	r := c.request
-	c.command = &state.ImportMessages{RoomKey: r.RoomKey, DisplayName: r.DisplayName, Topic: r.Topic}
+	c.command = &state.ImportMessages{
+		RoomKey: r.RoomKey, SourceId: r.SourceId, Public: r.Public, DisplayName: r.DisplayName, Topic: r.Topic,
+	}
 	c.users, c.sources, c.cost, c.bytes = map[string]uint32{}, nil, 0, 0
 	targets := slices.DeleteFunc([]bool{r.RoomId != "", r.RoomKey != "", r.RoomName != "", len(r.DirectUsers) > 0},
 		func(isSet bool) bool { return !isSet })
 	switch {
 	case len(targets) != 1:
 		err = grpcerr.Invalid("request", "needs exactly one of room_id, room_key, room_name and direct_users")
+	case r.RoomName == "" && (r.Public || r.SourceId != ""):
+		err = grpcerr.Invalid("request", "has public or source_id without room_name; remove them, or use room_name")
 	case r.RoomId != "":
 		c.command.Room, err = parseRoomID(r.RoomId)
 	case r.RoomKey != "":
@@ -142,13 +151,8 @@ func (c *importCall) beginCommand() (err error) {
 	default:
 		c.command.Direct, err = c.addUsers("direct_users", r.DirectUsers)
 	}
-	if err == nil {
-		_, err = c.memberNames(r.Members)
-	}
-	if err == nil {
-		c.command.Members, err = c.addUsers("members", r.Members)
-	}
-	return cmp.Or(err, checkRoomFields(nil, r.DisplayName, r.Topic, "", ""))
+	return cmp.Or(err,
+		checkSize("source_id", r.SourceId, state.MaxRoomKey), checkRoomFields(nil, r.DisplayName, r.Topic, "", ""))
 }
 
 func (c *importCall) addUsers(field string, users []string) (indexes []uint32, err error) {
@@ -303,11 +307,16 @@ func (c *importCall) explainTakenName(refusal error) error {
 	}); err != nil {
 		return err
 	}
-	if len(names) == 0 {
-		return fmt.Errorf("%w: room_name looks like that of a public room, "+
-			"or a room has had it in the last 30 days; choose another name, or release the name", refusal)
+	switch {
+	case len(names) == 0 && c.request.RoomKey != "":
+		return fmt.Errorf("%w: a room that no import has created has the key %q; "+
+			"choose another key, or use its room_id if its members may read the messages", refusal, c.request.RoomKey)
+	case len(names) == 0:
+		return fmt.Errorf("%w: a public room has a name like %q, or had it in the last 30 days; "+
+			"import a private room, choose another name, or delete that room and release its name",
+			refusal, c.command.Name)
 	}
-	return fmt.Errorf("%w: strangers may have registered the accounts %q, and would get the messages of these users; "+
+	return fmt.Errorf("%w: the accounts %q may belong to others, who would get the messages of these users; "+
 		"give the users other names, or confirm those whose accounts are theirs",
 		refusal, names[:min(len(names), maxNamedAccounts)])
 }
@@ -315,12 +324,17 @@ func (c *importCall) explainTakenName(refusal error) error {
 // runCommand returns the outcomes of the command. With validate_only, it only
 // reads the state.
 func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOutcome, err error) {
-	if c.request.ValidateOnly {
+	if c.request.ValidateOnly || c.readersErr != nil {
 		err = c.withView(func(v *state.View) (err error) {
 			outcomes, err = v.CheckImport(c.command)
 			return err
 		})
-		return outcomes, err
+		if err == nil && slices.Contains(outcomes, state.ImportAdded) {
+			err = c.readersErr
+		}
+		if err != nil || c.request.ValidateOnly {
+			return outcomes, err
+		}
 	}
 	result, err := c.proposeCommand(ctx, "", c.command)
 	if err != nil {

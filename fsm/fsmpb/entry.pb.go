@@ -976,10 +976,11 @@ func (x *Command) GetRequester() uint64 {
 type ImportMessages struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An existing room. If it is 0, room_key, name or direct selects the room,
-	// and the command creates a missing room.
+	// and the command creates a missing room. A key or a name finds only a room
+	// that an import has created.
 	Room    uint64 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	RoomKey string `protobuf:"bytes,2,opt,name=room_key,json=roomKey,proto3" json:"room_key,omitempty"`
-	// Canonical name and skeleton of a public room, and its texts if it is new.
+	// Canonical name and skeleton of a room, and its texts if it is new.
 	Name        string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	Skeleton    string `protobuf:"bytes,4,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	DisplayName string `protobuf:"bytes,5,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
@@ -990,7 +991,11 @@ type ImportMessages struct {
 	Members  []uint32                  `protobuf:"varint,8,rep,packed,name=members,proto3" json:"members,omitempty"`
 	Messages []*ImportMessages_Message `protobuf:"bytes,9,rep,name=messages,proto3" json:"messages,omitempty"`
 	// All other fields name a user by the index in this list.
-	Users         []*ImportMessages_User `protobuf:"bytes,10,rep,name=users,proto3" json:"users,omitempty"`
+	Users []*ImportMessages_User `protobuf:"bytes,10,rep,name=users,proto3" json:"users,omitempty"`
+	// Makes a new room with a name public.
+	Public bool `protobuf:"varint,11,opt,name=public,proto3" json:"public,omitempty"`
+	// If it is set, it identifies a room with a name in place of that name.
+	SourceId      string `protobuf:"bytes,12,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1093,6 +1098,20 @@ func (x *ImportMessages) GetUsers() []*ImportMessages_User {
 		return x.Users
 	}
 	return nil
+}
+
+func (x *ImportMessages) GetPublic() bool {
+	if x != nil {
+		return x.Public
+	}
+	return false
+}
+
+func (x *ImportMessages) GetSourceId() string {
+	if x != nil {
+		return x.SourceId
+	}
+	return ""
 }
 
 // FormCluster sets the ID of a new cluster.
@@ -6323,8 +6342,8 @@ type ImportMessages_User struct {
 	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Skeleton    string                 `protobuf:"bytes,2,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	DisplayName string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// Refuses the command with NAME_TAKEN if the account has a password, unless
-	// an earlier import has made this account a member.
+	// Refuses the command with NAME_TAKEN if the account has a password or is
+	// no person, unless an earlier import has made this account a member.
 	Unconfirmed   bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6677,7 +6696,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xd1\a\n" +
+	"_requester\"\x86\b\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -6689,7 +6708,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\amembers\x18\b \x03(\rR\amembers\x12?\n" +
 	"\bmessages\x18\t \x03(\v2#.chat.fsm.v1.ImportMessages.MessageR\bmessages\x126\n" +
 	"\x05users\x18\n" +
-	" \x03(\v2 .chat.fsm.v1.ImportMessages.UserR\x05users\x1a{\n" +
+	" \x03(\v2 .chat.fsm.v1.ImportMessages.UserR\x05users\x12\x16\n" +
+	"\x06public\x18\v \x01(\bR\x06public\x12\x1b\n" +
+	"\tsource_id\x18\f \x01(\tR\bsourceId\x1a{\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +

@@ -116,6 +116,8 @@ func (im *importer) openRoom() (r *Result) {
 	case len(c.Direct) == 2:
 		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
 	case !isNew:
+	case im.roomByKey(Host, c.RoomKey) != 0:
+		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
 	case c.RoomKey != "":
 		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName}); r.Room == 0 {
 			return r
@@ -125,10 +127,10 @@ func (im *importer) openRoom() (r *Result) {
 		return &Result{}
 	default:
 		// Without an owner, the room would belong to the first user who joins.
-		if len(members) == 0 {
+		if len(members) == 0 && c.Public {
 			members = []uint32{c.Messages[0].Sender}
 		}
-		if id, r = im.createPublicRoom(); r != nil {
+		if id, r = im.createNamedRoom(); r != nil {
 			return r
 		}
 	}
@@ -179,18 +181,21 @@ func (im *importer) rememberUser(user uint32) uint64 {
 	return account
 }
 
-func (im *importer) createPublicRoom() (room uint64, refusal *Result) {
+func (im *importer) createNamedRoom() (room uint64, refusal *Result) {
 	c := im.command
 	details := &fsmpb.RoomDetails{DisplayName: c.DisplayName, Topic: c.Topic}
 	if !validName(c.Name) || !validDetails(details) {
 		return 0, newRefusal(fsmpb.Reason_REASON_INVALID)
 	}
 	room = im.newID()
-	if !im.takeRoomName(room, 0, details, c.Name, c.Skeleton) {
-		return 0, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+	kind := PrivateRoom
+	if c.Public {
+		if kind = PublicRoom; !im.takeRoomName(room, 0, details, c.Name, c.Skeleton) {
+			return 0, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		}
 	}
 	im.put(key(keyDetails, room), details)
-	im.put(key(keyRoom, room), &fsmpb.Room{Kind: PublicRoom, Name: c.Name, CreateTimeMs: im.batch.meta.TimeMs})
+	im.put(key(keyRoom, room), &fsmpb.Room{Kind: kind, Name: c.Name, CreateTimeMs: im.batch.meta.TimeMs})
 	return room, nil
 }
 

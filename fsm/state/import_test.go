@@ -13,7 +13,7 @@ import (
 // its thread, and cy reacts to the reply. Only alice is a member.
 func oldMessages() *ImportMessages {
 	return &ImportMessages{
-		Name: "old", Members: []uint32{3},
+		Name: "old", Public: true, Members: []uint32{3},
 		Users: []*ImportedUser{{Name: "ada"}, {Name: "ben"}, {Name: "cy"}, {Name: "alice"}},
 		Messages: []*ImportedMessage{
 			{Key: 1, Sender: 0, TimeMs: 1000, Text: "root", Mentions: []string{"alice"}},

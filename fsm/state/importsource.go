@@ -20,11 +20,14 @@ func sourceKey(meta *fsmpb.Meta, parts ...string) []byte {
 	return append([]byte{keyImportSource}, sum[:]...)
 }
 
-// roomSourceKey returns the key for a room that a command selects by its key or
-// its name.
+// roomSourceKey returns the key for a room that a command selects by its key,
+// its source ID or its name.
 func roomSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
 	if c.RoomKey != "" {
 		return sourceKey(meta, "key", c.RoomKey)
+	}
+	if c.SourceId != "" {
+		return sourceKey(meta, "id", c.SourceId)
 	}
 	return sourceKey(meta, "name", c.Name)
 }
@@ -53,13 +56,20 @@ func (r *reader) findImportRoom(meta *fsmpb.Meta, c *ImportMessages) (room uint6
 			func(u *ImportedUser) bool { return r.isDeletedUser(meta, u) })
 		return r.readID(directKey(r.accountID(a.Name), r.accountID(b.Name))), isDeleted
 	}
-	if room = r.readID(roomSourceKey(meta, c)); room != 0 {
-		return room, !isManaged(r.room(room))
+	// Anybody may have created a room with the same name, so only the room of
+	// an earlier import counts.
+	room = r.readID(roomSourceKey(meta, c))
+	return room, room != 0 && !isManaged(r.room(room))
+}
+
+// ImportRoom returns the room of a command, without the fields that depend on
+// an account. Its ID is 0 if the room does not exist.
+func (v *View) ImportRoom(c *ImportMessages) (Room, error) {
+	id, _ := v.findImportRoom(v.meta, c)
+	if rec := v.room(id); isManaged(rec) {
+		return newRoom(id, rec, v.details(id)), v.err
 	}
-	if c.RoomKey != "" {
-		return r.roomByKey(Host, c.RoomKey), false
-	}
-	return r.readID(nameKey(keyPublic, c.Name)), false
+	return Room{}, v.err
 }
 
 // isDeletedUser reports whether an earlier import has made a user a member, and
@@ -70,7 +80,7 @@ func (r *reader) isDeletedUser(meta *fsmpb.Meta, u *ImportedUser) bool {
 }
 
 // doubtfulUsers returns the names of the unconfirmed users of a command whose
-// accounts a stranger may have registered. An account that an earlier import
+// accounts may belong to somebody else. An account that an earlier import
 // has made a member was created or confirmed then.
 func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []string) {
 	for _, u := range c.Users {
@@ -78,7 +88,8 @@ func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []str
 			continue
 		}
 		id := r.accountID(u.Name)
-		if a := r.activeAccount(id); a != nil && a.PasswordHash != noPassword && r.readID(userSourceKey(meta, u)) != id {
+		a := r.activeAccount(id)
+		if a != nil && (a.PasswordHash != noPassword || kindOf(a) != Person) && r.readID(userSourceKey(meta, u)) != id {
 			names = append(names, u.Name)
 		}
 	}

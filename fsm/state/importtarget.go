@@ -127,7 +127,8 @@ func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	case isDeleted:
 		return refuseImport(c).ImportOutcomes, v.err
 	case len(v.doubtfulUsers(v.meta, c)) > 0,
-		room == 0 && c.Name != "" && v.has(key(keySkeleton, roomSkeletonHash(c.Name, c.Skeleton))):
+		room == 0 && v.roomByKey(Host, c.RoomKey) != 0,
+		room == 0 && c.Public && v.has(key(keySkeleton, roomSkeletonHash(c.Name, c.Skeleton))):
 		return nil, chaterr.ErrNameTaken
 	case room == 0:
 		return outcomes, v.err

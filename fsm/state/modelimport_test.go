@@ -57,7 +57,7 @@ func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
 		}
 		return m.directRooms[pair], false
 	}
-	if room = cmp.Or(m.importedRooms[p.RoomKey], m.roomByKey(p.RoomKey)); room == 0 {
+	if room = m.importedRooms[p.RoomKey]; room == 0 {
 		var r Result
 		m.ensureRoom(&EnsureRoom{Key: p.RoomKey}, &r)
 		room, isNew = r.Room, true
@@ -69,7 +69,7 @@ func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
 }
 
 // refusesUser reports whether an import into a room that was not deleted has an
-// unconfirmed user with a password.
+// unconfirmed user who has a password or is no person.
 func (m *model) refusesUser(p *ImportMessages) bool {
 	if room := m.rooms[m.importedRooms[p.RoomKey]]; room != nil && room.deleted ||
 		slices.ContainsFunc(p.Direct, func(user uint32) bool { return m.isDeletedUser(p.Users[user].Name) }) {
@@ -77,12 +77,13 @@ func (m *model) refusesUser(p *ImportMessages) bool {
 	}
 	return slices.ContainsFunc(p.Users, func(u *ImportedUser) bool {
 		id := m.accountIDs[u.Name]
-		return u.Unconfirmed && id != 0 && m.accounts[id].hasPassword && m.importedUsers[u.Name] != id
+		return u.Unconfirmed && id != 0 && (m.accounts[id].hasPassword || m.accounts[id].kind != Person) &&
+			m.importedUsers[u.Name] != id
 	})
 }
 
 func (m *model) importMessages(p *ImportMessages, r *Result) fsmpb.Reason {
-	if m.refusesUser(p) {
+	if m.refusesUser(p) || p.RoomKey != "" && m.importedRooms[p.RoomKey] == 0 && m.roomByKey(p.RoomKey) != 0 {
 		return fsmpb.Reason_REASON_NAME_TAKEN
 	}
 	var isNew bool

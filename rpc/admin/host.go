@@ -230,8 +230,9 @@ func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 // message is no error of the call, so check the notes in the response.
 // [adminpb.HostServiceClient] describes all rules.
 //
-// Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a public room, and
-// for accounts with a password that the request does not confirm.
+// Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a room that no
+// import has created and for accounts that the request does not confirm, and
+// [client.ErrInvalid] if the room has readers whom the request does not list.
 func (c *Client) ImportMessages(
 	ctx context.Context, r *adminpb.ImportMessagesRequest,
 ) (*adminpb.ImportMessagesResponse, error) {

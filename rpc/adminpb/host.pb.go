@@ -879,23 +879,36 @@ func (x *ReadFileResponse) GetData() []byte {
 // room_key, room_name and direct_users.
 type ImportMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An existing room of any kind except a thread.
+	// An existing room of any kind except a thread. All its readers get the
+	// messages.
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// Key of a room, which is created as by EnsureRoom if it is missing.
+	// Key of a room, which the first import creates as EnsureRoom does.
 	RoomKey string `protobuf:"bytes,10,opt,name=room_key,json=roomKey,proto3" json:"room_key,omitempty"`
-	// Name of a public room, which is created if it is missing. Its owner is the
-	// first of the members, or else the first sender.
+	// Name of a room, which the first import creates. The room is private, and
+	// its owner is the first of the members.
 	RoomName string `protobuf:"bytes,2,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	// The ID that the room with room_name has in its source, at most 255 bytes.
+	// If it is set, later imports find the room by this ID and not by the name.
+	// That keeps equal names of different sources apart.
+	SourceId string `protobuf:"bytes,12,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
+	// Lets each user read the messages for room_name, including everybody who
+	// registers later. A new room is then public, and without members its first
+	// sender owns it. A private room stays private.
+	Public bool `protobuf:"varint,13,opt,name=public,proto3" json:"public,omitempty"`
 	// The two users of a direct room, which is created if it is missing.
 	DirectUsers []string `protobuf:"bytes,3,rep,name=direct_users,json=directUsers,proto3" json:"direct_users,omitempty"`
-	// Texts of a room that this call creates. Only a public room gets a topic.
+	// Texts of a room that this call creates. Only room_name gets a topic.
 	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// At most 1,024 bytes.
 	Topic string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Up to 100 users who join a public or private room. The list counts only
-	// while the room has no messages, and only for users who never had a role in
+	// The users who could read the messages at their source. They join a public
+	// or private room while it has no messages, unless they have had a role in
 	// it. So a second import brings nobody back who has left or was deleted.
 	// Senders do not become members.
+	//
+	// A request with messages lists all members, or none to keep those of earlier
+	// calls. For room_key and room_name, it fails if it would add messages to a
+	// private room with a member or an invited user who is not listed.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	// Up to 1,000 messages. Times must not decrease within the room, or within a
 	// thread, which begins with its root message.
@@ -963,6 +976,20 @@ func (x *ImportMessagesRequest) GetRoomName() string {
 		return x.RoomName
 	}
 	return ""
+}
+
+func (x *ImportMessagesRequest) GetSourceId() string {
+	if x != nil {
+		return x.SourceId
+	}
+	return ""
+}
+
+func (x *ImportMessagesRequest) GetPublic() bool {
+	if x != nil {
+		return x.Public
+	}
+	return false
 }
 
 func (x *ImportMessagesRequest) GetDirectUsers() []string {
@@ -1421,12 +1448,14 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\v2\x13.chat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\x86\x04\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xbb\x04\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
 	" \x01(\tR\aroomKey\x12\x1b\n" +
-	"\troom_name\x18\x02 \x01(\tR\broomName\x12!\n" +
+	"\troom_name\x18\x02 \x01(\tR\broomName\x12\x1b\n" +
+	"\tsource_id\x18\f \x01(\tR\bsourceId\x12\x16\n" +
+	"\x06public\x18\r \x01(\bR\x06public\x12!\n" +
 	"\fdirect_users\x18\x03 \x03(\tR\vdirectUsers\x12!\n" +
 	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x18\n" +

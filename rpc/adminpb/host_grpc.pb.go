@@ -39,9 +39,10 @@ const (
 // errors.
 //
 // Callers: the host program, and programs with the credentials of the nodes.
-// These methods read messages and send in the name of users without a trace, so
-// they are not for the accounts of operators: the servers for users do not have
-// this service. The audit log records only imports.
+// These methods read messages and send in the name of users, who cannot notice
+// that. So they are not for the accounts of operators: the servers for users do
+// not have this service. The audit log records imports, and all calls from
+// other processes except AppendPost.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -120,18 +121,23 @@ type HostServiceClient interface {
 	// messages. Missing senders, reactors and members become accounts without a
 	// password. An existing account with the same name counts as that user.
 	//
-	// A stranger may have registered a name, and would read the private rooms of
-	// its user. So the call fails if one of its users has an account with a
-	// password, unless confirmed_users has the user, an earlier import has made
-	// the account a member, or the host program authenticates the users itself.
+	// An import gives history only to those who could read it at its source. New
+	// rooms are private unless the request says public. A room that no import has
+	// created is used only by its room_id. The room of an earlier import gets no
+	// further messages if it has readers whom the request does not allow.
+	//
+	// Anybody may have registered a name, and would read the private rooms of its
+	// user. So the call fails if one of its users is a bot, a guest or an account
+	// with a password, unless confirmed_users has the user, an earlier import has
+	// made the account a member, or the application authenticates the users.
 	//
 	// The room remembers the ID of each message for as long as it has the
 	// message. So a call can be repeated at any time, and adds nothing twice.
 	// Wait for its success before the next call for the same room: a message
 	// cannot be inserted before a newer one.
 	//
-	// The cluster remembers for good which room the first call has found or
-	// created for a room_key or a room_name, and which accounts for members and
+	// The cluster remembers for good which room the first call has created for a
+	// room_key or a room_name, and which accounts for members and
 	// direct_users. Later calls use that room, even if it has another name by
 	// then. If the room or one of the direct users was deleted, they create
 	// nothing, and refuse each message with a note. To import such messages
@@ -144,9 +150,11 @@ type HostServiceClient interface {
 	// Reasons:
 	//
 	//   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
-	//   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
-	//     public room, or a room has had this name in the last 30 days. Also for
-	//     accounts with a password, which the error names.
+	//   - NAME_TAKEN (ALREADY_EXISTS) if EnsureRoom has created a room with the
+	//     room_key, or if the name for a new public room is not free. Also for
+	//     unconfirmed accounts, which the error names.
+	//   - INVALID (INVALID_ARGUMENT) if the room has other readers; see members
+	//     and public.
 	//
 	// Retry: safe.
 	ImportMessages(ctx context.Context, in *ImportMessagesRequest, opts ...grpc.CallOption) (*ImportMessagesResponse, error)
@@ -259,9 +267,10 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // errors.
 //
 // Callers: the host program, and programs with the credentials of the nodes.
-// These methods read messages and send in the name of users without a trace, so
-// they are not for the accounts of operators: the servers for users do not have
-// this service. The audit log records only imports.
+// These methods read messages and send in the name of users, who cannot notice
+// that. So they are not for the accounts of operators: the servers for users do
+// not have this service. The audit log records imports, and all calls from
+// other processes except AppendPost.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -340,18 +349,23 @@ type HostServiceServer interface {
 	// messages. Missing senders, reactors and members become accounts without a
 	// password. An existing account with the same name counts as that user.
 	//
-	// A stranger may have registered a name, and would read the private rooms of
-	// its user. So the call fails if one of its users has an account with a
-	// password, unless confirmed_users has the user, an earlier import has made
-	// the account a member, or the host program authenticates the users itself.
+	// An import gives history only to those who could read it at its source. New
+	// rooms are private unless the request says public. A room that no import has
+	// created is used only by its room_id. The room of an earlier import gets no
+	// further messages if it has readers whom the request does not allow.
+	//
+	// Anybody may have registered a name, and would read the private rooms of its
+	// user. So the call fails if one of its users is a bot, a guest or an account
+	// with a password, unless confirmed_users has the user, an earlier import has
+	// made the account a member, or the application authenticates the users.
 	//
 	// The room remembers the ID of each message for as long as it has the
 	// message. So a call can be repeated at any time, and adds nothing twice.
 	// Wait for its success before the next call for the same room: a message
 	// cannot be inserted before a newer one.
 	//
-	// The cluster remembers for good which room the first call has found or
-	// created for a room_key or a room_name, and which accounts for members and
+	// The cluster remembers for good which room the first call has created for a
+	// room_key or a room_name, and which accounts for members and
 	// direct_users. Later calls use that room, even if it has another name by
 	// then. If the room or one of the direct users was deleted, they create
 	// nothing, and refuse each message with a note. To import such messages
@@ -364,9 +378,11 @@ type HostServiceServer interface {
 	// Reasons:
 	//
 	//   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
-	//   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
-	//     public room, or a room has had this name in the last 30 days. Also for
-	//     accounts with a password, which the error names.
+	//   - NAME_TAKEN (ALREADY_EXISTS) if EnsureRoom has created a room with the
+	//     room_key, or if the name for a new public room is not free. Also for
+	//     unconfirmed accounts, which the error names.
+	//   - INVALID (INVALID_ARGUMENT) if the room has other readers; see members
+	//     and public.
 	//
 	// Retry: safe.
 	ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error)

@@ -1679,8 +1679,8 @@ type SearchMessagesRequest struct {
 	// messages match. Punctuation alone is INVALID.
 	//
 	// The search ignores case, accents, optional vowel marks, the width of
-	// characters and invisible characters: `lodz` finds "Łódź". Marks that make
-	// another letter count, as in й and ぎ.
+	// characters, invisible characters, and variants of emoji such as skin tones:
+	// `lodz` finds "Łódź". Marks that make another letter count, as in й and ぎ.
 	//
 	// A term finds the words that begin with it: `deploy` and `deploy*` find
 	// "deployment". In Arabic, Hebrew, Korean and scripts without spaces, such as

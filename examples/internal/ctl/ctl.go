@@ -58,7 +58,7 @@ var tools = []tool{
 	{"transfer", "[ID]", "make a voter the leader; without an ID, select one", true, transferLeadership},
 	{"backup", "--to FILE", "write a backup", true, writeBackup},
 	{"take-bucket", "--bucket URL [--yes]", "make this cluster the owner of a bucket", true, takeBucket},
-	{"import", "FILE [--dry-run] [--skip-errors] [--users FILE]",
+	{"import", "FILE [--dry-run] [--skip-errors] [--users FILE] [--public]",
 		"import messages from lines of JSON, or from an export of Slack", true, importHistory},
 	{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
 	{"verify", "[PATH] [--bucket URL]",

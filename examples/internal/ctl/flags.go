@@ -43,8 +43,8 @@ type flags struct {
 	bucket, time string
 	takeBucket   bool
 
-	users              string // name of a file
-	dryRun, skipErrors bool
+	users                      string // name of a file
+	dryRun, skipErrors, public bool
 
 	adminFlags
 }
@@ -74,6 +74,8 @@ func (c *call) defineFlags() {
 	all.BoolVar(&c.dryRun, "dry-run", false, "only check the file")
 	all.BoolVar(&c.skipErrors, "skip-errors", false,
 		"import a file although some lines have errors; their messages\ncannot be added later")
+	all.BoolVar(&c.public, "public", false, "make rooms with names and public channels of Slack readable for\n"+
+		"everybody who has or registers an account")
 	all.StringVar(&c.users, "users", "",
 		"a JSON `file` that maps user names to those of the cluster, such as\n"+`{"ada": "auth0|4711"}`+
 			"; only the names to which it maps may be\naccounts with a password")

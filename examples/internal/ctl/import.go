@@ -29,7 +29,7 @@ func importHistory(ctx context.Context, c *call) error {
 		return err
 	}
 	run := func(verb string, dryRun bool) (history.Summary, error) {
-		options := history.Options{DryRun: dryRun, Users: users, Progress: c.showProgress(verb)}
+		options := history.Options{DryRun: dryRun, Public: c.public, Users: users, Progress: c.showProgress(verb)}
 		return history.Import(ctx, c.cluster, c.arguments[0], options)
 	}
 	start := time.Now()
@@ -38,7 +38,8 @@ func importHistory(ctx context.Context, c *call) error {
 	case errors.Is(err, client.ErrNameTaken):
 		// The error is not wrapped, because execute would drop this advice.
 		return fmt.Errorf("nothing was imported from %s: %s\n"+
-			`--users FILE renames and confirms users: {"ada": "ada.old", "ben": "ben"}`, c.arguments[0], err.Error())
+			`For accounts, --users FILE renames and confirms users: {"ada": "ada.old", "ben": "ben"}`,
+			c.arguments[0], err.Error())
 	case err != nil:
 		return fmt.Errorf("nothing was imported from %s: %w", c.arguments[0], err)
 	case summary.Errors > 0 && !c.skipErrors:
@@ -94,6 +95,14 @@ func (c *call) printSummary(s history.Summary, dryRun bool, start time.Time) err
 			fmt.Fprintf(&text, " and %d more, which --json lists", n.Count-len(shown))
 		}
 		text.WriteByte('\n')
+	}
+	switch {
+	case s.Added == 0:
+	case c.public:
+		text.WriteString("warning: everybody who has or registers an account can read the public rooms\n")
+	case !dryRun:
+		text.WriteString("New rooms are private: only their members can read them.\n" +
+			"New accounts have no password; admin update-account NAME --password sets one.\n")
 	}
 	if dryRun {
 		fmt.Fprintf(&text, "dry run: %d to import, %d already there", s.Added, s.Existing)

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// These are limits of one ImportMessagesRequest.
+	// These limits keep one ImportMessagesRequest small.
 	maxBatchMessages, maxBatchMembers, maxBatchBytes = 1000, 100, 1 << 20
 	// maxPendingBytes limits the batches that are not full yet, because a file
 	// can alternate between any number of rooms.
@@ -39,6 +39,9 @@ type Options struct {
 	// DryRun checks the file and changes nothing. It also compares the file
 	// with the rooms and messages in the cluster.
 	DryRun bool
+	// Public makes the rooms with names public, which includes the public
+	// channels of Slack. Otherwise only their members can read them.
+	Public bool
 	// Users replaces the names of users in the file. Other names stay. Only a
 	// name that it returns may be that of an account with a password.
 	Users map[string]string
@@ -58,6 +61,7 @@ type importer struct {
 	confirmed    map[string]bool   // the values of Users
 	rooms        map[uint64]bool   // by checker.key
 	pending      map[room]*batch   // by room.folded
+	members      map[room][]string // all that the file has listed
 	pendingBytes int
 	// queues has a queue for each worker. A room always has the same worker, so
 	// that its batches stay in order.
@@ -92,7 +96,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	im := &importer{
 		Options: o, cluster: cluster, checker: newChecker(),
 		displayNames: map[string]string{}, rooms: map[uint64]bool{}, pending: map[room]*batch{},
-		confirmed: map[string]bool{},
+		confirmed: map[string]bool{}, members: map[room][]string{},
 	}
 	for _, user := range o.Users {
 		im.confirmed[user] = true
@@ -173,6 +177,7 @@ func (im *importer) renameUsers(r *record) {
 func (im *importer) describeRoom(r record) {
 	b := im.batchOf(r)
 	b.request.DisplayName, b.request.Topic = r.displayName, r.topic
+	im.members[r.room] = append(im.members[r.room], r.members...)
 	for _, member := range r.members {
 		if len(b.request.Members) == maxBatchMembers || b.bytes > maxBatchBytes {
 			im.flush(r.room)
@@ -188,6 +193,11 @@ func (im *importer) addMessage(r record) {
 	if kind, note := im.checker.check(r.room, r.message); note != "" {
 		im.addNote(r.place, kind, note)
 		return
+	}
+	if _, isKnown := im.members[r.room]; !isKnown && r.room.name != "" && !im.Public {
+		im.members[r.room] = nil
+		im.addNote(r.place, cleaned, "no line lists the members of the room, so nobody can read it if it is new; "+
+			"list them before its messages, or add them later with admin set-role")
 	}
 	// In a real run, the cluster decides, because it also has earlier files.
 	for _, f := range []struct{ name, id string }{{"reply_to", r.message.ReplyTo}, {"thread", r.message.ThreadRoot}} {
@@ -220,6 +230,7 @@ func (im *importer) batchOf(r record) *batch {
 	if b == nil {
 		b = &batch{room: r.room, first: r.place, request: &adminpb.ImportMessagesRequest{
 			RoomId: r.room.id, RoomName: r.room.name, RoomKey: r.room.key, ValidateOnly: im.DryRun,
+			SourceId: r.room.sourceID, Public: im.Public && r.room.name != "",
 		}}
 		if r.room.direct != [2]string{} {
 			b.request.DirectUsers = slices.Clone(r.room.direct[:])
@@ -265,6 +276,14 @@ func (im *importer) flush(r room) {
 		describe(m.Sender)
 		for _, reaction := range m.Reactions {
 			describe(reaction.Users...)
+		}
+	}
+	if len(b.request.Messages) > 0 { // the cluster checks that nobody else would read them
+		b.request.Members = im.members[b.room]
+		for _, user := range b.request.Members {
+			if im.confirmed[user] {
+				confirmed[user] = true
+			}
 		}
 	}
 	b.request.ConfirmedUsers = slices.Collect(maps.Keys(confirmed))

@@ -116,7 +116,7 @@ func TestImport_Lines(t *testing.T) {
 		for i, room := range slices.Repeat([]string{`"direct":["a","b"]`, `"room":"x"`, `"direct":["B","a"]`, `"room":"X"`}, 2) {
 			file += strings.Replace(message(i, `"text":"a"`), `"room_key":"k"`, room, 1)
 		}
-		expectImport(t, cluster, file, Options{}, "8 0")
+		expectImport(t, cluster, file, Options{}, "8 0; cleaned no line 2")
 		file = message(1, `"id":"1","text":"a"`) + message(2, `"id":"2","text":"b","thread":"1"`) +
 			message(4, `"text":"c","thread":"1"`) + message(3, `"text":"d","thread":"2"`)
 		expectImport(t, cluster, strings.ReplaceAll(file, `"k"`, `"l"`), Options{DryRun: true}, "3 0; error time line 4")
@@ -240,6 +240,7 @@ func TestImport_BadFile(t *testing.T) {
 		{"\n" + long, "line 2 has more than 1 MiB"},
 		{pack(t, "channels.json", "[]")[:100], "cut short"},
 		{pack(t, "a/channels.json", "[]", "b/channels.json", "[]"), "several"},
+		{pack(t, "channels.json", `[{"id":"C","name":"a"}]`, "groups.json", `[{"id":"G","name":"a"}]`), "same name"},
 		{pack(t, "other.json", "[]"), "no channels.json"},
 		{pack(t, "channels.json", "[{},\n{"), `"channels.json" line 2 is damaged`},
 		{pack(t, "channels.json", "[]", "users.json", `["`+long+`"]`), "too large"},

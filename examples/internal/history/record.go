@@ -30,10 +30,11 @@ func (p place) String() string {
 	return fmt.Sprintf("%q line %d", p.file, p.line)
 }
 
-// room selects a room. Only one of its fields is set.
+// room selects a room. Only one of id, name, key and direct is set.
 type room struct {
 	id, name, key string
 	direct        [2]string
+	sourceID      string // of a room with a name; may be empty
 }
 
 // canonicalForm returns the same value for all spellings of a room. It keeps

@@ -37,6 +37,8 @@ type slackExport struct {
 	days        map[string][]*zip.File // by directory
 	done, total int64                  // expanded bytes
 	names       map[string]string      // of users and channels, by their IDs
+	nameCounts  map[string]int         // of users, by their names in lower case
+	deactivated map[string]bool        // by the IDs of users
 }
 
 // slackChannel is an element of channels.json or of a similar list.
@@ -46,6 +48,8 @@ type slackChannel struct {
 	IsArchived        bool `json:"is_archived"`
 	// Other programs than Slack list private channels in channels.json.
 	IsPrivate      bool `json:"is_private"`
+	IsMPIM         bool `json:"is_mpim"`
+	IsIM           bool `json:"is_im"`
 	Topic, Purpose struct{ Value string }
 }
 
@@ -68,7 +72,10 @@ func openSlack(r io.ReaderAt, size int64) (*slackExport, error) {
 		return nil, errors.New("the ZIP archive has several channels.json; pack and import each export on its own")
 	}
 	root, _ := path.Split(archive.File[i].Name)
-	e := &slackExport{lists: map[string]*zip.File{}, days: map[string][]*zip.File{}, names: map[string]string{}}
+	e := &slackExport{
+		lists: map[string]*zip.File{}, days: map[string][]*zip.File{}, names: map[string]string{},
+		nameCounts: map[string]int{}, deactivated: map[string]bool{},
+	}
 	for _, f := range archive.File {
 		name, isInRoot := strings.CutPrefix(f.Name, root)
 		_, dayErr := time.Parse(time.DateOnly+".json", path.Base(name))
@@ -98,14 +105,19 @@ func (e *slackExport) read(yield func(record) error) error {
 	}
 	var rooms []record
 	var dirs []string
-	memberships := 0
+	memberships, taken := 0, map[string]bool{}
 	for _, list := range channelLists {
 		err := decodeList(e, e.lists[list], maxChannelBytes, func(c *slackChannel, at place, _ []byte) error {
 			if memberships += len(c.Members); memberships > maxMemberships {
 				return fmt.Errorf("%v: the channels have more than %d members; split the export", at, maxMemberships)
 			}
-			e.names[c.ID] = c.Name
-			rooms, dirs = append(rooms, e.describeRoom(list, c, at)), append(dirs, cmp.Or(c.Name, c.ID))
+			dir := cmp.Or(c.Name, c.ID)
+			if c.ID = cmp.Or(c.ID, dir); taken[dir] || taken[c.ID] {
+				return fmt.Errorf("%v: another conversation has the same name or ID, and its members would get "+
+					"the messages of both; remove one, or give each its own ID, name and directory", at)
+			}
+			e.names[c.ID], taken[dir], taken[c.ID] = c.Name, true, true
+			rooms, dirs = append(rooms, e.describeRoom(list, c, at)), append(dirs, dir)
 			return nil
 		})
 		if err != nil {
@@ -139,49 +151,81 @@ func (e *slackExport) read(yield func(record) error) error {
 func (e *slackExport) readUsers(yield func(record) error) error {
 	type user struct {
 		ID, Name string
+		Deleted  bool
 		Profile  struct {
 			RealName string `json:"real_name"`
 		}
 	}
-	return decodeList(e, e.lists["users.json"], maxRecordBytes, func(u *user, at place, _ []byte) error {
-		if e.names[u.ID] = u.Name; u.Name == "" {
-			return nil
+	var ids []string
+	var users []record
+	err := decodeList(e, e.lists["users.json"], maxRecordBytes, func(u *user, at place, _ []byte) error {
+		if e.deactivated[u.ID] = u.Deleted; u.Name != "" && e.names[u.ID] == "" {
+			e.names[u.ID] = u.Name
+			e.nameCounts[strings.ToLower(u.Name)]++
+			ids = append(ids, u.ID)
+			users = append(users, record{place: at, user: u.Name, displayName: u.Profile.RealName})
 		}
-		return yield(record{place: at, user: u.Name, displayName: u.Profile.RealName})
+		return nil
 	})
+	for i := 0; i < len(users) && err == nil; i++ {
+		r := users[i]
+		// Users of connected workspaces can have the same name. With one
+		// account, each would read the rooms of the other.
+		if e.nameCounts[strings.ToLower(r.user)] > 1 {
+			r.user = e.unusedName(r.user + "." + ids[i])
+			r.note, r.kind = "several users have this name, so each gets the name NAME.ID", cleaned
+			e.names[ids[i]] = r.user
+		}
+		err = yield(r)
+	}
+	return err
 }
 
 // name returns the name of a user or a channel, or the ID if the export does
 // not list it.
-func (e *slackExport) name(id string) string { return cmp.Or(e.names[id], id) }
+func (e *slackExport) name(id string) string {
+	if name := e.names[id]; name != "" {
+		return name
+	}
+	return e.unusedName(id)
+}
+
+// unusedName extends a name until no user of the export has chosen it.
+func (e *slackExport) unusedName(name string) string {
+	for e.nameCounts[strings.ToLower(name)] > 0 {
+		name += "0"
+	}
+	return name
+}
 
 // describeRoom returns the record for a channel in one of the channelLists. The
-// creator is the first member, and thus the owner of a public room.
+// creator is the first member, and thus the owner of a room with a name.
 func (e *slackExport) describeRoom(list string, c *slackChannel, at place) record {
 	const maxNameBytes = 64 // Slack allows 80 characters
 	r := record{place: at, topic: cmp.Or(c.Topic.Value, c.Purpose.Value)}
 	for _, id := range c.Members {
+		if e.deactivated[id] && list != "dms.json" {
+			continue // Slack still lists the user, who can no longer read the channel
+		}
 		if r.members = append(r.members, e.name(id)); id == c.Creator {
 			r.members[0], r.members[len(r.members)-1] = e.name(id), r.members[0]
 		}
 	}
-	isPublic := list == "channels.json" && !c.IsPrivate
+	isPublic := list == "channels.json" && !c.IsPrivate && !c.IsMPIM && !c.IsIM
 	switch {
 	case isPublic && len(c.Name) <= maxNameBytes:
-		r.room.name = c.Name
+		r.room = room{name: c.Name, sourceID: "slack:" + c.ID}
 	case isPublic:
-		r.room.name, r.displayName = c.ID, c.Name
+		r.room, r.displayName = room{name: c.ID, sourceID: "slack:" + c.ID}, c.Name
 	case list == "dms.json" && len(r.members) > 0:
 		r.room.direct, r.members = [2]string{r.members[0], r.members[len(r.members)-1]}, nil
 	default:
 		r.room.key, r.displayName = "slack:"+c.ID, c.Name
 	}
 	switch r.kind = cleaned; {
-	case len(c.Members) == 0 && isPublic:
-		r.note = "the channel is archived or has no members, so its first sender owns the room; others can join it"
-	case len(c.Members) == 0:
-		r.note = "the private channel is archived or has no members, so no user can read it; " +
-			"add members to the room with the key slack: and its ID"
+	case len(r.members) == 0 && r.room.direct == [2]string{}:
+		r.note = "the channel is archived or has no members, so nobody can read it as a private room; " +
+			"find it with admin list-rooms, and run admin set-role ROOM NAME owner"
 	case c.IsArchived:
 		r.note = "the channel is archived, but its room takes new messages; change its rules to prevent that"
 	}

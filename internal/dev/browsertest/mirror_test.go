@@ -155,7 +155,8 @@ func TestMirror_Import(t *testing.T) {
 	  globalThis.mirror = new Mirror(chat, { user: "ann" })`)
 	waitFor(t, ann, `mirror.state === "live"`)
 	file := filepath.Join(t.TempDir(), "old.jsonl")
-	line := `{"room": "old", "sender": "ada", "time": "2016-03-01T10:00:00Z", "text": "imported"}`
+	line := `{"room_id": "` + eval[string](t, ann, `roomId`) + `", ` +
+		`"sender": "ada", "time": "2016-03-01T10:00:00Z", "text": "imported"}`
 	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -1122,7 +1122,7 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
  * after setting a password with UpdateAccount. Neither stays secret: the
  * members see the new member, the sessions of the user end, the sinks of the
  * host program receive an event, and the node writes each change to its audit
- * log.
+ * log. That log also has each call that reads the data of users.
  *
  * Passwords and tokens that an operator has created stay valid after the
  * operator has lost the rights. The audit log names the accounts concerned.

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file chat/admin/v1/host.proto.
  */
 export const file_chat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFBcHBlbmRQb3N0UmVxdWVzdBItCgZhcHBlbmQYASABKAsyHS5jaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIkkKEFJlYWRGaWxlUmVzcG9uc2USJwoKYXR0YWNobWVudBgBIAEoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIv8CChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjAKCG1lc3NhZ2VzGAcgAygLMh4uY2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USTQoNZGlzcGxheV9uYW1lcxgIIAMoCzI2LmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgSFwoPY29uZmlybWVkX3VzZXJzGAsgAygJGjMKEURpc3BsYXlOYW1lc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi4AIKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRIyCglyZWFjdGlvbnMYByADKAsyHy5jaGF0LmFkbWluLnYxLkltcG9ydGVkUmVhY3Rpb24SDAoEdGV4dBgIIAEoCRIQCghtZW50aW9ucxgJIAMoCRIoCgthdHRhY2htZW50cxgKIAMoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAsgASgJEgwKBHR5cGUYDCABKAkSDgoGcGlubmVkGA0gASgIIi4KEEltcG9ydGVkUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBXVzZXJzGAIgAygJInQKFkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USDwoHcm9vbV9pZBgBIAEoCRINCgVhZGRlZBgCIAEoBRIQCghleGlzdGluZxgDIAEoBRIoCgVub3RlcxgEIAMoCzIZLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZSJWCgpJbXBvcnROb3RlEg0KBWluZGV4GAEgASgFEisKBGtpbmQYAiABKA4yHS5jaGF0LmFkbWluLnYxLkltcG9ydE5vdGVLaW5kEgwKBHRleHQYAyABKAkqigEKDkltcG9ydE5vdGVLaW5kEiAKHElNUE9SVF9OT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhJTVBPUlRfTk9URV9LSU5EX0NMRUFORUQQARIaChZJTVBPUlRfTk9URV9LSU5EX0VNUFRZEAISHAoYSU1QT1JUX05PVEVfS0lORF9SRUZVU0VEEAMy9QUKC0hvc3RTZXJ2aWNlElEKCkVuc3VyZVJvb20SIC5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiEuY2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVzcG9uc2USSwoIRmluZFJvb20SHi5jaGF0LmFkbWluLnYxLkZpbmRSb29tUmVxdWVzdBofLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJaCg1SZW1vdmVNZW1iZXJzEiMuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVxdWVzdBokLmNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlEj8KBFBvc3QSGi5jaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0GhsuY2hhdC5hZG1pbi52MS5Qb3N0UmVzcG9uc2USUQoKQXBwZW5kUG9zdBIgLmNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJRCgpVcGRhdGVQb3N0EiAuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlElcKDFJlYWRNZXNzYWdlcxIiLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBojLmNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USSwoIUmVhZEZpbGUSHi5jaGF0LmFkbWluLnYxLlJlYWRGaWxlUmVxdWVzdBofLmNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJdCg5JbXBvcnRNZXNzYWdlcxIkLmNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GiUuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
+  fileDesc("ChhjaGF0L2FkbWluL3YxL2hvc3QucHJvdG8SDWNoYXQuYWRtaW4udjEivgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEh0KBXJ1bGVzGAUgASgLMg4uY2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjEKEkVuc3VyZVJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiLwoQRmluZFJvb21SZXNwb25zZRIbCgRyb29tGAEgASgLMg0uY2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIkQKC1Bvc3RSZXF1ZXN0EiUKB21lc3NhZ2UYASABKAsyFC5jaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgCIAEoCSIxCgxQb3N0UmVzcG9uc2USIQoHcmVjZWlwdBgBIAEoCzIQLmNoYXQudjEuUmVjZWlwdCJCChFBcHBlbmRQb3N0UmVxdWVzdBItCgZhcHBlbmQYASABKAsyHS5jaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJCChFVcGRhdGVQb3N0UmVxdWVzdBItCgZ1cGRhdGUYASABKAsyHS5jaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJCChNSZWFkTWVzc2FnZXNSZXF1ZXN0EisKBXF1ZXJ5GAEgASgLMhwuY2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkMKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEisKBHBhZ2UYASABKAsyHS5jaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIkkKEFJlYWRGaWxlUmVzcG9uc2USJwoKYXR0YWNobWVudBgBIAEoCzITLmNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIqIDChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSEQoJc291cmNlX2lkGAwgASgJEg4KBnB1YmxpYxgNIAEoCBIUCgxkaXJlY3RfdXNlcnMYAyADKAkSFAoMZGlzcGxheV9uYW1lGAQgASgJEg0KBXRvcGljGAUgASgJEg8KB21lbWJlcnMYBiADKAkSMAoIbWVzc2FnZXMYByADKAsyHi5jaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZRJNCg1kaXNwbGF5X25hbWVzGAggAygLMjYuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuRGlzcGxheU5hbWVzRW50cnkSFQoNdmFsaWRhdGVfb25seRgJIAEoCBIXCg9jb25maXJtZWRfdXNlcnMYCyADKAkaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLgAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjIKCXJlYWN0aW9ucxgHIAMoCzIfLmNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEigKC2F0dGFjaG1lbnRzGAogAygLMhMuY2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkidAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEigKBW5vdGVzGAQgAygLMhkuY2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIlYKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSKwoEa2luZBgCIAEoDjIdLmNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqKAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIcChhJTVBPUlRfTk9URV9LSU5EX1JFRlVTRUQQAzL1BQoLSG9zdFNlcnZpY2USUQoKRW5zdXJlUm9vbRIgLmNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaIS5jaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJLCghGaW5kUm9vbRIeLmNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEloKDVJlbW92ZU1lbWJlcnMSIy5jaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GiQuY2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USPwoEUG9zdBIaLmNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaGy5jaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJRCgpBcHBlbmRQb3N0EiAuY2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBohLmNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElEKClVwZGF0ZVBvc3QSIC5jaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXF1ZXN0GiEuY2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USVwoMUmVhZE1lc3NhZ2VzEiIuY2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GiMuY2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXNwb25zZRJLCghSZWFkRmlsZRIeLmNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0Gh8uY2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEl0KDkltcG9ydE1lc3NhZ2VzEiQuY2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QaJS5jaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_chat_v1_message, file_chat_v1_room, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message chat.admin.v1.EnsureRoomRequest
@@ -390,26 +390,45 @@ export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*
  */
 export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest"> & {
   /**
-   * An existing room of any kind except a thread.
+   * An existing room of any kind except a thread. All its readers get the
+   * messages.
    *
    * @generated from field: string room_id = 1;
    */
   roomId: string;
 
   /**
-   * Key of a room, which is created as by EnsureRoom if it is missing.
+   * Key of a room, which the first import creates as EnsureRoom does.
    *
    * @generated from field: string room_key = 10;
    */
   roomKey: string;
 
   /**
-   * Name of a public room, which is created if it is missing. Its owner is the
-   * first of the members, or else the first sender.
+   * Name of a room, which the first import creates. The room is private, and
+   * its owner is the first of the members.
    *
    * @generated from field: string room_name = 2;
    */
   roomName: string;
+
+  /**
+   * The ID that the room with room_name has in its source, at most 255 bytes.
+   * If it is set, later imports find the room by this ID and not by the name.
+   * That keeps equal names of different sources apart.
+   *
+   * @generated from field: string source_id = 12;
+   */
+  sourceId: string;
+
+  /**
+   * Lets each user read the messages for room_name, including everybody who
+   * registers later. A new room is then public, and without members its first
+   * sender owns it. A private room stays private.
+   *
+   * @generated from field: bool public = 13;
+   */
+  public: boolean;
 
   /**
    * The two users of a direct room, which is created if it is missing.
@@ -419,7 +438,7 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
   directUsers: string[];
 
   /**
-   * Texts of a room that this call creates. Only a public room gets a topic.
+   * Texts of a room that this call creates. Only room_name gets a topic.
    *
    * @generated from field: string display_name = 4;
    */
@@ -433,10 +452,14 @@ export type ImportMessagesRequest = Message<"chat.admin.v1.ImportMessagesRequest
   topic: string;
 
   /**
-   * Up to 100 users who join a public or private room. The list counts only
-   * while the room has no messages, and only for users who never had a role in
+   * The users who could read the messages at their source. They join a public
+   * or private room while it has no messages, unless they have had a role in
    * it. So a second import brings nobody back who has left or was deleted.
    * Senders do not become members.
+   *
+   * A request with messages lists all members, or none to keep those of earlier
+   * calls. For room_key and room_name, it fails if it would add messages to a
+   * private room with a member or an invited user who is not listed.
    *
    * @generated from field: repeated string members = 6;
    */
@@ -743,9 +766,10 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  * errors.
  *
  * Callers: the host program, and programs with the credentials of the nodes.
- * These methods read messages and send in the name of users without a trace, so
- * they are not for the accounts of operators: the servers for users do not have
- * this service. The audit log records only imports.
+ * These methods read messages and send in the name of users, who cannot notice
+ * that. So they are not for the accounts of operators: the servers for users do
+ * not have this service. The audit log records imports, and all calls from
+ * other processes except AppendPost.
  *
  * Consistency: All methods see everything that was acknowledged before, and
  * need a leader for that.
@@ -892,18 +916,23 @@ export const HostService: GenService<{
    * messages. Missing senders, reactors and members become accounts without a
    * password. An existing account with the same name counts as that user.
    *
-   * A stranger may have registered a name, and would read the private rooms of
-   * its user. So the call fails if one of its users has an account with a
-   * password, unless confirmed_users has the user, an earlier import has made
-   * the account a member, or the host program authenticates the users itself.
+   * An import gives history only to those who could read it at its source. New
+   * rooms are private unless the request says public. A room that no import has
+   * created is used only by its room_id. The room of an earlier import gets no
+   * further messages if it has readers whom the request does not allow.
+   *
+   * Anybody may have registered a name, and would read the private rooms of its
+   * user. So the call fails if one of its users is a bot, a guest or an account
+   * with a password, unless confirmed_users has the user, an earlier import has
+   * made the account a member, or the application authenticates the users.
    *
    * The room remembers the ID of each message for as long as it has the
    * message. So a call can be repeated at any time, and adds nothing twice.
    * Wait for its success before the next call for the same room: a message
    * cannot be inserted before a newer one.
    *
-   * The cluster remembers for good which room the first call has found or
-   * created for a room_key or a room_name, and which accounts for members and
+   * The cluster remembers for good which room the first call has created for a
+   * room_key or a room_name, and which accounts for members and
    * direct_users. Later calls use that room, even if it has another name by
    * then. If the room or one of the direct users was deleted, they create
    * nothing, and refuse each message with a note. To import such messages
@@ -916,9 +945,11 @@ export const HostService: GenService<{
    * Reasons:
    *
    *   - NO_SUCH_ROOM (NOT_FOUND) for room_id.
-   *   - NAME_TAKEN (ALREADY_EXISTS) if room_name looks like the name of another
-   *     public room, or a room has had this name in the last 30 days. Also for
-   *     accounts with a password, which the error names.
+   *   - NAME_TAKEN (ALREADY_EXISTS) if EnsureRoom has created a room with the
+   *     room_key, or if the name for a new public room is not free. Also for
+   *     unconfirmed accounts, which the error names.
+   *   - INVALID (INVALID_ARGUMENT) if the room has other readers; see members
+   *     and public.
    *
    * Retry: safe.
    *
