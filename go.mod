@@ -26,6 +26,7 @@ require (
 
 require (
 	connectrpc.com/connect v1.21.1
+	github.com/bep/imagemeta v1.1.0
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/clipperhouse/uax29/v2 v2.7.0
 	github.com/gobwas/ws v1.6.1

@@ -61,9 +61,9 @@ type upload struct {
 	roomID  string
 	file    state.File
 
-	data     []byte // of the last frame, and not read yet
-	read     int64  // number of bytes
-	head     []byte // the first bytes, which show the media type
+	data     []byte    // of the last frame, and not read yet
+	read     int64     // number of bytes
+	verifier io.Writer // finds the media type
 	hash     hash.Hash
 	hasBegun bool // Read was called
 }
@@ -163,26 +163,31 @@ func (u *upload) checkRoom() error {
 
 // store transfers the content of a reserved file, and confirms the file.
 func (u *upload) store() error {
+	verifier, finish := mediatype.Start(u.file.MediaType)
+	u.verifier = verifier
 	// Before it reads, the bucket may need the leader to check its owner.
 	var putErr error
-	if err := repeatForLeader(u.ctx, electionTime, func() error {
+	err := repeatForLeader(u.ctx, electionTime, func() error {
 		if putErr = u.options.Bucket.Put(u.ctx, state.FileKeyPrefix+u.file.ID, u, u.file.Size); u.hasBegun {
 			return nil
 		}
 		return putErr
-	}); err != nil || putErr != nil {
+	})
+	verified := finish()
+	if err != nil || putErr != nil {
 		return putErr
 	}
 	u.file.SHA256 = u.hash.Sum(nil)
 	// Otherwise a false type would evade the rules of the host program.
-	if verified := mediatype.Verify(u.file.MediaType, u.head); verified != u.file.MediaType {
-		u.file.MediaType = verified
+	if verified.Type != u.file.MediaType {
+		u.file.MediaType = verified.Type
 		if err := u.authorize(); err != nil {
 			return err
 		}
 	}
 	return u.proposeFor(confirmTime, &state.ConfirmFile{
 		Id: u.file.ID, Sha256: u.file.SHA256, MediaType: u.file.MediaType,
+		Width: verified.Width, Height: verified.Height,
 	})
 }
 
@@ -230,7 +235,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	n := copy(p, u.data)
 	u.data, u.read = u.data[n:], u.read+int64(n)
-	u.head = append(u.head, p[:min(n, mediatype.HeadBytes-len(u.head))]...)
+	_, _ = u.verifier.Write(p[:n]) // fails after the header
 	u.hash.Write(p[:n])
 	return n, nil
 }

@@ -3604,7 +3604,10 @@ type ConfirmFile struct {
 	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Sha256 []byte                 `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	// Type that the node has found, and with which it serves the file.
-	MediaType     string `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	MediaType string `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	// Size in pixels from the header of an image, or 0 for another file.
+	Width         uint32 `protobuf:"varint,4,opt,name=width,proto3" json:"width,omitempty"`
+	Height        uint32 `protobuf:"varint,5,opt,name=height,proto3" json:"height,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3658,6 +3661,20 @@ func (x *ConfirmFile) GetMediaType() string {
 		return x.MediaType
 	}
 	return ""
+}
+
+func (x *ConfirmFile) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *ConfirmFile) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
 }
 
 // AbandonFiles queues uploads for deletion, and ignores files that are or were
@@ -6944,12 +6961,14 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x17\n" +
-	"\aurl_key\x18\x04 \x01(\fR\x06urlKey\"T\n" +
+	"\aurl_key\x18\x04 \x01(\fR\x06urlKey\"\x82\x01\n" +
 	"\vConfirmFile\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\fR\x06sha256\x12\x1d\n" +
 	"\n" +
-	"media_type\x18\x03 \x01(\tR\tmediaType\" \n" +
+	"media_type\x18\x03 \x01(\tR\tmediaType\x12\x14\n" +
+	"\x05width\x18\x04 \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\x05 \x01(\rR\x06height\" \n" +
 	"\fAbandonFiles\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"$\n" +
 	"\x10QueueOrphanFiles\x12\x10\n" +

@@ -2161,7 +2161,10 @@ type File struct {
 	// As in ReserveFile.
 	UrlKey []byte `protobuf:"bytes,11,opt,name=url_key,json=urlKey,proto3" json:"url_key,omitempty"`
 	// Account that pays for the file in place of the uploader, or 0.
-	Requester     uint64 `protobuf:"varint,12,opt,name=requester,proto3" json:"requester,omitempty"`
+	Requester uint64 `protobuf:"varint,12,opt,name=requester,proto3" json:"requester,omitempty"`
+	// As in ConfirmFile.
+	Width         uint32 `protobuf:"varint,13,opt,name=width,proto3" json:"width,omitempty"`
+	Height        uint32 `protobuf:"varint,14,opt,name=height,proto3" json:"height,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2276,6 +2279,20 @@ func (x *File) GetUrlKey() []byte {
 func (x *File) GetRequester() uint64 {
 	if x != nil {
 		return x.Requester
+	}
+	return 0
+}
+
+func (x *File) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *File) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
 	}
 	return 0
 }
@@ -4151,7 +4168,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0eappend_time_ms\x18\x1c \x01(\x03R\fappendTimeMs\x12\x18\n" +
 	"\achoices\x18\x1d \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x18\x1e \x01(\x04R\trequester\x12'\n" +
-	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xcb\x02\n" +
+	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xf9\x02\n" +
 	"\x04File\x12/\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x17.chat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -4167,7 +4184,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\areports\x18\n" +
 	" \x01(\x04R\areports\x12\x17\n" +
 	"\aurl_key\x18\v \x01(\fR\x06urlKey\x12\x1c\n" +
-	"\trequester\x18\f \x01(\x04R\trequester\"\xd1\x01\n" +
+	"\trequester\x18\f \x01(\x04R\trequester\x12\x14\n" +
+	"\x05width\x18\r \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\x0e \x01(\rR\x06height\"\xd1\x01\n" +
 	"\tFileUsage\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +

@@ -71,7 +71,7 @@ func (t *tx) confirmFile(c *ConfirmFile) *Result {
 	case !isCharged(f) || f.Account != t.account:
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_FILE)
 	case f.Status == fileReserved:
-		f.Status, f.Sha256, f.MediaType = fileUnused, c.Sha256, c.MediaType
+		f.Status, f.Sha256, f.MediaType, f.Width, f.Height = fileUnused, c.Sha256, c.MediaType, c.Width, c.Height
 		t.putFile(c.Id, f)
 	}
 	return &Result{}

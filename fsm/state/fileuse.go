@@ -25,6 +25,11 @@ func (t *tx) attachFiles(room, seq uint64, m *fsmpb.Message, attachments []*Atta
 		if id, ok := FileID(a.Uri); ok {
 			f := t.file(id)
 			a.Name, a.MediaType, a.SizeBytes, a.Sha256 = f.GetName(), f.GetMediaType(), f.GetSizeBytes(), f.GetSha256()
+			// Clients decide by the size whether to load an image. The sender
+			// may only swap the sides, for a photo that EXIF data rotates.
+			if w, h := f.GetWidth(), f.GetHeight(); w != 0 && (a.Width != h || a.Height != w) {
+				a.Width, a.Height = w, h
+			}
 		}
 	}
 	m.Attachments = attachments
@@ -134,13 +139,15 @@ func (t *tx) replaceFiles(before, after []string, use fileUse) (refusal *Result)
 	return nil
 }
 
-// avatarTypes are the raster images that all browsers show.
-var avatarTypes = []string{"image/png", "image/jpeg", "image/gif", "image/webp", "image/avif"}
+// avatarTypes are the raster images that all browsers show, and whose headers
+// limit their pixels.
+var avatarTypes = []string{"image/png", "image/jpeg", "image/gif", "image/webp"}
 
 // isSmallImage reports whether a file may be an avatar or a thumbnail. Clients
 // load these files without asking their users.
 func isSmallImage(f *fsmpb.File) bool {
-	return f.GetSizeBytes() <= MaxAvatarBytes && slices.Contains(avatarTypes, f.GetMediaType())
+	return f.GetSizeBytes() <= MaxAvatarBytes && slices.Contains(avatarTypes, f.GetMediaType()) &&
+		uint64(f.GetWidth())*uint64(f.GetHeight()) <= MaxAvatarSide*MaxAvatarSide
 }
 
 // useFile gives an upload its place. The file of another account is refused

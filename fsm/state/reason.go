@@ -41,8 +41,9 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
 		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
 	fsmpb.Reason_REASON_BAD_AVATAR: fmt.Errorf(
-		"%w: an avatar or a thumbnail must be a PNG, JPEG, GIF, WebP or AVIF image of at most %d MiB; upload such an image",
-		chaterr.ErrInvalid, MaxAvatarBytes>>20),
+		"%w: an avatar or a thumbnail must be a PNG, JPEG, GIF or WebP image of at most %d MiB and %d by %[3]d "+
+			"pixels; scale it down or convert it, and upload it again",
+		chaterr.ErrInvalid, MaxAvatarBytes>>20, MaxAvatarSide),
 	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
 		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
 	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(

@@ -79,7 +79,7 @@ func TestExportZip(t *testing.T) {
 			a := mustGet(alice.Upload(ctx, strings.NewReader(content), client.UploadOptions{Name: name}))
 			return a, strings.TrimPrefix(a.URI, "chat-file:")
 		}
-		avatar, avatarID := upload("me.gif", "GIF89a......")
+		avatar, avatarID := upload("me.gif", "GIF89a\x01\x00\x01\x00\x00\x00\x00")
 		list, listID := upload("list.txt", "tea")
 		lost, lostID := upload("lost.txt", "milk")
 		mustGet(alice.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: &avatar.URI}))

@@ -28,7 +28,8 @@ import (
 	"example.com/chat/rpc/web"
 )
 
-var transferredPhoto = append([]byte("\xff\xd8\xff"), bytes.Repeat([]byte("pixel"), 30_000)...)
+var transferredPhoto = append([]byte("\xff\xd8\xff\xc0\x00\x0b\x08\x00\x01\x00\x01\x01\x01\x11\x00\xff\xda\x00\x08"),
+	bytes.Repeat([]byte("pixel"), 30_000)...)
 
 // fileCaller calls FileService on one node, without the retries of a client.
 type fileCaller struct {

@@ -3,13 +3,16 @@
 //
 // The type that a client claims can be a lie, such as image/png for a page with
 // a script. So a file gets a type that browsers show only if its first bytes
-// are those of a raster image, of audio or of video.
+// are those of a raster image, of audio or of video. An image must also have a
+// header with a size that a browser can afford.
 //
 // [net/http.DetectContentType] lacks what phones produce: HEIC, AVIF, QuickTime
-// and M4A. It also takes each text that begins with "BM" for an image.
+// and M4A.
 package mediatype
 
 import (
+	"bufio"
+	"io"
 	"mime"
 	"path"
 	"strings"
@@ -18,19 +21,19 @@ import (
 // Unknown is the type of a file about which nothing is known.
 const Unknown = "application/octet-stream"
 
-// HeadBytes is the number of bytes of a file that [Verify] examines.
-const HeadBytes = 12
+// headBytes is enough for each signature, and for the size of a PNG, GIF or
+// WebP image.
+const headBytes = 64
 
 // signatures has the first bytes of each format, where ? stands for any byte.
 // The first match counts. A container can hold audio or video, which its first
 // bytes do not tell, so it has a second type that the client may choose.
 var signatures = []struct{ head, mediaType, alternative string }{
 	{"\xff\xd8\xff", "image/jpeg", ""},
-	{"\x89PNG\r\n\x1a\n", "image/png", ""},
+	{"\x89PNG\r\n\x1a\n????IHDR", "image/png", ""},
 	{"GIF87a", "image/gif", ""},
 	{"GIF89a", "image/gif", ""},
-	{"RIFF????WEBP", "image/webp", ""},
-	{"BM????\x00\x00\x00\x00", "image/bmp", ""},
+	{"RIFF????WEBPVP8", "image/webp", ""},
 	{"\x00\x00??ftypavi", "image/avif", ""},
 	{"\x00\x00??ftyphei", "image/heic", ""},
 	{"\x00\x00??ftypmif1", "image/heif", ""},
@@ -61,9 +64,49 @@ func Claimed(stated, name string) string {
 	return Unknown
 }
 
-// Verify returns the type of a file. claimed is the result of [Claimed], and
-// head has the first [HeadBytes] of the file, or all of a shorter file.
-func Verify(claimed string, head []byte) string {
+// File is what the content of a file shows.
+type File struct {
+	Type string
+	// Width and Height are in pixels, and are 0 unless the file is an image.
+	// They ignore the orientation in EXIF data.
+	Width, Height uint32
+}
+
+// Verify examines a file, and reads only as much of it as necessary. claimed is
+// the result of [Claimed]. An image gets the type [Unknown] if it is too large,
+// or if its size is unreadable.
+func Verify(claimed string, content io.Reader) File {
+	r := bufio.NewReader(content)
+	head, _ := r.Peek(headBytes) // a file may be shorter
+	mediaType := matchSignature(claimed, head)
+	if !strings.HasPrefix(mediaType, "image/") {
+		return File{Type: mediaType}
+	}
+	width, height := readImageSize(mediaType, head, r)
+	if min(width, height) < 1 || max(width, height) > maxSide || width > maxPixels/height {
+		return File{Type: Unknown}
+	}
+	return File{mediaType, uint32(width), uint32(height)}
+}
+
+// Start runs [Verify] on a goroutine for the content that is written to w. So a
+// header may follow any amount of metadata, which needs no memory. Writes fail
+// when Verify has read enough. Call finish exactly once, after the last write.
+func Start(claimed string) (w io.Writer, finish func() File) {
+	reader, writer := io.Pipe()
+	result := make(chan File)
+	go func() {
+		f := Verify(claimed, reader)
+		_ = reader.Close() // never fails
+		result <- f
+	}()
+	return writer, func() File {
+		_ = writer.Close() // never fails
+		return <-result
+	}
+}
+
+func matchSignature(claimed string, head []byte) string {
 	for _, s := range signatures {
 		if !matches(head, s.head) {
 			continue

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const png, webm = "\x89PNG\r\n\x1a\n\x00\x00\x00\r", "\x1a\x45\xdf\xa3\x9f"
+var png, webm = pngHeader(1, 1), "\x1a\x45\xdf\xa3\x9f"
 
 func TestVerify(t *testing.T) {
 	for _, tt := range []struct{ stated, name, head, want string }{
@@ -24,10 +24,10 @@ func TestVerify(t *testing.T) {
 		{Unknown, "report.pdf", "%PDF-1.7", "application/pdf"},
 		{"audio/webm;codecs=opus", "", webm, "audio/webm"},
 		{"", "", webm, "video/webm"},
-		{"", "", "\x00\x00\x00\x18ftypheic", "image/heic"},
+		{"", "", "\x00\x00\x00\x18ftypheic", Unknown},
 		{"", "", "\x00\x00\x00\x20ftypisom", "video/mp4"},
 	} {
-		if got := Verify(Claimed(tt.stated, tt.name), []byte(tt.head)); got != tt.want {
+		if got := Verify(Claimed(tt.stated, tt.name), strings.NewReader(tt.head)).Type; got != tt.want {
 			t.Errorf("%q: got %q", tt, got)
 		}
 	}
@@ -38,7 +38,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add("image/svg+xml", "a.svg", "svg>")
 	f.Add("", "a.png", "!--ftypavif")
 	f.Fuzz(func(t *testing.T, stated, name, rest string) {
-		got := Verify(Claimed(stated, name), []byte("<"+rest))
+		got := Verify(Claimed(stated, name), strings.NewReader("<"+rest)).Type
 		if IsInline(got) || !strings.Contains(got, "/") || strings.ContainsAny(got, " ;\r\n") {
 			t.Errorf("got %q", got)
 		}

@@ -32,10 +32,12 @@ type UploadFileRequest struct {
 	// The exact size of the content.
 	SizeBytes uint64 `protobuf:"varint,2,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// The media type, such as "application/pdf". If it is empty, the cluster
-	// guesses it from the name. Raster images, audio and video always get the
-	// type that their first bytes show. Other content that claims to be an image,
-	// audio or video, including SVG, becomes "application/octet-stream". So a
-	// client can show each file whose type begins with image/, audio/ or video/.
+	// guesses it from the name. PNG, JPEG, GIF, WebP, AVIF, HEIF, audio and video
+	// get the type that their first bytes show. Other content that claims to be
+	// an image, audio or video, including SVG, becomes
+	// "application/octet-stream". The same holds for an image with more than 52
+	// megapixels or an unreadable header. So a client can show each file whose
+	// type begins with image/, audio/ or video/.
 	MediaType string `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
 	// The room for which the file is meant, or empty. With a room, the cluster
 	// and the host program can refuse the file before it is transferred.

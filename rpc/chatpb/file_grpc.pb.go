@@ -38,8 +38,8 @@ const (
 // Use: Only the uploader can use a file, and only once: in one message, or as
 // one avatar. A second use fails with INVALID, so upload the file again.
 // Retries and edits keep the files of their message. An avatar must be a PNG,
-// JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
-// or imports a message, the uploader must be its sender.
+// JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+// host program posts or imports a message, the uploader must be its sender.
 //
 // Access: A user may download a file if the user may read the message, has sent
 // it, or may see the avatar. Before its use, only the uploader may. The access
@@ -201,8 +201,8 @@ func (c *fileServiceClient) BatchGetFileURLs(ctx context.Context, in *BatchGetFi
 // Use: Only the uploader can use a file, and only once: in one message, or as
 // one avatar. A second use fails with INVALID, so upload the file again.
 // Retries and edits keep the files of their message. An avatar must be a PNG,
-// JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
-// or imports a message, the uploader must be its sender.
+// JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+// host program posts or imports a message, the uploader must be its sender.
 //
 // Access: A user may download a file if the user may read the message, has sent
 // it, or may see the avatar. Before its use, only the uploader may. The access

@@ -540,11 +540,14 @@ type Attachment struct {
 	// Custom data. At most 1,024 bytes.
 	Data string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
 	// A small image that stands for the file, or empty. It has the form and the
-	// limit of uri. A file of the cluster must be a PNG, JPEG, GIF, WebP or AVIF
-	// image of at most 5 MiB.
+	// limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
+	// image of at most 5 MiB and 2,048 by 2,048 pixels.
 	ThumbnailUri string `protobuf:"bytes,7,opt,name=thumbnail_uri,json=thumbnailUri,proto3" json:"thumbnail_uri,omitempty"`
 	// The size of an image or a video in pixels, so that clients can reserve its
-	// place before it has loaded. The sender sets them, and 0 means unknown.
+	// place before it has loaded. The sender sets them, and 0 means unknown. An
+	// image that the cluster stores gets the size in its header; the sender can
+	// only swap the sides, for a rotated photo. AVIF and HEIF can hold more
+	// pixels than their headers say, so load them only when the user asks.
 	Width uint32 `protobuf:"varint,8,opt,name=width,proto3" json:"width,omitempty"`
 	// See width.
 	Height        uint32 `protobuf:"varint,9,opt,name=height,proto3" json:"height,omitempty"`

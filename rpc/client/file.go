@@ -60,11 +60,13 @@ type Attachment struct {
 
 	// ThumbnailURI names a small image that stands for the file, such as a
 	// second upload. It may be empty, and has at most 2,048 bytes. A file of
-	// the cluster must be a PNG, JPEG, GIF, WebP or AVIF image of up to 5 MiB.
+	// the cluster must be a PNG, JPEG, GIF or WebP image of up to 5 MiB and
+	// 2,048 by 2,048 pixels.
 	ThumbnailURI string
 
 	// Width and Height are the size of an image or a video in pixels, so that
 	// clients can reserve its place before it has loaded. 0 means unknown.
+	// In a message, an image of the cluster has the size in its header.
 	Width, Height uint32
 }
 

@@ -28,7 +28,7 @@ import (
 // photo returns content of a size that begins like a PNG, and does not repeat
 // after a frame.
 func photo(size int) string {
-	const pattern = "\x89PNG\r\n\x1a\n and 15 more ..."
+	const pattern = "\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR\x00\x00\x00\x01\x00\x00\x00\x01 more"
 	return strings.Repeat(pattern, size/len(pattern)+1)[:size]
 }
 
@@ -181,9 +181,9 @@ func TestFiles_Headers(t *testing.T) {
 		alice := h.login("alice")
 		const script, unknown = "<script>alert(1)</script>", "application/octet-stream"
 		for _, tt := range []struct{ path, claimed, content, stored, served, disposition string }{
-			{"files/a.png", "", photo(20), "image/png", "image/png", `inline; filename="a.png"`},
-			{"files", "application/x-www-form-urlencoded", photo(20), "image/png", "image/png", "inline"},
-			{"files/a.html", "text/html", photo(20) + script, "image/png", "image/png", `inline; filename="a.html"`},
+			{"files/a.png", "", photo(30), "image/png", "image/png", `inline; filename="a.png"`},
+			{"files", "application/x-www-form-urlencoded", photo(30), "image/png", "image/png", "inline"},
+			{"files/a.html", "text/html", photo(30) + script, "image/png", "image/png", `inline; filename="a.html"`},
 			{"files/a.png", "image/png", script, unknown, unknown, `attachment; filename="a.png"`},
 			{"files/a.svg", "image/svg+xml", "<svg>" + script, unknown, unknown, `attachment; filename="a.svg"`},
 			{"files?name=../../etc/a.html", "text/html", script, "text/html", unknown, `attachment; filename="a.html"`},

@@ -228,8 +228,8 @@ tags:
       Use: Only the uploader can use a file, and only once: in one message, or as
       one avatar. A second use fails with INVALID, so upload the file again.
       Retries and edits keep the files of their message. An avatar must be a PNG,
-      JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
-      or imports a message, the uploader must be its sender.
+      JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+      host program posts or imports a message, the uploader must be its sender.
 
       Access: A user may download a file if the user may read the message, has sent
       it, or may see the avatar. Before its use, only the uploader may. The access
@@ -2222,14 +2222,17 @@ definitions:
         type: string
         description: |-
           A small image that stands for the file, or empty. It has the form and the
-          limit of uri. A file of the cluster must be a PNG, JPEG, GIF, WebP or AVIF
-          image of at most 5 MiB.
+          limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
+          image of at most 5 MiB and 2,048 by 2,048 pixels.
       width:
         type: integer
         format: int64
         description: |-
           The size of an image or a video in pixels, so that clients can reserve its
-          place before it has loaded. The sender sets them, and 0 means unknown.
+          place before it has loaded. The sender sets them, and 0 means unknown. An
+          image that the cluster stores gets the size in its header; the sender can
+          only swap the sides, for a rotated photo. AVIF and HEIF can hold more
+          pixels than their headers say, so load them only when the user asks.
       height:
         type: integer
         format: int64

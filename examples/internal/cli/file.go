@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"image"
-	_ "image/gif"  // for image.DecodeConfig
-	_ "image/jpeg" // for image.DecodeConfig
-	_ "image/png"  // for image.DecodeConfig
 	"io"
 	"io/fs"
 	"mime"
@@ -70,16 +66,10 @@ func (s *session) upload(ctx context.Context, path, roomID string) (client.Attac
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	name := filepath.Base(path)
-	file, err := s.client.Upload(ctx, f, client.UploadOptions{
+	return s.client.Upload(ctx, f, client.UploadOptions{
 		Name: name, MediaType: mime.TypeByExtension(filepath.Ext(name)), RoomID: roomID,
 		OnProgress: s.newProgress("uploading "+name, 0).update,
 	})
-	// Pages reserve the place of an image by its size. The size is optional,
-	// and ignores the orientation in the EXIF data of a photo.
-	if c, _, err := image.DecodeConfig(io.NewSectionReader(f, 0, int64(file.Size))); err == nil {
-		file.Width, file.Height = uint32(c.Width), uint32(c.Height)
-	}
-	return file, err
 }
 
 // downloadFiles saves the stored files of a message, or the file with a URI.

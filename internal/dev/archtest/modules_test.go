@@ -27,6 +27,7 @@ var clientModules = slices.Concat(grpcModules, []string{
 // modules for S3 and for browsers are not among them.
 var nodeModules = slices.Concat(clientModules, []string{
 	// These are our own choices.
+	"github.com/bep/imagemeta",            // sizes of images
 	"github.com/clipperhouse/uax29/v2",    // graphemes
 	"github.com/cockroachdb/pebble/v2",    // the state and the log
 	"github.com/hashicorp/memberlist",     // gossip

@@ -124,7 +124,7 @@ func TestFiles_Upload(t *testing.T) {
 		}
 		got = append(got, fmt.Sprint(a.MediaType, " ", a.Width*a.Height, " ", a.ThumbnailURI != ""))
 	}
-	const want = "image/jpeg 512 false, image/avif 512 false, image/png 512 false, image/webp 512 false, " +
+	const want = "image/jpeg 512 false, image/avif 512 true, image/png 512 false, image/webp 512 false, " +
 		"image/gif 512 true, video/mp4 512 true, image/png 720000 true"
 	if got := strings.Join(got, ", "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -192,8 +192,7 @@ func TestFiles_Photos(t *testing.T) {
 	for range 5 {
 		ben.send(room, strings.Repeat("line\n", 20))
 	}
-	broken := ben.upload("broken.png", "", []byte("\x89PNG\r\n\x1a\n and nothing else"))
-	broken.Width, broken.Height = 200, 100
+	broken := ben.upload("broken.png", "", noisePNG(t, 200, 100)[:30])
 	ben.attach(room, broken)
 	seq := ben.attach(room, photo("cat.png", 40, 30), photo("dog.png", 1500, 20), ben.upload("song.wav", "", silentWAV()))
 	ann.send(room, "nice") // The room now opens at its end.
@@ -237,6 +236,25 @@ func TestFiles_Photos(t *testing.T) {
 	tab.expect(sizes, before)
 	must(t, ben.Delete(t.Context(), room.ID, seq))
 	tab.expect(fmt.Sprintf(`fetch(%q).then((r) => r.status)`, url), "404")
+}
+
+// TestFiles_Pixels: images with too many pixels appear as files, whatever size
+// their sender claims.
+func TestFiles_Pixels(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	var files []client.Attachment
+	for _, side := range []uint32{16_000, 7000, 3000, 3001} {
+		content := noisePNG(t, 1, 1)
+		binary.BigEndian.PutUint32(content[16:], side)
+		binary.BigEndian.PutUint32(content[20:], side)
+		a := ben.upload(fmt.Sprint(side, ".png"), "", content)
+		a.Width, a.Height = 400, 300
+		files = append(files, a)
+	}
+	ben.attach(room, files...)
+	tab := ann.open(room.tag(), pageOptions{})
+	tab.waitFor(`$$("button.file").length === 3 && $$(".photo").length === 1 && !!$find(".photo", "3000.png")`)
 }
 
 // TestFiles_Hostile: no name, type, size or address runs a script, loads from

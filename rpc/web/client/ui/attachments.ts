@@ -15,6 +15,7 @@ const minSide = 64;
 
 /** A larger image without a thumbnail is not loaded unless the user asks. */
 const maxPreviewBytes = 10e6;
+const maxPreviewPixels = 4096 * 4096; // of all originals in a message
 
 /** Files are loaded only when their message comes near the screen. */
 let observer: IntersectionObserver | undefined;
@@ -103,12 +104,13 @@ class Attachments extends ChatElement {
 
   protected render() {
     this.#strings = locale.strings;
-    const photos = this.attachments.filter(isPhoto);
-    const others = this.attachments.filter((a) => !isPhoto(a));
-    return html`${this.#renderPhotos(photos)}${others.map((a) => keyed(a.uri, this.#renderOther(a)))}`;
+    const previews = findPreviews(this.attachments);
+    const others = this.attachments.filter((a) => !previews.has(a));
+    return html`${this.#renderPhotos(previews)}${others.map((a) => keyed(a.uri, this.#renderOther(a)))}`;
   }
 
-  #renderPhotos(photos: Attachment[]) {
+  #renderPhotos(previews: Map<Attachment, string>) {
+    const photos = [...previews.keys()];
     // Rows have three photos. The first ones have two if that avoids a gap.
     const paired = [0, 4, 2][photos.length % 3];
     const fallback = html`<span class="cover">${icon("image")}<span>${t("photoFailed")}</span></span>`;
@@ -117,7 +119,7 @@ class Attachments extends ChatElement {
       return html`<button type="button" class="tile photo" part="photo" @click=${() => this.#view(photos, i)}
         ${style({ "--width": `${width}px`, "--shape": width / height, "--span": i < paired ? 3 : 2 })}>
         <span class="spoken">${t("viewFile", { name: attachmentName(a) })}</span>
-        ${this.#renderImage(previewOf(a), fallback)}
+        ${this.#renderImage(previews.get(a)!, fallback)}
       </button>`;
     });
     return tiles.length > 1 ? html`<div class="photos">${tiles}</div>` : tiles;
@@ -190,13 +192,20 @@ class Attachments extends ChatElement {
 }
 define("chat-attachments", Attachments);
 
-const isPhoto = (a: Attachment) => isStoredFile(a.uri) && a.mediaType.startsWith("image/") && !!previewOf(a);
-
-/** previewOf returns the URI of the image that a message shows, or "". */
-function previewOf(a: Attachment): string {
-  const original = canShow(a) && a.sizeBytes <= maxPreviewBytes ? a.uri : "";
-  const mayMove = a.mediaType === "image/gif" && !matchMedia("(prefers-reduced-motion)").matches;
-  return (mayMove && original) || (isStoredFile(a.thumbnailUri) ? a.thumbnailUri : original);
+/** findPreviews returns the photos of a message, each with the URI to show. */
+function findPreviews(attachments: readonly Attachment[]) {
+  const previews = new Map<Attachment, string>();
+  let pixelsLeft = maxPreviewPixels;
+  for (const a of attachments) {
+    if (!isStoredFile(a.uri) || !a.mediaType.startsWith("image/")) continue;
+    const pixels = a.width * a.height;
+    const original = canShow(a) && a.sizeBytes <= maxPreviewBytes && pixels <= pixelsLeft ? a.uri : "";
+    const mayMove = a.mediaType === "image/gif" && !matchMedia("(prefers-reduced-motion)").matches;
+    const uri = (mayMove && original) || (isStoredFile(a.thumbnailUri) ? a.thumbnailUri : original);
+    if (uri === a.uri) pixelsLeft -= pixels;
+    if (uri) previews.set(a, uri);
+  }
+  return previews;
 }
 
 /** fit returns the size of a photo in a message, whatever its sender claims. */

@@ -22,8 +22,8 @@ export function renderFileName(a: Attachment) {
   return html`<span class="file-name" dir="ltr"><bdi class="ellipsis">${stem}</bdi><span>${extension}</span></span>`;
 }
 
-/** canShow reports whether all browsers can show a file as an image. */
-export const canShow = (a: Attachment) => /^image\/(png|jpeg|gif|webp|avif|bmp)$/.test(a.mediaType);
+/** canShow is true if all browsers show a file, and its header cannot lie. */
+export const canShow = (a: Attachment) => /^image\/(png|jpeg|gif|webp)$/.test(a.mediaType);
 
 /** saveFile lets the browser save a stored file, or says why it cannot. */
 export function saveFile(from: Node, a: Attachment) {

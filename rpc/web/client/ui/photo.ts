@@ -7,6 +7,7 @@ import { session } from "./session.ts";
 
 /** A smaller image is its own thumbnail. */
 const maxSmallBytes = 100_000;
+const maxSmallPixels = 1e6;
 
 /**
  * uploadFile is like Files.upload, but a photo or a video loses its metadata
@@ -16,7 +17,8 @@ export async function uploadFile(file: File, o: Omit<UploadOptions, "name">): Pr
   const { files } = session.client;
   const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileDamaged"))));
   const a = await files.upload(content, { ...o, name: file.name });
-  const isLarge = content.size > maxSmallBytes || /^image\/(hei|gif)/.test(a.mediaType);
+  const isLarge =
+    content.size > maxSmallBytes || a.width * a.height > maxSmallPixels || /^image\/(hei|avif|gif)/.test(a.mediaType);
   try {
     const extras = () => optional(loadExtras());
     let drawn;

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-VPEGEUHQ.js";
-export * from "./ui/index-AKJTPH6P.js";
+import "./ui/chunk-XBFZDWP2.js";
+export * from "./ui/index-ZKACZU5C.js";

@@ -40,10 +40,12 @@ export type UploadFileRequest = Message<"chat.v1.UploadFileRequest"> & {
 
   /**
    * The media type, such as "application/pdf". If it is empty, the cluster
-   * guesses it from the name. Raster images, audio and video always get the
-   * type that their first bytes show. Other content that claims to be an image,
-   * audio or video, including SVG, becomes "application/octet-stream". So a
-   * client can show each file whose type begins with image/, audio/ or video/.
+   * guesses it from the name. PNG, JPEG, GIF, WebP, AVIF, HEIF, audio and video
+   * get the type that their first bytes show. Other content that claims to be
+   * an image, audio or video, including SVG, becomes
+   * "application/octet-stream". The same holds for an image with more than 52
+   * megapixels or an unreadable header. So a client can show each file whose
+   * type begins with image/, audio/ or video/.
    *
    * @generated from field: string media_type = 3;
    */
@@ -231,8 +233,8 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  * Use: Only the uploader can use a file, and only once: in one message, or as
  * one avatar. A second use fails with INVALID, so upload the file again.
  * Retries and edits keep the files of their message. An avatar must be a PNG,
- * JPEG, GIF, WebP or AVIF image of at most 5 MiB. When the host program posts
- * or imports a message, the uploader must be its sender.
+ * JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+ * host program posts or imports a message, the uploader must be its sender.
  *
  * Access: A user may download a file if the user may read the message, has sent
  * it, or may see the avatar. Before its use, only the uploader may. The access

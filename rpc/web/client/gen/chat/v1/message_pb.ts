@@ -294,8 +294,8 @@ export type Attachment = Message$1<"chat.v1.Attachment"> & {
 
   /**
    * A small image that stands for the file, or empty. It has the form and the
-   * limit of uri. A file of the cluster must be a PNG, JPEG, GIF, WebP or AVIF
-   * image of at most 5 MiB.
+   * limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
+   * image of at most 5 MiB and 2,048 by 2,048 pixels.
    *
    * @generated from field: string thumbnail_uri = 7;
    */
@@ -303,7 +303,10 @@ export type Attachment = Message$1<"chat.v1.Attachment"> & {
 
   /**
    * The size of an image or a video in pixels, so that clients can reserve its
-   * place before it has loaded. The sender sets them, and 0 means unknown.
+   * place before it has loaded. The sender sets them, and 0 means unknown. An
+   * image that the cluster stores gets the size in its header; the sender can
+   * only swap the sides, for a rotated photo. AVIF and HEIF can hold more
+   * pixels than their headers say, so load them only when the user asks.
    *
    * @generated from field: uint32 width = 8;
    */
