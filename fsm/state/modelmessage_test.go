@@ -86,7 +86,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	}
 	msg, role := &room.messages[seq-1], room.role(account)
 	if _, ok := payload.(*DeleteMessages); ok {
-		if msg.sender != account && msg.requester != account && role < RoleModerator {
+		if msg.sender != account && (msg.requester != account || msg.typ != "") && role < RoleModerator {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {

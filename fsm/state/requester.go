@@ -31,6 +31,13 @@ func belongsTo(m *fsmpb.Message, account uint64) bool {
 	return m.GetSender() == account || m.GetRequester() == account
 }
 
+// mayDelete reports whether an account without further rights may delete a
+// message. A card, such as an order, is a record of the application, so its
+// requester must not remove it for the other members.
+func mayDelete(m *fsmpb.Message, account uint64) bool {
+	return m.Sender == account || m.Requester == account && m.Type == ""
+}
+
 // setRequester sets the requester of a new message. Unless the command decides
 // that, the reply of a bot is on behalf of the user to whom it replies.
 func (t *tx) setRequester(a *access, msg *fsmpb.Message) {

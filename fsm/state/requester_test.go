@@ -52,6 +52,29 @@ func TestRequester_Charges(t *testing.T) {
 	expect("the expiry", -messageBytes-1)
 }
 
+// A requester deletes neither cards nor messages in the rooms of others.
+func TestRequester_CannotDelete(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	staff := r.mustApply(r.alice, &CreateRoom{Name: "staff"}).Room
+	for _, tt := range []struct {
+		sender      Actor
+		room        uint64
+		messageType string
+		want        error
+	}{
+		{bot, r.room, "order", chaterr.ErrNotAllowed},
+		{r.alice, staff, "", chaterr.ErrNoSuchMessage},
+	} {
+		send := r.newCommand(tt.sender, nil, &SendMessage{Target: ToRoom(tt.room), Text: "x", Type: tt.messageType})
+		send.Exempt, send.Requester = true, &r.eve.Account
+		sent := r.applyEntry(send)[0]
+		if err := Err(sent); err != nil {
+			t.Fatal(err)
+		}
+		r.checkRefused(r.eve, nil, &DeleteMessages{Room: tt.room, Seqs: []uint64{sent.Seq}, ByHost: true}, tt.want)
+	}
+}
+
 func TestRequester_Files(t *testing.T) {
 	r, bot := newHelpDesk(t)
 	r.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{FileQuotaBytes: new(int64(15))}})

@@ -3170,7 +3170,8 @@ definitions:
           The user whom a bot or the application answers with this message. The
           message counts towards the quota of that user, who can delete it, and is
           erased with that user. The field is only set in a reply to that user, and
-          in that user's direct room with the sender.
+          in that user's direct room with the sender. The user cannot delete a
+          message with a type.
     description: Message is a message in a room.
   MessageFilter:
     type: string

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-XBFZDWP2.js";
-export * from "./ui/index-ZKACZU5C.js";
+import "./ui/chunk-D5AD73AT.js";
+export * from "./ui/index-L3HBDAOX.js";
