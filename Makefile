@@ -34,7 +34,7 @@ test:
 
 # These two suites depend on the timing of a browser and of other programs, so a test that fails gets one retry, and the
 # summary names it. No other target retries: a data race or a bad schedule often shows only once.
-RETRY_ONCE = $(GOTESTSUM) --rerun-fails=1 --rerun-fails-run-root-test --packages=./... -- -count=1 -timeout=10m
+RETRY_ONCE = $(GOTESTSUM) --rerun-fails=1 --rerun-fails-run-root-test --packages=./... -- -count=1 -timeout=20m
 test-browser: $(GOTESTSUM)
 	cd internal/dev/browsertest && $(RETRY_ONCE)
 
@@ -59,8 +59,11 @@ systems:
 # goroutines, and long-race runs all. With more than one processor, the race detector of Go 1.26 crashes when two timers of
 # a synctest bubble fire at the same time (golang/go#78156).
 RACE = $(GO) test -race -cpu 1 -timeout 30m
+# These tests of the replica move megabytes or start hundreds of nodes, so only long-race runs them.
+SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover)$$
 race:
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replica ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit \
+	$(RACE) -skip '$(SLOW_WITH_RACE)' ./internal/replica
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit \
 		./internal/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
