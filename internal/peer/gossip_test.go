@@ -334,6 +334,8 @@ func TestGossip_OnlyAuthenticated(t *testing.T) {
 			if _, err := c.Write(gossip); err != nil || !arrives() {
 				t.Fatalf("%s of an authenticated node does not arrive: %v", purpose, err)
 			}
+			_ = c.Close() // never fails; keepalives would extend the recording
+			time.Sleep(closeTimeout + time.Second)
 			synctest.Wait()
 			helloWith := func(secret []byte) []byte {
 				o := testOptions("a", n.Dialer("a"))

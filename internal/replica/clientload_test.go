@@ -112,13 +112,13 @@ func startLoad(s *simulation, senders int) *clientLoad {
 func newLoad(s *simulation, name string, id byte) *clientLoad {
 	l := &clientLoad{sim: s, acknowledgedSeqs: map[string]uint64{}}
 	r := rand.New(rand.NewPCG(s.seed, uint64(id)))
-	bugs := s.bugs
+	acknowledgeUnknown := s.bugs.acknowledgeUnknown // nodes read the other fields
 	s.bugs.acknowledgeUnknown = false
 	a := l.propose(r, newOperationID(r), &state.RegisterAccount{Name: name, PasswordHash: "h"})
 	session := l.propose(r, nil, &state.CreateSession{Account: a.Account, TokenHash: bytes.Repeat([]byte{id}, 32), PasswordVersion: 1})
 	l.actor = state.Actor{Account: a.Account, Session: session.Session}
 	l.room = l.propose(r, newOperationID(r), &state.CreateRoom{Name: "room of " + name}).Room
-	s.bugs = bugs
+	s.bugs.acknowledgeUnknown = acknowledgeUnknown
 	return l
 }
 
