@@ -11,22 +11,22 @@ plugins:
   - local: .bin/protoc-gen-go-vtproto
     out: .
     types:
-      - chat.fsm.v1.Entry
-      - chat.fsm.v1.Account
-      - chat.fsm.v1.Usage
-      - chat.fsm.v1.Room
-      - chat.fsm.v1.ActiveRooms
-      - chat.fsm.v1.Rules
-      - chat.fsm.v1.Member
-      - chat.fsm.v1.NotificationSettings
-      - chat.fsm.v1.Message
-      - chat.fsm.v1.Attachment
-      - chat.fsm.v1.Reaction
-      - chat.fsm.v1.Operation
-      - chat.fsm.v1.Imported
-      - chat.fsm.v1.SinkEvents
-      - chat.fsm.v1.SinkEvent
-      - chat.fsm.v1.Effect
+      - raftchat.fsm.v1.Entry
+      - raftchat.fsm.v1.Account
+      - raftchat.fsm.v1.Usage
+      - raftchat.fsm.v1.Room
+      - raftchat.fsm.v1.ActiveRooms
+      - raftchat.fsm.v1.Rules
+      - raftchat.fsm.v1.Member
+      - raftchat.fsm.v1.NotificationSettings
+      - raftchat.fsm.v1.Message
+      - raftchat.fsm.v1.Attachment
+      - raftchat.fsm.v1.Reaction
+      - raftchat.fsm.v1.Operation
+      - raftchat.fsm.v1.Imported
+      - raftchat.fsm.v1.SinkEvents
+      - raftchat.fsm.v1.SinkEvent
+      - raftchat.fsm.v1.Effect
     opt:
       - module=example.com/chat
       - features=size+marshal+unmarshal+pool
@@ -37,12 +37,12 @@ plugins:
     out: rpc/web
     strategy: all
     types:
-      - chat.v1.AccountService
-      - chat.v1.RoomService
-      - chat.v1.MessageService
-      - chat.v1.ClusterService
-      - chat.v1.EventService.SendSignal
-      - chat.v1.FileService.BatchGetFileURLs
+      - raftchat.v1.AccountService
+      - raftchat.v1.RoomService
+      - raftchat.v1.MessageService
+      - raftchat.v1.ClusterService
+      - raftchat.v1.EventService.SendSignal
+      - raftchat.v1.FileService.BatchGetFileURLs
     opt:
       - generate_unbound_methods=true
       - allow_merge=true

@@ -1,17 +1,17 @@
 # The parts of rpc/web/openapi.yaml that the schema does not contain.
 openapiOptions:
   file:
-    - file: chat/v1/account.proto
+    - file: raftchat/v1/account.proto
       option:
         info:
           title: chat
           version: v1
           description: |-
-            These are the methods of chat.v1 that return one response. The live events of a user are at GET /events beside this
+            These are the methods of raftchat.v1 that return one response. The live events of a user are at GET /events beside this
             file, as text/event-stream.
 
                 curl -H 'Content-Type: application/json' -H "Authorization: Bearer $TOKEN" \
-                  -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/chat.v1.MessageService/Send
+                  -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/raftchat.v1.MessageService/Send
 
             Users: Login returns the token for the header Authorization of other calls. If the host program authenticates the
             users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
@@ -51,9 +51,9 @@ openapiOptions:
               jsonSchema:
                 type: [OBJECT]
   method: # these methods need no token
-    - method: chat.v1.AccountService.Register
+    - method: raftchat.v1.AccountService.Register
       option: {security: [{}]}
-    - method: chat.v1.AccountService.Login
+    - method: raftchat.v1.AccountService.Login
       option: {security: [{}]}
-    - method: chat.v1.ClusterService.GetStatus
+    - method: raftchat.v1.ClusterService.GetStatus
       option: {security: [{}]}

@@ -13,7 +13,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// accountService implements chat.v1.AccountService.
+// accountService implements raftchat.v1.AccountService.
 type accountService struct {
 	chatpb.UnsafeAccountServiceServer
 	*Service

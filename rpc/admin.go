@@ -15,7 +15,7 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-// adminService implements chat.admin.v1.AdminService.
+// adminService implements raftchat.admin.v1.AdminService.
 type adminService struct {
 	adminpb.UnsafeAdminServiceServer
 	*Service

@@ -14,7 +14,7 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-// adminCaller is the caller of a method of chat.admin.v1.
+// adminCaller is the caller of a method of raftchat.admin.v1.
 type adminCaller struct {
 	name, address string    // for the audit log
 	started       time.Time // of the call; a restore to this time undoes the call
@@ -31,8 +31,8 @@ func adminCallerFromContext(ctx context.Context) adminCaller {
 	return ctx.Value(adminCallerKey{}).(adminCaller)
 }
 
-// RegisterAdmin registers chat.admin.v1.AdminService on r. The service accepts
-// only users whose accounts have the rights of an operator.
+// RegisterAdmin registers raftchat.admin.v1.AdminService on r. The service
+// accepts only users whose accounts have the rights of an operator.
 func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 	adminpb.RegisterAdminServiceServer(s.ForOperators(r), adminService{Service: s})
 }
@@ -43,10 +43,10 @@ func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 	return wrappingRegistrar{r, s, s.authorizeOperator}
 }
 
-// RegisterTrustedAdmin registers AdminService and HostService of chat.admin.v1
-// on r, without a check of the callers. Use it only for a server that
-// authenticates its callers itself. identify returns the name and the address
-// of a caller for the audit log.
+// RegisterTrustedAdmin registers AdminService and HostService of
+// raftchat.admin.v1 on r, without a check of the callers. Use it only for a
+// server that authenticates its callers itself. identify returns the name and
+// the address of a caller for the audit log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
 	authorize := func(ctx context.Context, _ string) (context.Context, error) {
 		name, address := identify(ctx)

@@ -8,7 +8,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// clusterService implements chat.v1.ClusterService.
+// clusterService implements raftchat.v1.ClusterService.
 type clusterService struct {
 	chatpb.UnsafeClusterServiceServer
 	*Service

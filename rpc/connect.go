@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	connectMethod = "/chat.v1.EventService/Connect"
+	connectMethod = "/raftchat.v1.EventService/Connect"
 
 	// maxConnectStreams is the number of Connect streams that a session may
 	// have.
@@ -94,7 +94,7 @@ type sendCall struct {
 }
 
 // Connect receives messages from the caller, and returns an outcome for each
-// message. EventService in chat.v1 documents the protocol.
+// message. EventService in raftchat.v1 documents the protocol.
 func (s eventService) Connect(stream grpc.BidiStreamingServer[chatpb.ConnectRequest, chatpb.ConnectResponse]) error {
 	caller := callerFromContext(stream.Context())
 	if err := s.openStream(s.connectStreams, caller, maxConnectStreams); err != nil {

@@ -89,7 +89,7 @@ func unsetFields(m protoreflect.Message) (fields []string) {
 			fields = append(fields, string(f.FullName()))
 		case f.IsList() && f.Message() != nil:
 			fields = append(fields, unsetFields(m.Get(f).List().Get(0).Message())...)
-		case f.Message() != nil && f.Message().ParentFile().Package() == "chat.v1":
+		case f.Message() != nil && f.Message().ParentFile().Package() == "raftchat.v1":
 			fields = append(fields, unsetFields(m.Get(f).Message())...)
 		}
 	}
@@ -134,7 +134,7 @@ func checkConversion[T any](t *testing.T, full T, convert func(T) proto.Message,
 func TestConversions_Complete(t *testing.T) {
 	checkConversion(t, newFilled[state.Account](t), func(a state.Account) proto.Message { return toOwnAccount(a) },
 		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled", "HostBot", "HostSession"},
-		"chat.v1.Account.name_is_id") // see markID
+		"raftchat.v1.Account.name_is_id") // see markID
 	checkConversion(t, newFilled[state.Message](t), func(m state.Message) proto.Message { return toMessage(m) },
 		[]string{"Position"})
 	room := newFilled[state.Room](t)
@@ -156,12 +156,12 @@ func TestConversions_Complete(t *testing.T) {
 		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
-		unset := []string{"chat.v1.Event.room", "chat.v1.Event.user"}
+		unset := []string{"raftchat.v1.Event.room", "raftchat.v1.Event.user"}
 		if kind == state.MemberChanged {
-			unset = append([]string{"chat.v1.Member.read_seq"}, unset...)
+			unset = append([]string{"raftchat.v1.Member.read_seq"}, unset...)
 		}
 		if kind == state.AccountChanged {
-			unset = append([]string{"chat.v1.Account.name_is_id"}, unset...)
+			unset = append([]string{"raftchat.v1.Account.name_is_id"}, unset...)
 		}
 		checkConversion(t, e, func(e state.Event) proto.Message { return toEvent(&e, "cursor") }, private, unset...)
 	}

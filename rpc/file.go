@@ -33,7 +33,7 @@ type Bucket interface {
 	Open(ctx context.Context, key string) (io.ReadSeekCloser, error)
 }
 
-// fileService implements chat.v1.FileService. Its methods are in upload.go,
+// fileService implements raftchat.v1.FileService. Its methods are in upload.go,
 // download.go and fileurl.go, and transfer.go has the limits of its streams.
 type fileService struct {
 	chatpb.UnsafeFileServiceServer

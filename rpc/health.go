@@ -18,7 +18,7 @@ import (
 )
 
 // These are the service names that a health check can ask for. The names of the
-// services of chat.v1 work too, and have the same status as chatHealth.
+// services of raftchat.v1 work too, and have the same status as chatHealth.
 const (
 	chatHealth   = "chat"        // SERVING while the node can serve clients
 	leaderHealth = "chat.leader" // SERVING while the node leads
@@ -56,8 +56,8 @@ func newHealthReports() *healthReports {
 
 // Health returns a grpc.health.v1 server that reports the status of this node:
 //   - The service "" is SERVING until [Service.Drain].
-//   - "chat" and the services of chat.v1 are SERVING while the node can serve
-//     clients.
+//   - "chat" and the services of raftchat.v1 are SERVING while the node can
+//     serve clients.
 //   - "chat.leader" is SERVING while the node can serve clients and leads.
 //
 // After Drain, each Watch ends with UNAVAILABLE, so that

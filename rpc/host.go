@@ -17,8 +17,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// hostService implements chat.admin.v1.HostService. Only RegisterTrustedAdmin
-// registers it, so no account can call it, not even that of an operator.
+// hostService implements raftchat.admin.v1.HostService. Only
+// RegisterTrustedAdmin registers it, so no account can call it, not even that
+// of an operator.
 type hostService struct {
 	adminpb.UnsafeHostServiceServer
 	*Service

@@ -34,8 +34,8 @@ type LocalServer struct {
 }
 
 // NewLocalServer starts a server for clients within the process. The server has
-// the services of chat.v1, and an AdminService that trusts all callers. Call
-// [LocalServer.Close] to end its goroutines.
+// the services of raftchat.v1, and an AdminService that trusts all callers.
+// Call [LocalServer.Close] to end its goroutines.
 func (s *Service) NewLocalServer() *LocalServer {
 	l := &LocalServer{
 		grpcServer: grpc.NewServer(grpc.StreamInterceptor(refuseTracedConnect)),
@@ -80,7 +80,7 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	}
 }
 
-// Invoke calls a unary method of chat.admin.v1 as the host program.
+// Invoke calls a unary method of raftchat.admin.v1 as the host program.
 //
 // If ctx has already ended, Invoke makes no call and returns the cause of ctx.
 // Other errors wrap a sentinel of package chaterr. If the call fails without a

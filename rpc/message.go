@@ -12,7 +12,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// messageService implements chat.v1.MessageService.
+// messageService implements raftchat.v1.MessageService.
 type messageService struct {
 	chatpb.UnsafeMessageServiceServer
 	*Service

@@ -167,7 +167,7 @@ func TestErrors_WithoutReason(t *testing.T) {
 		messages, ctx := chatpb.NewMessageServiceClient(h.conn), alice.withToken(t.Context())
 		_, err := messages.Send(ctx, newSendRequest(room, strings.Repeat("x", 5<<20)))
 		wantStatus(t, "5 MiB", err, codes.ResourceExhausted, "")
-		err = h.conn.Invoke(ctx, "/chat.v1.MessageService/New", &chatpb.SendRequest{}, &chatpb.SendResponse{})
+		err = h.conn.Invoke(ctx, "/raftchat.v1.MessageService/New", &chatpb.SendRequest{}, &chatpb.SendResponse{})
 		wantStatus(t, "an unknown method", err, codes.Unimplemented, "")
 	})
 }

@@ -224,7 +224,7 @@ func TestRoles(t *testing.T) {
 		}
 	}
 	for name := range schemaMethods(t) {
-		service, method, _ := strings.Cut(strings.TrimPrefix(name, "/chat.v1."), "/")
+		service, method, _ := strings.Cut(strings.TrimPrefix(name, "/raftchat.v1."), "/")
 		if (service == "RoomService" || service == "MessageService") && !covered[method] {
 			t.Errorf("roomCalls has no %s", method)
 		}

@@ -16,7 +16,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// roomService implements chat.v1.RoomService.
+// roomService implements raftchat.v1.RoomService.
 type roomService struct {
 	chatpb.UnsafeRoomServiceServer
 	*Service

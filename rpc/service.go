@@ -1,7 +1,7 @@
-// Package rpc implements the handlers of the gRPC services: chat.v1, which
-// clients call, and AdminService of chat.admin.v1. Host programs do not need
-// this package, because package chat sets it up for them. Its API can change in
-// any version.
+// Package rpc implements the handlers of the gRPC services: raftchat.v1, which
+// clients call, and AdminService of raftchat.admin.v1. Host programs do not
+// need this package, because package chat sets it up for them. Its API can
+// change in any version.
 //
 // # The path of a call
 //
@@ -55,7 +55,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// These are the keys of the request metadata. AccountService in chat.v1
+// These are the keys of the request metadata. AccountService in raftchat.v1
 // documents their values.
 const (
 	authorizationKey = "authorization"
@@ -64,7 +64,7 @@ const (
 )
 
 // serversKey is the key of the trailer metadata with the addresses of the
-// servers. EventService in chat.v1 documents it.
+// servers. EventService in raftchat.v1 documents it.
 const serversKey = "chat-servers"
 
 const (
@@ -174,8 +174,8 @@ type Options struct {
 	CountError func(reason string)
 }
 
-// Service implements the services of chat.v1, and AdminService of
-// chat.admin.v1. Create it with [New], add it to a gRPC server with
+// Service implements the services of raftchat.v1, and AdminService of
+// raftchat.admin.v1. Create it with [New], add it to a gRPC server with
 // [Service.Register], and stop it with [Service.Drain]. A Service is safe for
 // concurrent use.
 type Service struct {
@@ -299,9 +299,9 @@ func New(o Options) *Service {
 	return s
 }
 
-// Register registers the services of chat.v1 on a server of the host program.
-// Each method authenticates its callers itself, so the host program needs no
-// interceptor for that.
+// Register registers the services of raftchat.v1 on a server of the host
+// program. Each method authenticates its callers itself, so the host program
+// needs no interceptor for that.
 //
 // The host's own interceptors run before the authentication. A stream
 // interceptor must not modify the event frames that it sees, because other

@@ -33,11 +33,11 @@ type recordingRegistrar map[string]*grpc.ServiceDesc
 
 func (r recordingRegistrar) RegisterService(d *grpc.ServiceDesc, _ any) { r[d.ServiceName] = d }
 
-// schemaMethods returns all methods of chat.v1 by their full name.
+// schemaMethods returns all methods of raftchat.v1 by their full name.
 func schemaMethods(t *testing.T) map[string]protoreflect.MethodDescriptor {
 	t.Helper()
 	methods := map[string]protoreflect.MethodDescriptor{}
-	protoregistry.GlobalFiles.RangeFilesByPackage("chat.v1", func(f protoreflect.FileDescriptor) bool {
+	protoregistry.GlobalFiles.RangeFilesByPackage("raftchat.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			s := f.Services().Get(i)
 			for j := range s.Methods().Len() {
@@ -65,13 +65,13 @@ func TestMethodAccess_Reads(t *testing.T) {
 		}
 	}
 	for name := range methodAccess {
-		if methods[name] == nil && !strings.HasPrefix(name, "/chat.admin.v1.ClusterService/") {
+		if methods[name] == nil && !strings.HasPrefix(name, "/raftchat.admin.v1.ClusterService/") {
 			t.Errorf("%s is in methodAccess and not in the schema", name)
 		}
 	}
 }
 
-// TestRegister_AllMethods: Register registers all methods of chat.v1.
+// TestRegister_AllMethods: Register registers all methods of raftchat.v1.
 func TestRegister_AllMethods(t *testing.T) {
 	want := schemaMethods(t)
 	registered := recordingRegistrar{}
@@ -115,7 +115,7 @@ func TestMethods_Refused(t *testing.T) {
 		if h.Applied() != before {
 			t.Error("a refused call proposed a command")
 		}
-		if _, err := h.authenticateCall(t.Context(), "/chat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
+		if _, err := h.authenticateCall(t.Context(), "/raftchat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
 			t.Errorf("a method that is not in methodAccess: got %v", err)
 		}
 	})

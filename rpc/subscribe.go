@@ -69,7 +69,7 @@ const (
 	sessionCheckInterval = time.Minute
 )
 
-// eventService implements chat.v1.EventService.
+// eventService implements raftchat.v1.EventService.
 type eventService struct {
 	chatpb.UnsafeEventServiceServer
 	*Service
@@ -78,7 +78,7 @@ type eventService struct {
 var _ chatpb.EventServiceServer = eventService{}
 
 // Subscribe streams the events and signals of the caller. EventService in
-// chat.v1 documents the protocol.
+// raftchat.v1 documents the protocol.
 //
 // A node has many streams that wait, and Go shrinks the stack of a goroutine
 // only if less than a quarter of the stack is in use. Therefore Subscribe and

@@ -70,7 +70,7 @@ func TestSite(t *testing.T) {
 	lines := bufio.NewScanner(events.Body)
 	lines.Scan() // the stream has started
 	expectStatus(call("/orders", "https://other.example", url.Values{"item": {"a bomb"}}), http.StatusForbidden)
-	expectStatus(call("/chat/chat.v1.RoomService/ListRooms", "https://other.example", url.Values{}), http.StatusForbidden)
+	expectStatus(call("/chat/raftchat.v1.RoomService/ListRooms", "https://other.example", url.Values{}), http.StatusForbidden)
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book. It is paid"}}), http.StatusBadRequest)
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusOK)
 	if text := must(io.ReadAll(call("/orders/1", server.URL, nil).Body)); !strings.Contains(string(text), `key="order:1"`) {

@@ -62,7 +62,7 @@ func (t *adminTest) must(_ any, err error) {
 	}
 }
 
-// TestAdmin runs a command for each method of chat.admin.v1.
+// TestAdmin runs a command for each method of raftchat.admin.v1.
 func TestAdmin(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()

@@ -154,7 +154,7 @@ func TestDemoPage(t *testing.T) {
 	}
 	call := func(s page.Session, method, body string) (code int, text string) {
 		t.Helper()
-		code, text, header := request(t, "POST", s.Endpoints[0]+"/chat.v1."+method, body, "Content-Type: application/json", "Origin: "+url, "Authorization: Bearer "+s.Token)
+		code, text, header := request(t, "POST", s.Endpoints[0]+"/raftchat.v1."+method, body, "Content-Type: application/json", "Origin: "+url, "Authorization: Bearer "+s.Token)
 		if got := header.Get("Access-Control-Allow-Origin"); got != url {
 			t.Errorf("%s: the node allows %q, want %q", method, got, url)
 		}
@@ -233,10 +233,10 @@ func TestRunNode_Web(t *testing.T) {
 		_ = conn.Close()
 	}
 	const account, asJSON = `{"name":"alice","password":"correct horse"}`, "Content-Type: application/json"
-	if code, text, _ := request(t, "POST", url+"/chat/chat.v1.AccountService/Register", account, asJSON, "Origin: https://evil.example"); code != http.StatusForbidden {
+	if code, text, _ := request(t, "POST", url+"/chat/raftchat.v1.AccountService/Register", account, asJSON, "Origin: https://evil.example"); code != http.StatusForbidden {
 		t.Errorf("a foreign page: status %d, %s", code, text)
 	}
-	if code, text, _ := request(t, "POST", url+"/chat/chat.v1.AccountService/Register", account, asJSON, "Origin: https://app.example"); code != http.StatusOK {
+	if code, text, _ := request(t, "POST", url+"/chat/raftchat.v1.AccountService/Register", account, asJSON, "Origin: https://app.example"); code != http.StatusOK {
 		t.Fatalf("the page in --origins: status %d, %s", code, text)
 	}
 	checkReflection(t, "localhost:"+port)
@@ -301,7 +301,7 @@ func checkReflection(t *testing.T, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, service := range []string{"chat.v1.MessageService", "grpc.health.v1.Health"} {
+	for _, service := range []string{"raftchat.v1.MessageService", "grpc.health.v1.Health"} {
 		request := &reflectionpb.ServerReflectionRequest{MessageRequest: &reflectionpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service}}
 		if err := stream.Send(request); err != nil {
 			t.Fatal(err)

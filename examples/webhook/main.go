@@ -6,8 +6,8 @@
 //
 // Copy sender.go into your host program. receiver.go shows the other side;
 // libraries for Standard Webhooks do the same in other languages. The body of a
-// request is one chat.v1.Event as JSON. Events that are private to one user,
-// such as read markers, are not sent.
+// request is one raftchat.v1.Event as JSON. Events that are private to one
+// user, such as read markers, are not sent.
 //
 // A receiver responds with one of these statuses:
 //

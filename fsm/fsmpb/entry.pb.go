@@ -6,7 +6,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/fsm/v1/entry.proto
+// source: raftchat/fsm/v1/entry.proto
 
 package fsmpb
 
@@ -281,11 +281,11 @@ func (x Kind) String() string {
 }
 
 func (Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[0].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[0].Descriptor()
 }
 
 func (Kind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[0]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[0]
 }
 
 func (x Kind) Number() protoreflect.EnumNumber {
@@ -294,7 +294,7 @@ func (x Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Kind.Descriptor instead.
 func (Kind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
 }
 
 // ImportOutcome says what ImportMessages has done with a message.
@@ -358,11 +358,11 @@ func (x ImportOutcome) String() string {
 }
 
 func (ImportOutcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[1].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[1].Descriptor()
 }
 
 func (ImportOutcome) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[1]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[1]
 }
 
 func (x ImportOutcome) Number() protoreflect.EnumNumber {
@@ -371,7 +371,7 @@ func (x ImportOutcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ImportOutcome.Descriptor instead.
 func (ImportOutcome) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
 }
 
 // NotificationLevel selects the messages that notify an account.
@@ -412,11 +412,11 @@ func (x NotificationLevel) String() string {
 }
 
 func (NotificationLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
 }
 
 func (NotificationLevel) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[2]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[2]
 }
 
 func (x NotificationLevel) Number() protoreflect.EnumNumber {
@@ -425,7 +425,7 @@ func (x NotificationLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotificationLevel.Descriptor instead.
 func (NotificationLevel) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
 }
 
 // RoomKind is the kind of a room.
@@ -473,11 +473,11 @@ func (x RoomKind) String() string {
 }
 
 func (RoomKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
 }
 
 func (RoomKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[3]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[3]
 }
 
 func (x RoomKind) Number() protoreflect.EnumNumber {
@@ -486,7 +486,7 @@ func (x RoomKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomKind.Descriptor instead.
 func (RoomKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 // Role is the role of an account in a room. Each role includes the permissions
@@ -545,11 +545,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[4]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[4]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -558,7 +558,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 // AccountKind is the kind of an account.
@@ -599,11 +599,11 @@ func (x AccountKind) String() string {
 }
 
 func (AccountKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
 }
 
 func (AccountKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[5]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[5]
 }
 
 func (x AccountKind) Number() protoreflect.EnumNumber {
@@ -612,7 +612,7 @@ func (x AccountKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AccountKind.Descriptor instead.
 func (AccountKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 // Reason is the reason why a command was refused. A refused command changes
@@ -753,11 +753,11 @@ func (x Reason) String() string {
 }
 
 func (Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_entry_proto_enumTypes[6].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[6].Descriptor()
 }
 
 func (Reason) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_entry_proto_enumTypes[6]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[6]
 }
 
 func (x Reason) Number() protoreflect.EnumNumber {
@@ -766,7 +766,7 @@ func (x Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Reason.Descriptor instead.
 func (Reason) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 // Entry is the data of one raft log entry.
@@ -785,7 +785,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[0]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +797,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[0]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +810,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Entry) GetFormat() uint32 {
@@ -838,7 +838,7 @@ func (x *Entry) GetCommands() []*Command {
 // the entry are still carried out.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  Kind                   `protobuf:"varint,1,opt,name=kind,proto3,enum=chat.fsm.v1.Kind" json:"kind,omitempty"`
+	Kind  Kind                   `protobuf:"varint,1,opt,name=kind,proto3,enum=raftchat.fsm.v1.Kind" json:"kind,omitempty"`
 	// ULID of 16 bytes, by which the state recognizes retries. Commands of the
 	// cluster itself have none.
 	OperationId []byte `protobuf:"bytes,2,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -872,7 +872,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[1]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -884,7 +884,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[1]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -897,7 +897,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Command) GetKind() Kind {
@@ -1002,7 +1002,7 @@ type ImportMessages struct {
 
 func (x *ImportMessages) Reset() {
 	*x = ImportMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1014,7 @@ func (x *ImportMessages) String() string {
 func (*ImportMessages) ProtoMessage() {}
 
 func (x *ImportMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1027,7 @@ func (x *ImportMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages.ProtoReflect.Descriptor instead.
 func (*ImportMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ImportMessages) GetRoom() uint64 {
@@ -1124,7 +1124,7 @@ type FormCluster struct {
 
 func (x *FormCluster) Reset() {
 	*x = FormCluster{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1136,7 @@ func (x *FormCluster) String() string {
 func (*FormCluster) ProtoMessage() {}
 
 func (x *FormCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1149,7 @@ func (x *FormCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormCluster.ProtoReflect.Descriptor instead.
 func (*FormCluster) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FormCluster) GetClusterId() string {
@@ -1186,7 +1186,7 @@ type RegisterAccount struct {
 
 func (x *RegisterAccount) Reset() {
 	*x = RegisterAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1198,7 @@ func (x *RegisterAccount) String() string {
 func (*RegisterAccount) ProtoMessage() {}
 
 func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1211,7 @@ func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterAccount.ProtoReflect.Descriptor instead.
 func (*RegisterAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RegisterAccount) GetName() string {
@@ -1281,7 +1281,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1293,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1306,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangePassword) GetPasswordHash() string {
@@ -1351,7 +1351,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1363,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1376,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DeleteAccount) GetPasswordVersion() uint64 {
@@ -1412,7 +1412,7 @@ type UpdateAccount struct {
 
 func (x *UpdateAccount) Reset() {
 	*x = UpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1424,7 @@ func (x *UpdateAccount) String() string {
 func (*UpdateAccount) ProtoMessage() {}
 
 func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1437,7 @@ func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccount.ProtoReflect.Descriptor instead.
 func (*UpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UpdateAccount) GetDisplayName() string {
@@ -1503,7 +1503,7 @@ type SetHostProfile struct {
 
 func (x *SetHostProfile) Reset() {
 	*x = SetHostProfile{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1515,7 +1515,7 @@ func (x *SetHostProfile) String() string {
 func (*SetHostProfile) ProtoMessage() {}
 
 func (x *SetHostProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1528,7 +1528,7 @@ func (x *SetHostProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHostProfile.ProtoReflect.Descriptor instead.
 func (*SetHostProfile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SetHostProfile) GetAccount() uint64 {
@@ -1564,7 +1564,7 @@ type BlockAccount struct {
 
 func (x *BlockAccount) Reset() {
 	*x = BlockAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1576,7 @@ func (x *BlockAccount) String() string {
 func (*BlockAccount) ProtoMessage() {}
 
 func (x *BlockAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1589,7 @@ func (x *BlockAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccount.ProtoReflect.Descriptor instead.
 func (*BlockAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BlockAccount) GetName() string {
@@ -1624,7 +1624,7 @@ type CreateSession struct {
 
 func (x *CreateSession) Reset() {
 	*x = CreateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1636,7 @@ func (x *CreateSession) String() string {
 func (*CreateSession) ProtoMessage() {}
 
 func (x *CreateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1649,7 @@ func (x *CreateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSession.ProtoReflect.Descriptor instead.
 func (*CreateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateSession) GetAccount() uint64 {
@@ -1699,7 +1699,7 @@ type RevokeSession struct {
 
 func (x *RevokeSession) Reset() {
 	*x = RevokeSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1711,7 @@ func (x *RevokeSession) String() string {
 func (*RevokeSession) ProtoMessage() {}
 
 func (x *RevokeSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1724,7 @@ func (x *RevokeSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSession.ProtoReflect.Descriptor instead.
 func (*RevokeSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokeSession) GetAll() bool {
@@ -1753,7 +1753,7 @@ type UpdateSession struct {
 
 func (x *UpdateSession) Reset() {
 	*x = UpdateSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1765,7 @@ func (x *UpdateSession) String() string {
 func (*UpdateSession) ProtoMessage() {}
 
 func (x *UpdateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1778,7 @@ func (x *UpdateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSession.ProtoReflect.Descriptor instead.
 func (*UpdateSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UpdateSession) GetLabel() string {
@@ -1808,7 +1808,7 @@ type RemovePushToken struct {
 
 func (x *RemovePushToken) Reset() {
 	*x = RemovePushToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1820,7 @@ func (x *RemovePushToken) String() string {
 func (*RemovePushToken) ProtoMessage() {}
 
 func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1833,7 @@ func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePushToken.ProtoReflect.Descriptor instead.
 func (*RemovePushToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemovePushToken) GetName() string {
@@ -1862,7 +1862,7 @@ type OpenDirectRoom struct {
 
 func (x *OpenDirectRoom) Reset() {
 	*x = OpenDirectRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1874,7 +1874,7 @@ func (x *OpenDirectRoom) String() string {
 func (*OpenDirectRoom) ProtoMessage() {}
 
 func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1887,7 +1887,7 @@ func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoom.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *OpenDirectRoom) GetName() string {
@@ -1903,7 +1903,7 @@ type CreateRoom struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Public if unspecified.
-	Kind        RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.fsm.v1.RoomKind" json:"kind,omitempty"`
+	Kind        RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=raftchat.fsm.v1.RoomKind" json:"kind,omitempty"`
 	Rules       *Rules   `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
 	DisplayName string   `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	Topic       string   `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -1917,7 +1917,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +1929,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +1942,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreateRoom) GetName() string {
@@ -2012,7 +2012,7 @@ type JoinRoom struct {
 
 func (x *JoinRoom) Reset() {
 	*x = JoinRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2024,7 @@ func (x *JoinRoom) String() string {
 func (*JoinRoom) ProtoMessage() {}
 
 func (x *JoinRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2037,7 @@ func (x *JoinRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoom.ProtoReflect.Descriptor instead.
 func (*JoinRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JoinRoom) GetRoom() uint64 {
@@ -2058,7 +2058,7 @@ type LeaveRoom struct {
 
 func (x *LeaveRoom) Reset() {
 	*x = LeaveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2070,7 +2070,7 @@ func (x *LeaveRoom) String() string {
 func (*LeaveRoom) ProtoMessage() {}
 
 func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2083,7 +2083,7 @@ func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoom.ProtoReflect.Descriptor instead.
 func (*LeaveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LeaveRoom) GetRoom() uint64 {
@@ -2104,7 +2104,7 @@ type ArchiveRoom struct {
 
 func (x *ArchiveRoom) Reset() {
 	*x = ArchiveRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2116,7 @@ func (x *ArchiveRoom) String() string {
 func (*ArchiveRoom) ProtoMessage() {}
 
 func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2129,7 @@ func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoom.ProtoReflect.Descriptor instead.
 func (*ArchiveRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ArchiveRoom) GetRoom() uint64 {
@@ -2165,7 +2165,7 @@ type UpdateRoom struct {
 
 func (x *UpdateRoom) Reset() {
 	*x = UpdateRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2177,7 @@ func (x *UpdateRoom) String() string {
 func (*UpdateRoom) ProtoMessage() {}
 
 func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2190,7 @@ func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoom.ProtoReflect.Descriptor instead.
 func (*UpdateRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UpdateRoom) GetRoom() uint64 {
@@ -2256,7 +2256,7 @@ type SetRole struct {
 	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	// Canonical name of the account.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Role Role   `protobuf:"varint,3,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	Role Role   `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.fsm.v1.Role" json:"role,omitempty"`
 	// Whether the command ends a ban, and does nothing else. It needs ROLE_NONE.
 	EndBan        bool `protobuf:"varint,4,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2265,7 +2265,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +2277,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +2290,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetRole) GetRoom() uint64 {
@@ -2333,7 +2333,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2345,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2358,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -2378,7 +2378,7 @@ func (x *UpdateNotificationSettings) GetSettings() *NotificationSettings {
 // NotificationSettings determine which messages of a room notify an account.
 type NotificationSettings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Level         NotificationLevel      `protobuf:"varint,1,opt,name=level,proto3,enum=chat.fsm.v1.NotificationLevel" json:"level,omitempty"`
+	Level         NotificationLevel      `protobuf:"varint,1,opt,name=level,proto3,enum=raftchat.fsm.v1.NotificationLevel" json:"level,omitempty"`
 	MuteEndTimeMs int64                  `protobuf:"varint,2,opt,name=mute_end_time_ms,json=muteEndTimeMs,proto3" json:"mute_end_time_ms,omitempty"`
 	MarkedUnread  bool                   `protobuf:"varint,3,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
 	Favorite      bool                   `protobuf:"varint,4,opt,name=favorite,proto3" json:"favorite,omitempty"`
@@ -2388,7 +2388,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2400,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2413,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -2454,7 +2454,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2466,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2479,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -2502,7 +2502,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2514,7 +2514,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2527,7 +2527,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -2555,7 +2555,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2567,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2580,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2603,7 +2603,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2615,7 +2615,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2628,7 +2628,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -2663,7 +2663,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2675,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2688,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -2714,7 +2714,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2726,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2739,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -2773,7 +2773,7 @@ type CleanReactions struct {
 
 func (x *CleanReactions) Reset() {
 	*x = CleanReactions{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2785,7 +2785,7 @@ func (x *CleanReactions) String() string {
 func (*CleanReactions) ProtoMessage() {}
 
 func (x *CleanReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2798,7 +2798,7 @@ func (x *CleanReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
 func (*CleanReactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CleanReactions) GetRoom() uint64 {
@@ -2846,7 +2846,7 @@ type ExpireOperations struct {
 
 func (x *ExpireOperations) Reset() {
 	*x = ExpireOperations{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +2858,7 @@ func (x *ExpireOperations) String() string {
 func (*ExpireOperations) ProtoMessage() {}
 
 func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +2871,7 @@ func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
 func (*ExpireOperations) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 // Rules contains the lowest role that each action in a room needs. An
@@ -2879,17 +2879,17 @@ func (*ExpireOperations) Descriptor() ([]byte, []int) {
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Default: ROLE_MEMBER.
-	Send Role `protobuf:"varint,1,opt,name=send,proto3,enum=chat.fsm.v1.Role" json:"send,omitempty"`
+	Send Role `protobuf:"varint,1,opt,name=send,proto3,enum=raftchat.fsm.v1.Role" json:"send,omitempty"`
 	// Default: ROLE_MEMBER.
-	Invite Role `protobuf:"varint,2,opt,name=invite,proto3,enum=chat.fsm.v1.Role" json:"invite,omitempty"`
+	Invite Role `protobuf:"varint,2,opt,name=invite,proto3,enum=raftchat.fsm.v1.Role" json:"invite,omitempty"`
 	// Changes of the room, except its rules. Default: ROLE_MODERATOR.
-	Update Role `protobuf:"varint,3,opt,name=update,proto3,enum=chat.fsm.v1.Role" json:"update,omitempty"`
+	Update Role `protobuf:"varint,3,opt,name=update,proto3,enum=raftchat.fsm.v1.Role" json:"update,omitempty"`
 	// Default: ROLE_READER.
-	React Role `protobuf:"varint,4,opt,name=react,proto3,enum=chat.fsm.v1.Role" json:"react,omitempty"`
+	React Role `protobuf:"varint,4,opt,name=react,proto3,enum=raftchat.fsm.v1.Role" json:"react,omitempty"`
 	// Default: ROLE_MODERATOR.
-	MentionEveryone Role `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=chat.fsm.v1.Role" json:"mention_everyone,omitempty"`
+	MentionEveryone Role `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=raftchat.fsm.v1.Role" json:"mention_everyone,omitempty"`
 	// Default: ROLE_MODERATOR.
-	Pin Role `protobuf:"varint,6,opt,name=pin,proto3,enum=chat.fsm.v1.Role" json:"pin,omitempty"`
+	Pin Role `protobuf:"varint,6,opt,name=pin,proto3,enum=raftchat.fsm.v1.Role" json:"pin,omitempty"`
 	// Minimum time between two messages of an account below ROLE_MODERATOR.
 	SlowModeMs int64 `protobuf:"varint,7,opt,name=slow_mode_ms,json=slowModeMs,proto3" json:"slow_mode_ms,omitempty"`
 	// Whether members cannot read the messages from before they joined.
@@ -2899,7 +2899,7 @@ type Rules struct {
 	// also the upper limit, unless the Settings allow a longer one.
 	RetentionMs *int64 `protobuf:"varint,9,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	// Messages in the threads of the room. Default: the same as send.
-	ThreadReply Role `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.fsm.v1.Role" json:"thread_reply,omitempty"`
+	ThreadReply Role `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=raftchat.fsm.v1.Role" json:"thread_reply,omitempty"`
 	// Whether guests can join without an invitation.
 	GuestsAllowed bool `protobuf:"varint,11,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2908,7 +2908,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +2920,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +2933,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Rules) GetSend() Role {
@@ -3048,7 +3048,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3060,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3073,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -3235,7 +3235,7 @@ type AppendMessage struct {
 
 func (x *AppendMessage) Reset() {
 	*x = AppendMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3247,7 +3247,7 @@ func (x *AppendMessage) String() string {
 func (*AppendMessage) ProtoMessage() {}
 
 func (x *AppendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3260,7 +3260,7 @@ func (x *AppendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
 func (*AppendMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AppendMessage) GetRoom() uint64 {
@@ -3323,7 +3323,7 @@ type StopMessage struct {
 
 func (x *StopMessage) Reset() {
 	*x = StopMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3335,7 @@ func (x *StopMessage) String() string {
 func (*StopMessage) ProtoMessage() {}
 
 func (x *StopMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3348,7 @@ func (x *StopMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopMessage.ProtoReflect.Descriptor instead.
 func (*StopMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StopMessage) GetRoom() uint64 {
@@ -3377,7 +3377,7 @@ type InterruptMessages struct {
 
 func (x *InterruptMessages) Reset() {
 	*x = InterruptMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3389,7 +3389,7 @@ func (x *InterruptMessages) String() string {
 func (*InterruptMessages) ProtoMessage() {}
 
 func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3402,7 +3402,7 @@ func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages.ProtoReflect.Descriptor instead.
 func (*InterruptMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *InterruptMessages) GetMessages() []*InterruptMessages_Message {
@@ -3433,7 +3433,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3445,7 +3445,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3458,7 +3458,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Attachment) GetUri() string {
@@ -3541,7 +3541,7 @@ type ReserveFile struct {
 
 func (x *ReserveFile) Reset() {
 	*x = ReserveFile{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3553,7 @@ func (x *ReserveFile) String() string {
 func (*ReserveFile) ProtoMessage() {}
 
 func (x *ReserveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3566,7 @@ func (x *ReserveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveFile.ProtoReflect.Descriptor instead.
 func (*ReserveFile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReserveFile) GetId() string {
@@ -3614,7 +3614,7 @@ type ConfirmFile struct {
 
 func (x *ConfirmFile) Reset() {
 	*x = ConfirmFile{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +3626,7 @@ func (x *ConfirmFile) String() string {
 func (*ConfirmFile) ProtoMessage() {}
 
 func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +3639,7 @@ func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmFile.ProtoReflect.Descriptor instead.
 func (*ConfirmFile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ConfirmFile) GetId() string {
@@ -3689,7 +3689,7 @@ type AbandonFiles struct {
 
 func (x *AbandonFiles) Reset() {
 	*x = AbandonFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3701,7 +3701,7 @@ func (x *AbandonFiles) String() string {
 func (*AbandonFiles) ProtoMessage() {}
 
 func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3714,7 +3714,7 @@ func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonFiles.ProtoReflect.Descriptor instead.
 func (*AbandonFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AbandonFiles) GetIds() []string {
@@ -3735,7 +3735,7 @@ type QueueOrphanFiles struct {
 
 func (x *QueueOrphanFiles) Reset() {
 	*x = QueueOrphanFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3747,7 @@ func (x *QueueOrphanFiles) String() string {
 func (*QueueOrphanFiles) ProtoMessage() {}
 
 func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3760,7 @@ func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueOrphanFiles.ProtoReflect.Descriptor instead.
 func (*QueueOrphanFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *QueueOrphanFiles) GetIds() []string {
@@ -3781,7 +3781,7 @@ type ForgetFiles struct {
 
 func (x *ForgetFiles) Reset() {
 	*x = ForgetFiles{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3793,7 @@ func (x *ForgetFiles) String() string {
 func (*ForgetFiles) ProtoMessage() {}
 
 func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3806,7 @@ func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetFiles.ProtoReflect.Descriptor instead.
 func (*ForgetFiles) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ForgetFiles) GetIds() []string {
@@ -3835,7 +3835,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3847,7 +3847,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3860,7 +3860,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -3933,7 +3933,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3945,7 +3945,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3958,7 +3958,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -3998,7 +3998,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4010,7 +4010,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4023,7 +4023,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -4073,7 +4073,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4085,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4098,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -4135,7 +4135,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4147,7 +4147,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4160,7 +4160,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -4196,7 +4196,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4208,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4221,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -4255,7 +4255,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4267,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4280,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -4303,7 +4303,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4315,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4328,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -4358,7 +4358,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4370,7 +4370,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4383,7 +4383,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -4423,7 +4423,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4435,7 +4435,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4448,7 +4448,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -4488,7 +4488,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4500,7 +4500,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4513,7 +4513,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 // RecordRefusal ends an operation that the host program has refused. An earlier
@@ -4528,7 +4528,7 @@ type RecordRefusal struct {
 
 func (x *RecordRefusal) Reset() {
 	*x = RecordRefusal{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4540,7 +4540,7 @@ func (x *RecordRefusal) String() string {
 func (*RecordRefusal) ProtoMessage() {}
 
 func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4553,7 +4553,7 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
 func (*RecordRefusal) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -4568,7 +4568,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4580,7 +4580,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4593,7 +4593,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -4622,7 +4622,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4634,7 +4634,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4647,7 +4647,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -4675,7 +4675,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4687,7 +4687,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4700,7 +4700,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -4719,7 +4719,7 @@ type MarkState struct {
 
 func (x *MarkState) Reset() {
 	*x = MarkState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +4731,7 @@ func (x *MarkState) String() string {
 func (*MarkState) ProtoMessage() {}
 
 func (x *MarkState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +4744,7 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
 func (*MarkState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 // VerifyState contains the hash that most voters recorded at the last mark. A
@@ -4760,7 +4760,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4772,7 +4772,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4785,7 +4785,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -4817,7 +4817,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4829,7 +4829,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4842,7 +4842,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -4870,7 +4870,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4882,7 +4882,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4895,7 +4895,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -4918,7 +4918,7 @@ type ReplaceBucketMark struct {
 
 func (x *ReplaceBucketMark) Reset() {
 	*x = ReplaceBucketMark{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4930,7 +4930,7 @@ func (x *ReplaceBucketMark) String() string {
 func (*ReplaceBucketMark) ProtoMessage() {}
 
 func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4943,7 +4943,7 @@ func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBucketMark.ProtoReflect.Descriptor instead.
 func (*ReplaceBucketMark) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReplaceBucketMark) GetOldName() string {
@@ -4977,7 +4977,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4989,7 +4989,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5002,7 +5002,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -5051,7 +5051,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5063,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5076,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -5090,7 +5090,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5102,7 +5102,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5115,7 +5115,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -5136,7 +5136,7 @@ type ExpireInvitations struct {
 
 func (x *ExpireInvitations) Reset() {
 	*x = ExpireInvitations{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5148,7 +5148,7 @@ func (x *ExpireInvitations) String() string {
 func (*ExpireInvitations) ProtoMessage() {}
 
 func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5161,7 +5161,7 @@ func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireInvitations.ProtoReflect.Descriptor instead.
 func (*ExpireInvitations) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExpireInvitations) GetBeforeMs() int64 {
@@ -5183,7 +5183,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5195,7 +5195,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5208,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -5225,7 +5225,7 @@ type AdminUpdateAccount struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether the account is created first. Its name must be free.
 	Create       bool        `protobuf:"varint,2,opt,name=create,proto3" json:"create,omitempty"`
-	Kind         AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	Kind         AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
 	PasswordHash string      `protobuf:"bytes,4,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	Operator     *bool       `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
 	Disabled     *bool       `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`
@@ -5245,7 +5245,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5257,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5270,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5362,7 +5362,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5374,7 +5374,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5387,7 +5387,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5422,7 +5422,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5434,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5447,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5476,7 +5476,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5488,7 +5488,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5501,7 +5501,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5516,7 +5516,7 @@ type AdminSetRole struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Role          Role                   `protobuf:"varint,3,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	Role          Role                   `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.fsm.v1.Role" json:"role,omitempty"`
 	EndBan        bool                   `protobuf:"varint,4,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5524,7 +5524,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5536,7 +5536,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5549,7 +5549,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5590,7 +5590,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5602,7 +5602,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5615,7 +5615,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5638,7 +5638,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5650,7 +5650,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5663,7 +5663,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5698,7 +5698,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5710,7 +5710,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5723,7 +5723,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -5750,7 +5750,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5762,7 +5762,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5775,7 +5775,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5804,7 +5804,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5816,7 +5816,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5829,7 +5829,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5886,7 +5886,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +5898,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +5911,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5941,7 +5941,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +5953,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +5966,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5993,7 +5993,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6005,7 +6005,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6018,7 +6018,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6038,7 +6038,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6050,7 +6050,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6063,7 +6063,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6099,7 +6099,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6111,7 +6111,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6124,7 +6124,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6203,7 +6203,7 @@ func (x *Settings) GetGuestFileQuotaBytes() int64 {
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Reason of a refusal. It is unspecified if the command succeeded.
-	Reason Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=chat.fsm.v1.Reason" json:"reason,omitempty"`
+	Reason Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=raftchat.fsm.v1.Reason" json:"reason,omitempty"`
 	// Index and time of the log entry.
 	Index  uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	TimeMs int64  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
@@ -6227,14 +6227,14 @@ type Result struct {
 	FreedSpace bool `protobuf:"varint,11,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
 	OverQuota  bool `protobuf:"varint,12,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
 	// One outcome for each message of ImportMessages.
-	ImportOutcomes []ImportOutcome `protobuf:"varint,13,rep,packed,name=import_outcomes,json=importOutcomes,proto3,enum=chat.fsm.v1.ImportOutcome" json:"import_outcomes,omitempty"`
+	ImportOutcomes []ImportOutcome `protobuf:"varint,13,rep,packed,name=import_outcomes,json=importOutcomes,proto3,enum=raftchat.fsm.v1.ImportOutcome" json:"import_outcomes,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6246,7 +6246,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6259,7 +6259,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6368,7 +6368,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6380,7 +6380,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6393,7 +6393,7 @@ func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_User.ProtoReflect.Descriptor instead.
 func (*ImportMessages_User) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
 }
 
 func (x *ImportMessages_User) GetName() string {
@@ -6451,7 +6451,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6463,7 +6463,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6476,7 +6476,7 @@ func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Message.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
 }
 
 func (x *ImportMessages_Message) GetKey() uint64 {
@@ -6588,7 +6588,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6600,7 +6600,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6613,7 +6613,7 @@ func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Reaction.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
 }
 
 func (x *ImportMessages_Reaction) GetKey() string {
@@ -6642,7 +6642,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6654,7 +6654,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6667,7 +6667,7 @@ func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages_Message.ProtoReflect.Descriptor instead.
 func (*InterruptMessages_Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_entry_proto_rawDescGZIP(), []int{35, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35, 0}
 }
 
 func (x *InterruptMessages_Message) GetRoom() uint64 {
@@ -6691,17 +6691,17 @@ func (x *InterruptMessages_Message) GetTextBytes() uint32 {
 	return 0
 }
 
-var File_chat_fsm_v1_entry_proto protoreflect.FileDescriptor
+var File_raftchat_fsm_v1_entry_proto protoreflect.FileDescriptor
 
-const file_chat_fsm_v1_entry_proto_rawDesc = "" +
+const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x17chat/fsm/v1/entry.proto\x12\vchat.fsm.v1\"j\n" +
+	"\x1braftchat/fsm/v1/entry.proto\x12\x0fraftchat.fsm.v1\"n\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
-	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x120\n" +
-	"\bcommands\x18\x03 \x03(\v2\x14.chat.fsm.v1.CommandR\bcommands\"\xb3\x02\n" +
-	"\aCommand\x12%\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.KindR\x04kind\x12!\n" +
+	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x124\n" +
+	"\bcommands\x18\x03 \x03(\v2\x18.raftchat.fsm.v1.CommandR\bcommands\"\xb7\x02\n" +
+	"\aCommand\x12)\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x15.raftchat.fsm.v1.KindR\x04kind\x12!\n" +
 	"\foperation_id\x18\x02 \x01(\fR\voperationId\x12\x18\n" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x04 \x01(\x04R\asession\x12\x18\n" +
@@ -6713,7 +6713,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\x86\b\n" +
+	"_requester\"\x96\b\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -6722,17 +6722,17 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fdisplay_name\x18\x05 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x06 \x01(\tR\x05topic\x12\x16\n" +
 	"\x06direct\x18\a \x03(\rR\x06direct\x12\x18\n" +
-	"\amembers\x18\b \x03(\rR\amembers\x12?\n" +
-	"\bmessages\x18\t \x03(\v2#.chat.fsm.v1.ImportMessages.MessageR\bmessages\x126\n" +
+	"\amembers\x18\b \x03(\rR\amembers\x12C\n" +
+	"\bmessages\x18\t \x03(\v2'.raftchat.fsm.v1.ImportMessages.MessageR\bmessages\x12:\n" +
 	"\x05users\x18\n" +
-	" \x03(\v2 .chat.fsm.v1.ImportMessages.UserR\x05users\x12\x16\n" +
+	" \x03(\v2$.raftchat.fsm.v1.ImportMessages.UserR\x05users\x12\x16\n" +
 	"\x06public\x18\v \x01(\bR\x06public\x12\x1b\n" +
 	"\tsource_id\x18\f \x01(\tR\bsourceId\x1a{\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12 \n" +
-	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x1a\xca\x03\n" +
+	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x1a\xd2\x03\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
@@ -6740,13 +6740,13 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eupdate_time_ms\x18\x04 \x01(\x03R\fupdateTimeMs\x12\x19\n" +
 	"\breply_to\x18\x05 \x01(\x06R\areplyTo\x12\x1f\n" +
 	"\vthread_root\x18\x06 \x01(\x06R\n" +
-	"threadRoot\x12B\n" +
-	"\treactions\x18\a \x03(\v2$.chat.fsm.v1.ImportMessages.ReactionR\treactions\x12\x12\n" +
+	"threadRoot\x12F\n" +
+	"\treactions\x18\a \x03(\v2(.raftchat.fsm.v1.ImportMessages.ReactionR\treactions\x12\x12\n" +
 	"\x04text\x18\b \x01(\tR\x04text\x12\x1a\n" +
 	"\bmentions\x18\t \x03(\tR\bmentions\x12+\n" +
 	"\x11mentions_everyone\x18\n" +
-	" \x01(\bR\x10mentionsEveryone\x129\n" +
-	"\vattachments\x18\v \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	" \x01(\bR\x10mentionsEveryone\x12=\n" +
+	"\vattachments\x18\v \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\f \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18\r \x01(\tR\x04type\x12\x16\n" +
 	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x1a2\n" +
@@ -6818,12 +6818,12 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"push_token\x18\x02 \x01(\tR\tpushToken\"$\n" +
 	"\x0eOpenDirectRoom\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xfd\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x85\x02\n" +
 	"\n" +
 	"CreateRoom\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
-	"\x04kind\x18\x02 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12(\n" +
-	"\x05rules\x18\x03 \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12!\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12-\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12,\n" +
+	"\x05rules\x18\x03 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12!\n" +
 	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x1d\n" +
 	"\n" +
@@ -6836,7 +6836,7 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\";\n" +
 	"\vArchiveRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
-	"\arestore\x18\x02 \x01(\bR\arestore\"\xbb\x02\n" +
+	"\arestore\x18\x02 \x01(\bR\arestore\"\xbf\x02\n" +
 	"\n" +
 	"UpdateRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x17\n" +
@@ -6845,24 +6845,24 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05topic\x18\x04 \x01(\tH\x02R\x05topic\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"avatar_uri\x18\x05 \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x17\n" +
-	"\x04data\x18\x06 \x01(\tH\x04R\x04data\x88\x01\x01\x12(\n" +
-	"\x05rules\x18\a \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x1a\n" +
+	"\x04data\x18\x06 \x01(\tH\x04R\x04data\x88\x01\x01\x12,\n" +
+	"\x05rules\x18\a \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1a\n" +
 	"\bskeleton\x18\b \x01(\tR\bskeletonB\a\n" +
 	"\x05_nameB\x0f\n" +
 	"\r_display_nameB\b\n" +
 	"\x06_topicB\r\n" +
 	"\v_avatar_uriB\a\n" +
-	"\x05_data\"q\n" +
+	"\x05_data\"u\n" +
 	"\aSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\x12\x17\n" +
-	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"o\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12\x17\n" +
+	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"s\n" +
 	"\x1aUpdateNotificationSettings\x12\x12\n" +
-	"\x04room\x18\x01 \x01(\x04R\x04room\x12=\n" +
-	"\bsettings\x18\x02 \x01(\v2!.chat.fsm.v1.NotificationSettingsR\bsettings\"\xb6\x01\n" +
-	"\x14NotificationSettings\x124\n" +
-	"\x05level\x18\x01 \x01(\x0e2\x1e.chat.fsm.v1.NotificationLevelR\x05level\x12'\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12A\n" +
+	"\bsettings\x18\x02 \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\"\xba\x01\n" +
+	"\x14NotificationSettings\x128\n" +
+	"\x05level\x18\x01 \x01(\x0e2\".raftchat.fsm.v1.NotificationLevelR\x05level\x12'\n" +
 	"\x10mute_end_time_ms\x18\x02 \x01(\x03R\rmuteEndTimeMs\x12#\n" +
 	"\rmarked_unread\x18\x03 \x01(\bR\fmarkedUnread\x12\x1a\n" +
 	"\bfavorite\x18\x04 \x01(\bR\bfavorite\" \n" +
@@ -6891,22 +6891,22 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"generation\x12\x1a\n" +
 	"\baccounts\x18\x04 \x03(\x04R\baccounts\x12\x12\n" +
 	"\x04last\x18\x05 \x01(\bR\x04last\"\x12\n" +
-	"\x10ExpireOperations\"\xeb\x03\n" +
-	"\x05Rules\x12%\n" +
-	"\x04send\x18\x01 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04send\x12)\n" +
-	"\x06invite\x18\x02 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x06invite\x12)\n" +
-	"\x06update\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x06update\x12'\n" +
-	"\x05react\x18\x04 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x05react\x12<\n" +
-	"\x10mention_everyone\x18\x05 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x0fmentionEveryone\x12#\n" +
-	"\x03pin\x18\x06 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x03pin\x12 \n" +
+	"\x10ExpireOperations\"\x87\x04\n" +
+	"\x05Rules\x12)\n" +
+	"\x04send\x18\x01 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04send\x12-\n" +
+	"\x06invite\x18\x02 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x06invite\x12-\n" +
+	"\x06update\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x06update\x12+\n" +
+	"\x05react\x18\x04 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x05react\x12@\n" +
+	"\x10mention_everyone\x18\x05 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x0fmentionEveryone\x12'\n" +
+	"\x03pin\x18\x06 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x03pin\x12 \n" +
 	"\fslow_mode_ms\x18\a \x01(\x03R\n" +
 	"slowModeMs\x12!\n" +
 	"\fhide_history\x18\b \x01(\bR\vhideHistory\x12&\n" +
-	"\fretention_ms\x18\t \x01(\x03H\x00R\vretentionMs\x88\x01\x01\x124\n" +
+	"\fretention_ms\x18\t \x01(\x03H\x00R\vretentionMs\x88\x01\x01\x128\n" +
 	"\fthread_reply\x18\n" +
-	" \x01(\x0e2\x11.chat.fsm.v1.RoleR\vthreadReply\x12%\n" +
+	" \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\vthreadReply\x12%\n" +
 	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowedB\x0f\n" +
-	"\r_retention_ms\"\xa6\x03\n" +
+	"\r_retention_ms\"\xaa\x03\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x04room\x18\x01 \x01(\x04H\x00R\x04room\x12\x14\n" +
 	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x1b\n" +
@@ -6915,8 +6915,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\breply_to\x18\x05 \x01(\x04R\areplyTo\x12\x1a\n" +
 	"\bmentions\x18\x06 \x03(\tR\bmentions\x12+\n" +
 	"\x11mentions_everyone\x18\a \x01(\bR\x10mentionsEveryone\x12\x16\n" +
-	"\x06silent\x18\b \x01(\bR\x06silent\x129\n" +
-	"\vattachments\x18\t \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x06silent\x18\b \x01(\bR\x06silent\x12=\n" +
+	"\vattachments\x18\t \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\n" +
 	" \x01(\tR\x04data\x12\x1f\n" +
 	"\vthread_root\x18\v \x01(\x04R\n" +
@@ -6935,9 +6935,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\achoices\x18\a \x03(\tR\achoices\"3\n" +
 	"\vStopMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xa7\x01\n" +
-	"\x11InterruptMessages\x12B\n" +
-	"\bmessages\x18\x01 \x03(\v2&.chat.fsm.v1.InterruptMessages.MessageR\bmessages\x1aN\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xab\x01\n" +
+	"\x11InterruptMessages\x12F\n" +
+	"\bmessages\x18\x01 \x03(\v2*.raftchat.fsm.v1.InterruptMessages.MessageR\bmessages\x1aN\n" +
 	"\aMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
@@ -6974,14 +6974,14 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x10QueueOrphanFiles\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x1f\n" +
 	"\vForgetFiles\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x8f\x02\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x93\x02\n" +
 	"\rUpdateMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x1a\n" +
 	"\bmentions\x18\x04 \x03(\tR\bmentions\x12+\n" +
-	"\x11mentions_everyone\x18\x05 \x01(\bR\x10mentionsEveryone\x129\n" +
-	"\vattachments\x18\x06 \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x11mentions_everyone\x18\x05 \x01(\bR\x10mentionsEveryone\x12=\n" +
+	"\vattachments\x18\x06 \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\a \x01(\tR\x04data\x12\x1f\n" +
 	"\brevision\x18\b \x01(\rH\x00R\brevision\x88\x01\x01B\v\n" +
 	"\t_revision\"Q\n" +
@@ -7061,11 +7061,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11ExpireInvitations\x12\x1b\n" +
 	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"*\n" +
 	"\vExpireNames\x12\x1b\n" +
-	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xc5\x03\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"\xc9\x03\n" +
 	"\x12AdminUpdateAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06create\x18\x02 \x01(\bR\x06create\x12,\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x18.chat.fsm.v1.AccountKindR\x04kind\x12#\n" +
+	"\x06create\x18\x02 \x01(\bR\x06create\x120\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12#\n" +
 	"\rpassword_hash\x18\x04 \x01(\tR\fpasswordHash\x12\x1f\n" +
 	"\boperator\x18\x05 \x01(\bH\x00R\boperator\x88\x01\x01\x12\x1f\n" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
@@ -7089,11 +7089,11 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05erase\x18\x02 \x01(\bR\x05erase\".\n" +
 	"\x10AdminReleaseName\x12\x1a\n" +
-	"\bskeleton\x18\x01 \x01(\tR\bskeleton\"v\n" +
+	"\bskeleton\x18\x01 \x01(\tR\bskeleton\"z\n" +
 	"\fAdminSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\x12\x17\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"%\n" +
 	"\x0fAdminDeleteRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\"q\n" +
@@ -7105,31 +7105,31 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06report\x18\x01 \x01(\x04R\x06report\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\x02 \x01(\tR\n" +
-	"resolution\"H\n" +
-	"\x13AdminUpdateSettings\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.chat.fsm.v1.SettingsR\bsettings\"\xd5\x01\n" +
+	"resolution\"L\n" +
+	"\x13AdminUpdateSettings\x125\n" +
+	"\bsettings\x18\x01 \x01(\v2\x19.raftchat.fsm.v1.SettingsR\bsettings\"\xd9\x01\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\fdisplay_name\x18\x02 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\x17\n" +
-	"\x04data\x18\x03 \x01(\tH\x01R\x04data\x88\x01\x01\x12(\n" +
-	"\x05rules\x18\x04 \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x18\n" +
+	"\x04data\x18\x03 \x01(\tH\x01R\x04data\x88\x01\x01\x12,\n" +
+	"\x05rules\x18\x04 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12\x16\n" +
 	"\x06unread\x18\x06 \x01(\x04R\x06unreadB\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_data\"=\n" +
 	"\rRemoveMembers\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
-	"\amembers\x18\x02 \x03(\tR\amembers\"Y\n" +
-	"\vPostMessage\x122\n" +
-	"\amessage\x18\x01 \x01(\v2\x18.chat.fsm.v1.SendMessageR\amessage\x12\x16\n" +
-	"\x06sender\x18\x02 \x01(\tR\x06sender\"@\n" +
+	"\amembers\x18\x02 \x03(\tR\amembers\"]\n" +
+	"\vPostMessage\x126\n" +
+	"\amessage\x18\x01 \x01(\v2\x1c.raftchat.fsm.v1.SendMessageR\amessage\x12\x16\n" +
+	"\x06sender\x18\x02 \x01(\tR\x06sender\"D\n" +
 	"\n" +
-	"UpdatePost\x122\n" +
-	"\x06update\x18\x01 \x01(\v2\x1a.chat.fsm.v1.UpdateMessageR\x06update\"@\n" +
+	"UpdatePost\x126\n" +
+	"\x06update\x18\x01 \x01(\v2\x1e.raftchat.fsm.v1.UpdateMessageR\x06update\"D\n" +
 	"\n" +
-	"AppendPost\x122\n" +
-	"\x06append\x18\x01 \x01(\v2\x1a.chat.fsm.v1.AppendMessageR\x06append\"\xbb\x05\n" +
+	"AppendPost\x126\n" +
+	"\x06append\x18\x01 \x01(\v2\x1e.raftchat.fsm.v1.AppendMessageR\x06append\"\xbb\x05\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -7152,9 +7152,9 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\f_quota_bytesB\x11\n" +
 	"\x0f_max_file_bytesB\x13\n" +
 	"\x11_file_quota_bytesB\x19\n" +
-	"\x17_guest_file_quota_bytes\"\xa8\x03\n" +
-	"\x06Result\x12+\n" +
-	"\x06reason\x18\x01 \x01(\x0e2\x13.chat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
+	"\x17_guest_file_quota_bytes\"\xb0\x03\n" +
+	"\x06Result\x12/\n" +
+	"\x06reason\x18\x01 \x01(\x0e2\x17.raftchat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x1c\n" +
 	"\tduplicate\x18\x04 \x01(\bR\tduplicate\x12\x18\n" +
@@ -7169,8 +7169,8 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vfreed_space\x18\v \x01(\bR\n" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
-	"over_quota\x18\f \x01(\bR\toverQuota\x12C\n" +
-	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1a.chat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0f\n" +
+	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
+	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -7329,147 +7329,147 @@ const file_chat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17REASON_TOO_MANY_STREAMS\x10$B\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
-	file_chat_fsm_v1_entry_proto_rawDescOnce sync.Once
-	file_chat_fsm_v1_entry_proto_rawDescData []byte
+	file_raftchat_fsm_v1_entry_proto_rawDescOnce sync.Once
+	file_raftchat_fsm_v1_entry_proto_rawDescData []byte
 )
 
-func file_chat_fsm_v1_entry_proto_rawDescGZIP() []byte {
-	file_chat_fsm_v1_entry_proto_rawDescOnce.Do(func() {
-		file_chat_fsm_v1_entry_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)))
+func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
+	file_raftchat_fsm_v1_entry_proto_rawDescOnce.Do(func() {
+		file_raftchat_fsm_v1_entry_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)))
 	})
-	return file_chat_fsm_v1_entry_proto_rawDescData
+	return file_raftchat_fsm_v1_entry_proto_rawDescData
 }
 
-var file_chat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_chat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
-var file_chat_fsm_v1_entry_proto_goTypes = []any{
-	(Kind)(0),                          // 0: chat.fsm.v1.Kind
-	(ImportOutcome)(0),                 // 1: chat.fsm.v1.ImportOutcome
-	(NotificationLevel)(0),             // 2: chat.fsm.v1.NotificationLevel
-	(RoomKind)(0),                      // 3: chat.fsm.v1.RoomKind
-	(Role)(0),                          // 4: chat.fsm.v1.Role
-	(AccountKind)(0),                   // 5: chat.fsm.v1.AccountKind
-	(Reason)(0),                        // 6: chat.fsm.v1.Reason
-	(*Entry)(nil),                      // 7: chat.fsm.v1.Entry
-	(*Command)(nil),                    // 8: chat.fsm.v1.Command
-	(*ImportMessages)(nil),             // 9: chat.fsm.v1.ImportMessages
-	(*FormCluster)(nil),                // 10: chat.fsm.v1.FormCluster
-	(*RegisterAccount)(nil),            // 11: chat.fsm.v1.RegisterAccount
-	(*ChangePassword)(nil),             // 12: chat.fsm.v1.ChangePassword
-	(*DeleteAccount)(nil),              // 13: chat.fsm.v1.DeleteAccount
-	(*UpdateAccount)(nil),              // 14: chat.fsm.v1.UpdateAccount
-	(*SetHostProfile)(nil),             // 15: chat.fsm.v1.SetHostProfile
-	(*BlockAccount)(nil),               // 16: chat.fsm.v1.BlockAccount
-	(*CreateSession)(nil),              // 17: chat.fsm.v1.CreateSession
-	(*RevokeSession)(nil),              // 18: chat.fsm.v1.RevokeSession
-	(*UpdateSession)(nil),              // 19: chat.fsm.v1.UpdateSession
-	(*RemovePushToken)(nil),            // 20: chat.fsm.v1.RemovePushToken
-	(*OpenDirectRoom)(nil),             // 21: chat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 22: chat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 23: chat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 24: chat.fsm.v1.LeaveRoom
-	(*ArchiveRoom)(nil),                // 25: chat.fsm.v1.ArchiveRoom
-	(*UpdateRoom)(nil),                 // 26: chat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 27: chat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 28: chat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 29: chat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 30: chat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 31: chat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 32: chat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 33: chat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 34: chat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 35: chat.fsm.v1.CleanRevocation
-	(*CleanReactions)(nil),             // 36: chat.fsm.v1.CleanReactions
-	(*ExpireOperations)(nil),           // 37: chat.fsm.v1.ExpireOperations
-	(*Rules)(nil),                      // 38: chat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 39: chat.fsm.v1.SendMessage
-	(*AppendMessage)(nil),              // 40: chat.fsm.v1.AppendMessage
-	(*StopMessage)(nil),                // 41: chat.fsm.v1.StopMessage
-	(*InterruptMessages)(nil),          // 42: chat.fsm.v1.InterruptMessages
-	(*Attachment)(nil),                 // 43: chat.fsm.v1.Attachment
-	(*ReserveFile)(nil),                // 44: chat.fsm.v1.ReserveFile
-	(*ConfirmFile)(nil),                // 45: chat.fsm.v1.ConfirmFile
-	(*AbandonFiles)(nil),               // 46: chat.fsm.v1.AbandonFiles
-	(*QueueOrphanFiles)(nil),           // 47: chat.fsm.v1.QueueOrphanFiles
-	(*ForgetFiles)(nil),                // 48: chat.fsm.v1.ForgetFiles
-	(*UpdateMessage)(nil),              // 49: chat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 50: chat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 51: chat.fsm.v1.React
-	(*PinMessage)(nil),                 // 52: chat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 53: chat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 54: chat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 55: chat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 56: chat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 57: chat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 58: chat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 59: chat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 60: chat.fsm.v1.RecordRefusal
-	(*HideMessages)(nil),               // 61: chat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 62: chat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 63: chat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 64: chat.fsm.v1.MarkState
-	(*VerifyState)(nil),                // 65: chat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 66: chat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 67: chat.fsm.v1.KeepServers
-	(*ReplaceBucketMark)(nil),          // 68: chat.fsm.v1.ReplaceBucketMark
-	(*CreateGuest)(nil),                // 69: chat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 70: chat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 71: chat.fsm.v1.ExpireGuest
-	(*ExpireInvitations)(nil),          // 72: chat.fsm.v1.ExpireInvitations
-	(*ExpireNames)(nil),                // 73: chat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 74: chat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 75: chat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 76: chat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 77: chat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 78: chat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 79: chat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 80: chat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 81: chat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 82: chat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 83: chat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 84: chat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 85: chat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 86: chat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 87: chat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 88: chat.fsm.v1.Settings
-	(*Result)(nil),                     // 89: chat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 90: chat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 91: chat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 92: chat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 93: chat.fsm.v1.InterruptMessages.Message
+var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
+var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
+	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
+	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
+	(NotificationLevel)(0),             // 2: raftchat.fsm.v1.NotificationLevel
+	(RoomKind)(0),                      // 3: raftchat.fsm.v1.RoomKind
+	(Role)(0),                          // 4: raftchat.fsm.v1.Role
+	(AccountKind)(0),                   // 5: raftchat.fsm.v1.AccountKind
+	(Reason)(0),                        // 6: raftchat.fsm.v1.Reason
+	(*Entry)(nil),                      // 7: raftchat.fsm.v1.Entry
+	(*Command)(nil),                    // 8: raftchat.fsm.v1.Command
+	(*ImportMessages)(nil),             // 9: raftchat.fsm.v1.ImportMessages
+	(*FormCluster)(nil),                // 10: raftchat.fsm.v1.FormCluster
+	(*RegisterAccount)(nil),            // 11: raftchat.fsm.v1.RegisterAccount
+	(*ChangePassword)(nil),             // 12: raftchat.fsm.v1.ChangePassword
+	(*DeleteAccount)(nil),              // 13: raftchat.fsm.v1.DeleteAccount
+	(*UpdateAccount)(nil),              // 14: raftchat.fsm.v1.UpdateAccount
+	(*SetHostProfile)(nil),             // 15: raftchat.fsm.v1.SetHostProfile
+	(*BlockAccount)(nil),               // 16: raftchat.fsm.v1.BlockAccount
+	(*CreateSession)(nil),              // 17: raftchat.fsm.v1.CreateSession
+	(*RevokeSession)(nil),              // 18: raftchat.fsm.v1.RevokeSession
+	(*UpdateSession)(nil),              // 19: raftchat.fsm.v1.UpdateSession
+	(*RemovePushToken)(nil),            // 20: raftchat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 21: raftchat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 22: raftchat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 23: raftchat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 24: raftchat.fsm.v1.LeaveRoom
+	(*ArchiveRoom)(nil),                // 25: raftchat.fsm.v1.ArchiveRoom
+	(*UpdateRoom)(nil),                 // 26: raftchat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 27: raftchat.fsm.v1.SetRole
+	(*UpdateNotificationSettings)(nil), // 28: raftchat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 29: raftchat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 30: raftchat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 31: raftchat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 32: raftchat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 33: raftchat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 34: raftchat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 35: raftchat.fsm.v1.CleanRevocation
+	(*CleanReactions)(nil),             // 36: raftchat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 37: raftchat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 38: raftchat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 39: raftchat.fsm.v1.SendMessage
+	(*AppendMessage)(nil),              // 40: raftchat.fsm.v1.AppendMessage
+	(*StopMessage)(nil),                // 41: raftchat.fsm.v1.StopMessage
+	(*InterruptMessages)(nil),          // 42: raftchat.fsm.v1.InterruptMessages
+	(*Attachment)(nil),                 // 43: raftchat.fsm.v1.Attachment
+	(*ReserveFile)(nil),                // 44: raftchat.fsm.v1.ReserveFile
+	(*ConfirmFile)(nil),                // 45: raftchat.fsm.v1.ConfirmFile
+	(*AbandonFiles)(nil),               // 46: raftchat.fsm.v1.AbandonFiles
+	(*QueueOrphanFiles)(nil),           // 47: raftchat.fsm.v1.QueueOrphanFiles
+	(*ForgetFiles)(nil),                // 48: raftchat.fsm.v1.ForgetFiles
+	(*UpdateMessage)(nil),              // 49: raftchat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 50: raftchat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 51: raftchat.fsm.v1.React
+	(*PinMessage)(nil),                 // 52: raftchat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 53: raftchat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 54: raftchat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 55: raftchat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 56: raftchat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 57: raftchat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 58: raftchat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 59: raftchat.fsm.v1.TrimSinkEvents
+	(*RecordRefusal)(nil),              // 60: raftchat.fsm.v1.RecordRefusal
+	(*HideMessages)(nil),               // 61: raftchat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 62: raftchat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 63: raftchat.fsm.v1.RaiseLevel
+	(*MarkState)(nil),                  // 64: raftchat.fsm.v1.MarkState
+	(*VerifyState)(nil),                // 65: raftchat.fsm.v1.VerifyState
+	(*RemoveServers)(nil),              // 66: raftchat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 67: raftchat.fsm.v1.KeepServers
+	(*ReplaceBucketMark)(nil),          // 68: raftchat.fsm.v1.ReplaceBucketMark
+	(*CreateGuest)(nil),                // 69: raftchat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 70: raftchat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 71: raftchat.fsm.v1.ExpireGuest
+	(*ExpireInvitations)(nil),          // 72: raftchat.fsm.v1.ExpireInvitations
+	(*ExpireNames)(nil),                // 73: raftchat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 74: raftchat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 75: raftchat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 76: raftchat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 77: raftchat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 78: raftchat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 79: raftchat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 80: raftchat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 81: raftchat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 82: raftchat.fsm.v1.AdminUpdateSettings
+	(*EnsureRoom)(nil),                 // 83: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 84: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 85: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 86: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 87: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 88: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 89: raftchat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 90: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 91: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 92: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 93: raftchat.fsm.v1.InterruptMessages.Message
 }
-var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
-	8,  // 0: chat.fsm.v1.Entry.commands:type_name -> chat.fsm.v1.Command
-	0,  // 1: chat.fsm.v1.Command.kind:type_name -> chat.fsm.v1.Kind
-	91, // 2: chat.fsm.v1.ImportMessages.messages:type_name -> chat.fsm.v1.ImportMessages.Message
-	90, // 3: chat.fsm.v1.ImportMessages.users:type_name -> chat.fsm.v1.ImportMessages.User
-	3,  // 4: chat.fsm.v1.CreateRoom.kind:type_name -> chat.fsm.v1.RoomKind
-	38, // 5: chat.fsm.v1.CreateRoom.rules:type_name -> chat.fsm.v1.Rules
-	38, // 6: chat.fsm.v1.UpdateRoom.rules:type_name -> chat.fsm.v1.Rules
-	4,  // 7: chat.fsm.v1.SetRole.role:type_name -> chat.fsm.v1.Role
-	29, // 8: chat.fsm.v1.UpdateNotificationSettings.settings:type_name -> chat.fsm.v1.NotificationSettings
-	2,  // 9: chat.fsm.v1.NotificationSettings.level:type_name -> chat.fsm.v1.NotificationLevel
-	4,  // 10: chat.fsm.v1.Rules.send:type_name -> chat.fsm.v1.Role
-	4,  // 11: chat.fsm.v1.Rules.invite:type_name -> chat.fsm.v1.Role
-	4,  // 12: chat.fsm.v1.Rules.update:type_name -> chat.fsm.v1.Role
-	4,  // 13: chat.fsm.v1.Rules.react:type_name -> chat.fsm.v1.Role
-	4,  // 14: chat.fsm.v1.Rules.mention_everyone:type_name -> chat.fsm.v1.Role
-	4,  // 15: chat.fsm.v1.Rules.pin:type_name -> chat.fsm.v1.Role
-	4,  // 16: chat.fsm.v1.Rules.thread_reply:type_name -> chat.fsm.v1.Role
-	43, // 17: chat.fsm.v1.SendMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	93, // 18: chat.fsm.v1.InterruptMessages.messages:type_name -> chat.fsm.v1.InterruptMessages.Message
-	43, // 19: chat.fsm.v1.UpdateMessage.attachments:type_name -> chat.fsm.v1.Attachment
-	5,  // 20: chat.fsm.v1.AdminUpdateAccount.kind:type_name -> chat.fsm.v1.AccountKind
-	4,  // 21: chat.fsm.v1.AdminSetRole.role:type_name -> chat.fsm.v1.Role
-	88, // 22: chat.fsm.v1.AdminUpdateSettings.settings:type_name -> chat.fsm.v1.Settings
-	38, // 23: chat.fsm.v1.EnsureRoom.rules:type_name -> chat.fsm.v1.Rules
-	39, // 24: chat.fsm.v1.PostMessage.message:type_name -> chat.fsm.v1.SendMessage
-	49, // 25: chat.fsm.v1.UpdatePost.update:type_name -> chat.fsm.v1.UpdateMessage
-	40, // 26: chat.fsm.v1.AppendPost.append:type_name -> chat.fsm.v1.AppendMessage
-	6,  // 27: chat.fsm.v1.Result.reason:type_name -> chat.fsm.v1.Reason
-	1,  // 28: chat.fsm.v1.Result.import_outcomes:type_name -> chat.fsm.v1.ImportOutcome
-	92, // 29: chat.fsm.v1.ImportMessages.Message.reactions:type_name -> chat.fsm.v1.ImportMessages.Reaction
-	43, // 30: chat.fsm.v1.ImportMessages.Message.attachments:type_name -> chat.fsm.v1.Attachment
+var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
+	8,  // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
+	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
+	91, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	90, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	3,  // 4: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	38, // 5: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	38, // 6: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	4,  // 7: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	29, // 8: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	2,  // 9: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	4,  // 10: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	4,  // 11: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	4,  // 12: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	4,  // 13: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	4,  // 14: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	4,  // 15: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	4,  // 16: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	43, // 17: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	93, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	43, // 19: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	5,  // 20: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,  // 21: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	88, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	38, // 23: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	39, // 24: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	49, // 25: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	40, // 26: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	6,  // 27: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,  // 28: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	92, // 29: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	43, // 30: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
 	31, // [31:31] is the sub-list for method output_type
 	31, // [31:31] is the sub-list for method input_type
 	31, // [31:31] is the sub-list for extension type_name
@@ -7477,41 +7477,41 @@ var file_chat_fsm_v1_entry_proto_depIdxs = []int32{
 	0,  // [0:31] is the sub-list for field type_name
 }
 
-func init() { file_chat_fsm_v1_entry_proto_init() }
-func file_chat_fsm_v1_entry_proto_init() {
-	if File_chat_fsm_v1_entry_proto != nil {
+func init() { file_raftchat_fsm_v1_entry_proto_init() }
+func file_raftchat_fsm_v1_entry_proto_init() {
+	if File_raftchat_fsm_v1_entry_proto != nil {
 		return
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[32].OneofWrappers = []any{
+	file_raftchat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[32].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_chat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
-	file_chat_fsm_v1_entry_proto_msgTypes[81].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[81].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_entry_proto_rawDesc), len(file_chat_fsm_v1_entry_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
 			NumMessages:   87,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
-		GoTypes:           file_chat_fsm_v1_entry_proto_goTypes,
-		DependencyIndexes: file_chat_fsm_v1_entry_proto_depIdxs,
-		EnumInfos:         file_chat_fsm_v1_entry_proto_enumTypes,
-		MessageInfos:      file_chat_fsm_v1_entry_proto_msgTypes,
+		GoTypes:           file_raftchat_fsm_v1_entry_proto_goTypes,
+		DependencyIndexes: file_raftchat_fsm_v1_entry_proto_depIdxs,
+		EnumInfos:         file_raftchat_fsm_v1_entry_proto_enumTypes,
+		MessageInfos:      file_raftchat_fsm_v1_entry_proto_msgTypes,
 	}.Build()
-	File_chat_fsm_v1_entry_proto = out.File
-	file_chat_fsm_v1_entry_proto_goTypes = nil
-	file_chat_fsm_v1_entry_proto_depIdxs = nil
+	File_raftchat_fsm_v1_entry_proto = out.File
+	file_raftchat_fsm_v1_entry_proto_goTypes = nil
+	file_raftchat_fsm_v1_entry_proto_depIdxs = nil
 }

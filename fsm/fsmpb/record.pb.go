@@ -5,7 +5,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/fsm/v1/record.proto
+// source: raftchat/fsm/v1/record.proto
 
 package fsmpb
 
@@ -64,11 +64,11 @@ func (x StreamState) String() string {
 }
 
 func (StreamState) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[0].Descriptor()
+	return file_raftchat_fsm_v1_record_proto_enumTypes[0].Descriptor()
 }
 
 func (StreamState) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[0]
+	return &file_raftchat_fsm_v1_record_proto_enumTypes[0]
 }
 
 func (x StreamState) Number() protoreflect.EnumNumber {
@@ -77,7 +77,7 @@ func (x StreamState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamState.Descriptor instead.
 func (StreamState) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
 }
 
 // FileStatus is the stage of a file. A file never returns to an earlier stage.
@@ -134,11 +134,11 @@ func (x FileStatus) String() string {
 }
 
 func (FileStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[1].Descriptor()
+	return file_raftchat_fsm_v1_record_proto_enumTypes[1].Descriptor()
 }
 
 func (FileStatus) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[1]
+	return &file_raftchat_fsm_v1_record_proto_enumTypes[1]
 }
 
 func (x FileStatus) Number() protoreflect.EnumNumber {
@@ -147,7 +147,7 @@ func (x FileStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FileStatus.Descriptor instead.
 func (FileStatus) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
 }
 
 // SinkEventKind is the kind of a SinkEvent.
@@ -211,11 +211,11 @@ func (x SinkEventKind) String() string {
 }
 
 func (SinkEventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_fsm_v1_record_proto_enumTypes[2].Descriptor()
+	return file_raftchat_fsm_v1_record_proto_enumTypes[2].Descriptor()
 }
 
 func (SinkEventKind) Type() protoreflect.EnumType {
-	return &file_chat_fsm_v1_record_proto_enumTypes[2]
+	return &file_raftchat_fsm_v1_record_proto_enumTypes[2]
 }
 
 func (x SinkEventKind) Number() protoreflect.EnumNumber {
@@ -224,7 +224,7 @@ func (x SinkEventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SinkEventKind.Descriptor instead.
 func (SinkEventKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{2}
 }
 
 // Meta describes the state. There is one such record, which every batch writes.
@@ -271,7 +271,7 @@ type Meta struct {
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[0]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -283,7 +283,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[0]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -296,7 +296,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Meta) GetFormat() uint32 {
@@ -430,7 +430,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[1]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +442,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[1]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +455,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -501,7 +501,7 @@ type Account struct {
 	HidePresence      bool        `protobuf:"varint,10,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
 	HideReadMarkers   bool        `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
 	RefuseNewContacts bool        `protobuf:"varint,12,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
-	Kind              AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=chat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	Kind              AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
 	Operator          bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
 	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// How often another account has made this account follow a thread.
@@ -520,7 +520,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +532,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +545,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Account) GetName() string {
@@ -700,7 +700,7 @@ type Skeleton struct {
 
 func (x *Skeleton) Reset() {
 	*x = Skeleton{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -712,7 +712,7 @@ func (x *Skeleton) String() string {
 func (*Skeleton) ProtoMessage() {}
 
 func (x *Skeleton) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -725,7 +725,7 @@ func (x *Skeleton) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Skeleton.ProtoReflect.Descriptor instead.
 func (*Skeleton) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Skeleton) GetNames() uint64 {
@@ -785,7 +785,7 @@ type Profile struct {
 
 func (x *Profile) Reset() {
 	*x = Profile{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +797,7 @@ func (x *Profile) String() string {
 func (*Profile) ProtoMessage() {}
 
 func (x *Profile) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +810,7 @@ func (x *Profile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Profile.ProtoReflect.Descriptor instead.
 func (*Profile) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Profile) GetDisplayName() string {
@@ -920,7 +920,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -932,7 +932,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -945,7 +945,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Usage) GetRecordBytes() int64 {
@@ -1011,7 +1011,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1023,7 +1023,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1036,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Session) GetAccount() uint64 {
@@ -1077,7 +1077,7 @@ func (x *Session) GetPushToken() string {
 // Room is a conversation.
 type Room struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Kind  RoomKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=chat.fsm.v1.RoomKind" json:"kind,omitempty"`
+	Kind  RoomKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=raftchat.fsm.v1.RoomKind" json:"kind,omitempty"`
 	// Empty for direct rooms.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Account that has created the room, or on whose behalf a thread or a room
@@ -1125,7 +1125,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1137,7 +1137,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1150,7 +1150,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Room) GetKind() RoomKind {
@@ -1315,7 +1315,7 @@ type ActiveRooms struct {
 
 func (x *ActiveRooms) Reset() {
 	*x = ActiveRooms{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1327,7 +1327,7 @@ func (x *ActiveRooms) String() string {
 func (*ActiveRooms) ProtoMessage() {}
 
 func (x *ActiveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1340,7 +1340,7 @@ func (x *ActiveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActiveRooms.ProtoReflect.Descriptor instead.
 func (*ActiveRooms) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ActiveRooms) GetUsual() []uint64 {
@@ -1396,7 +1396,7 @@ type RoomDetails struct {
 
 func (x *RoomDetails) Reset() {
 	*x = RoomDetails{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1408,7 @@ func (x *RoomDetails) String() string {
 func (*RoomDetails) ProtoMessage() {}
 
 func (x *RoomDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1421,7 @@ func (x *RoomDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomDetails.ProtoReflect.Descriptor instead.
 func (*RoomDetails) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RoomDetails) GetDisplayName() string {
@@ -1536,7 +1536,7 @@ type Member struct {
 	// Unspecified for ROLE_MEMBER and ROLE_NONE. The owner is stored as
 	// ROLE_MODERATOR, because the room names its owner. An account that left as
 	// ROLE_READER keeps this role, and has it again when it returns.
-	Role Role `protobuf:"varint,8,opt,name=role,proto3,enum=chat.fsm.v1.Role" json:"role,omitempty"`
+	Role Role `protobuf:"varint,8,opt,name=role,proto3,enum=raftchat.fsm.v1.Role" json:"role,omitempty"`
 	// Log position of the last change of the role, if there was one since the
 	// account joined.
 	ChangeIndex  uint64 `protobuf:"varint,9,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
@@ -1564,11 +1564,11 @@ type Member struct {
 	// RoomDetails.invite_losses of inviter_role. inviter_role follows the role of
 	// the account from an invitation until the account loses the right to invite,
 	// and is otherwise unspecified.
-	InviterRole   Role  `protobuf:"varint,20,opt,name=inviter_role,json=inviterRole,proto3,enum=chat.fsm.v1.Role" json:"inviter_role,omitempty"`
+	InviterRole   Role  `protobuf:"varint,20,opt,name=inviter_role,json=inviterRole,proto3,enum=raftchat.fsm.v1.Role" json:"inviter_role,omitempty"`
 	InviterOffset int64 `protobuf:"varint,21,opt,name=inviter_offset,json=inviterOffset,proto3" json:"inviter_offset,omitempty"`
 	// Highest role that has imposed the ban or the role ROLE_READER. ROLE_NOBODY
 	// stands for an operator. Unspecified with all other roles.
-	RestrictedBy Role `protobuf:"varint,22,opt,name=restricted_by,json=restrictedBy,proto3,enum=chat.fsm.v1.Role" json:"restricted_by,omitempty"`
+	RestrictedBy Role `protobuf:"varint,22,opt,name=restricted_by,json=restrictedBy,proto3,enum=raftchat.fsm.v1.Role" json:"restricted_by,omitempty"`
 	// Room.last_edit at the time at which the account has last read the room.
 	ReadEdit uint64 `protobuf:"varint,23,opt,name=read_edit,json=readEdit,proto3" json:"read_edit,omitempty"`
 	// Account whose command has created the record, or the requester of that
@@ -1594,7 +1594,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1606,7 +1606,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1619,7 +1619,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Member) GetLeft() bool {
@@ -1876,7 +1876,7 @@ type Message struct {
 	// Key of the Imported record of an imported message, or 0. It remains when
 	// the message is deleted, so that a second import does not bring it back.
 	ImportKey   uint64      `protobuf:"fixed64,26,opt,name=import_key,json=importKey,proto3" json:"import_key,omitempty"`
-	StreamState StreamState `protobuf:"varint,27,opt,name=stream_state,json=streamState,proto3,enum=chat.fsm.v1.StreamState" json:"stream_state,omitempty"`
+	StreamState StreamState `protobuf:"varint,27,opt,name=stream_state,json=streamState,proto3,enum=raftchat.fsm.v1.StreamState" json:"stream_state,omitempty"`
 	// Time at which an open message has begun or last grown. The end of the
 	// message clears the field, but a deletion does not. So the field is set for
 	// exactly the messages that sinks do not know.
@@ -1893,7 +1893,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +1905,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +1918,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -2141,7 +2141,7 @@ func (x *Message) GetShowsRequester() bool {
 // File describes an object in the bucket. Its key is the ID of the file.
 type File struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
-	Status FileStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=chat.fsm.v1.FileStatus" json:"status,omitempty"`
+	Status FileStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=raftchat.fsm.v1.FileStatus" json:"status,omitempty"`
 	// Account that has uploaded the file.
 	Account   uint64 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	Name      string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
@@ -2171,7 +2171,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2183,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2196,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *File) GetStatus() FileStatus {
@@ -2319,7 +2319,7 @@ type FileUsage struct {
 
 func (x *FileUsage) Reset() {
 	*x = FileUsage{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2331,7 @@ func (x *FileUsage) String() string {
 func (*FileUsage) ProtoMessage() {}
 
 func (x *FileUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2344,7 @@ func (x *FileUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileUsage.ProtoReflect.Descriptor instead.
 func (*FileUsage) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FileUsage) GetFiles() int64 {
@@ -2409,7 +2409,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2421,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2434,7 +2434,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Imported) GetThread() uint64 {
@@ -2465,7 +2465,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2477,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2490,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -2520,7 +2520,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2532,7 +2532,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2545,7 +2545,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2583,7 +2583,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2595,7 +2595,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2608,7 +2608,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -2643,7 +2643,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2655,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2668,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -2775,7 +2775,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +2787,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +2800,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -2939,7 +2939,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2951,7 +2951,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2964,7 +2964,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -3012,7 +3012,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3024,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3037,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -3131,7 +3131,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3143,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3156,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -3198,7 +3198,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3210,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3223,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Sink) GetName() string {
@@ -3280,7 +3280,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3292,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3305,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -3327,7 +3327,7 @@ type SinkEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Number of the event in its entry.
 	Number uint32        `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	Kind   SinkEventKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.fsm.v1.SinkEventKind" json:"kind,omitempty"`
+	Kind   SinkEventKind `protobuf:"varint,2,opt,name=kind,proto3,enum=raftchat.fsm.v1.SinkEventKind" json:"kind,omitempty"`
 	Room   uint64        `protobuf:"varint,3,opt,name=room,proto3" json:"room,omitempty"`
 	// Number of the message, or ID of the account or of the report.
 	Object uint64 `protobuf:"varint,4,opt,name=object,proto3" json:"object,omitempty"`
@@ -3344,7 +3344,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3356,7 +3356,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3369,7 +3369,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -3446,7 +3446,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3458,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3471,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -3531,7 +3531,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3543,7 +3543,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3556,7 +3556,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Operation) GetIntent() []byte {
@@ -3585,7 +3585,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3597,7 +3597,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3610,7 +3610,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -3634,7 +3634,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3646,7 +3646,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3659,7 +3659,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -3696,7 +3696,7 @@ type BucketMark struct {
 
 func (x *BucketMark) Reset() {
 	*x = BucketMark{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3708,7 +3708,7 @@ func (x *BucketMark) String() string {
 func (*BucketMark) ProtoMessage() {}
 
 func (x *BucketMark) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3721,7 +3721,7 @@ func (x *BucketMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketMark.ProtoReflect.Descriptor instead.
 func (*BucketMark) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *BucketMark) GetName() string {
@@ -3765,7 +3765,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +3777,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +3790,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3867,7 +3867,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3879,7 +3879,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3892,7 +3892,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{21, 0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -3920,7 +3920,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +3932,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +3945,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_chat_fsm_v1_record_proto_rawDescGZIP(), []int{31, 0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -3962,11 +3962,11 @@ func (x *Snapshot_File) GetSize() uint64 {
 	return 0
 }
 
-var File_chat_fsm_v1_record_proto protoreflect.FileDescriptor
+var File_raftchat_fsm_v1_record_proto protoreflect.FileDescriptor
 
-const file_chat_fsm_v1_record_proto_rawDesc = "" +
+const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/fsm/v1/record.proto\x12\vchat.fsm.v1\x1a\x17chat/fsm/v1/entry.proto\"\x86\x04\n" +
+	"\x1craftchat/fsm/v1/record.proto\x12\x0fraftchat.fsm.v1\x1a\x1braftchat/fsm/v1/entry.proto\"\x8a\x04\n" +
 	"\x04Meta\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1d\n" +
@@ -3980,8 +3980,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\fforgotten_ms\x18\t \x01(\x03R\vforgottenMs\x12\x12\n" +
 	"\x04hash\x18\n" +
 	" \x01(\x06R\x04hash\x12\x18\n" +
-	"\achanges\x18\v \x01(\x04R\achanges\x12%\n" +
-	"\x04mark\x18\f \x01(\v2\x11.chat.fsm.v1.MarkR\x04mark\x12%\n" +
+	"\achanges\x18\v \x01(\x04R\achanges\x12)\n" +
+	"\x04mark\x18\f \x01(\v2\x15.raftchat.fsm.v1.MarkR\x04mark\x12%\n" +
 	"\x0everified_index\x18\r \x01(\x04R\rverifiedIndex\x12 \n" +
 	"\vquarantined\x18\x0e \x01(\x04R\vquarantined\x12)\n" +
 	"\x10quarantine_index\x18\x0f \x01(\x04R\x0fquarantineIndex\x12\x1b\n" +
@@ -3990,7 +3990,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\xa5\x05\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xa9\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -4004,8 +4004,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\rhide_presence\x18\n" +
 	" \x01(\bR\fhidePresence\x12*\n" +
 	"\x11hide_read_markers\x18\v \x01(\bR\x0fhideReadMarkers\x12.\n" +
-	"\x13refuse_new_contacts\x18\f \x01(\bR\x11refuseNewContacts\x12,\n" +
-	"\x04kind\x18\r \x01(\x0e2\x18.chat.fsm.v1.AccountKindR\x04kind\x12\x1a\n" +
+	"\x13refuse_new_contacts\x18\f \x01(\bR\x11refuseNewContacts\x120\n" +
+	"\x04kind\x18\r \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
@@ -4050,9 +4050,9 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0ecreate_time_ms\x18\x03 \x01(\x03R\fcreateTimeMs\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
-	"push_token\x18\x05 \x01(\tR\tpushToken\"\x88\x05\n" +
-	"\x04Room\x12)\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x15.chat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
+	"push_token\x18\x05 \x01(\tR\tpushToken\"\x90\x05\n" +
+	"\x04Room\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\acreator\x18\x03 \x01(\x04R\acreator\x12$\n" +
 	"\x0ecreate_time_ms\x18\x04 \x01(\x03R\fcreateTimeMs\x12\x19\n" +
@@ -4066,8 +4066,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04pair\x18\n" +
 	" \x03(\x04R\x04pair\x12\x14\n" +
 	"\x05owner\x18\v \x01(\x04R\x05owner\x12\x1b\n" +
-	"\tfirst_seq\x18\f \x01(\x04R\bfirstSeq\x12(\n" +
-	"\x05rules\x18\r \x01(\v2\x12.chat.fsm.v1.RulesR\x05rules\x12\x16\n" +
+	"\tfirst_seq\x18\f \x01(\x04R\bfirstSeq\x12,\n" +
+	"\x05rules\x18\r \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x16\n" +
 	"\x06parent\x18\x0e \x01(\x04R\x06parent\x12\x19\n" +
 	"\broot_seq\x18\x0f \x01(\x04R\arootSeq\x12$\n" +
 	"\x0edelete_time_ms\x18\x10 \x01(\x03R\fdeleteTimeMs\x12\x1b\n" +
@@ -4095,7 +4095,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	" \x01(\x04R\x05payer\x12+\n" +
 	"\x11announced_members\x18\v \x01(\x04R\x10announcedMembers\x12!\n" +
 	"\fimport_index\x18\f \x01(\x04R\vimportIndex\x12#\n" +
-	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xb0\b\n" +
+	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xc0\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4106,8 +4106,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\vread_number\x18\x06 \x01(\rR\n" +
 	"readNumber\x12 \n" +
 	"\fread_time_ms\x18\a \x01(\x03R\n" +
-	"readTimeMs\x12%\n" +
-	"\x04role\x18\b \x01(\x0e2\x11.chat.fsm.v1.RoleR\x04role\x12!\n" +
+	"readTimeMs\x12)\n" +
+	"\x04role\x18\b \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12!\n" +
 	"\fchange_index\x18\t \x01(\x04R\vchangeIndex\x12#\n" +
 	"\rchange_number\x18\n" +
 	" \x01(\rR\fchangeNumber\x12\x16\n" +
@@ -4116,16 +4116,16 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"joined_seq\x18\f \x01(\x04R\tjoinedSeq\x12 \n" +
 	"\fsent_time_ms\x18\r \x01(\x03R\n" +
 	"sentTimeMs\x12\x18\n" +
-	"\ainviter\x18\x0e \x01(\x04R\ainviter\x12=\n" +
-	"\bsettings\x18\x0f \x01(\v2!.chat.fsm.v1.NotificationSettingsR\bsettings\x12%\n" +
+	"\ainviter\x18\x0e \x01(\x04R\ainviter\x12A\n" +
+	"\bsettings\x18\x0f \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\x12%\n" +
 	"\x0esettings_index\x18\x10 \x01(\x04R\rsettingsIndex\x12'\n" +
 	"\x0fsettings_number\x18\x11 \x01(\rR\x0esettingsNumber\x12\x1f\n" +
 	"\vfollow_slot\x18\x12 \x01(\x04R\n" +
 	"followSlot\x123\n" +
-	"\x15invitation_generation\x18\x13 \x01(\x03R\x14invitationGeneration\x124\n" +
-	"\finviter_role\x18\x14 \x01(\x0e2\x11.chat.fsm.v1.RoleR\vinviterRole\x12%\n" +
-	"\x0einviter_offset\x18\x15 \x01(\x03R\rinviterOffset\x126\n" +
-	"\rrestricted_by\x18\x16 \x01(\x0e2\x11.chat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
+	"\x15invitation_generation\x18\x13 \x01(\x03R\x14invitationGeneration\x128\n" +
+	"\finviter_role\x18\x14 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\vinviterRole\x12%\n" +
+	"\x0einviter_offset\x18\x15 \x01(\x03R\rinviterOffset\x12:\n" +
+	"\rrestricted_by\x18\x16 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\frestrictedBy\x12\x1b\n" +
 	"\tread_edit\x18\x17 \x01(\x04R\breadEdit\x12\x14\n" +
 	"\x05payer\x18\x18 \x01(\x04R\x05payer\x12!\n" +
 	"\fposted_index\x18\x19 \x01(\x04R\vpostedIndex\x12\x1a\n" +
@@ -4134,7 +4134,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0earchive_number\x18\x1c \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x18\x1d \x01(\bR\n" +
 	"byStranger\x12,\n" +
-	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xc4\b\n" +
+	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xd4\b\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4148,10 +4148,10 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\bmentions\x18\n" +
 	" \x03(\x04R\bmentions\x12+\n" +
 	"\x11mentions_everyone\x18\v \x01(\bR\x10mentionsEveryone\x12\x16\n" +
-	"\x06silent\x18\f \x01(\bR\x06silent\x129\n" +
-	"\vattachments\x18\r \x03(\v2\x17.chat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
-	"\x04data\x18\x0e \x01(\tR\x04data\x123\n" +
-	"\treactions\x18\x0f \x03(\v2\x15.chat.fsm.v1.ReactionR\treactions\x12\x1e\n" +
+	"\x06silent\x18\f \x01(\bR\x06silent\x12=\n" +
+	"\vattachments\x18\r \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\x0e \x01(\tR\x04data\x127\n" +
+	"\treactions\x18\x0f \x03(\v2\x19.raftchat.fsm.v1.ReactionR\treactions\x12\x1e\n" +
 	"\vpin_time_ms\x18\x10 \x01(\x03R\tpinTimeMs\x12!\n" +
 	"\fchange_index\x18\x11 \x01(\x04R\vchangeIndex\x12#\n" +
 	"\rchange_number\x18\x12 \x01(\rR\fchangeNumber\x12\x1a\n" +
@@ -4159,18 +4159,18 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06thread\x18\x14 \x01(\x04R\x06thread\x12%\n" +
 	"\x0ethread_replies\x18\x15 \x01(\x04R\rthreadReplies\x12/\n" +
 	"\x14thread_reply_time_ms\x18\x16 \x01(\x03R\x11threadReplyTimeMs\x12/\n" +
-	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\x12B\n" +
-	"\x0fmention_history\x18\x18 \x03(\v2\x19.chat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
+	"\x13reaction_generation\x18\x17 \x01(\x04R\x12reactionGeneration\x12F\n" +
+	"\x0fmention_history\x18\x18 \x03(\v2\x1d.raftchat.fsm.v1.FirstMentionR\x0ementionHistory\x12\x12\n" +
 	"\x04type\x18\x19 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
-	"import_key\x18\x1a \x01(\x06R\timportKey\x12;\n" +
-	"\fstream_state\x18\x1b \x01(\x0e2\x18.chat.fsm.v1.StreamStateR\vstreamState\x12$\n" +
+	"import_key\x18\x1a \x01(\x06R\timportKey\x12?\n" +
+	"\fstream_state\x18\x1b \x01(\x0e2\x1c.raftchat.fsm.v1.StreamStateR\vstreamState\x12$\n" +
 	"\x0eappend_time_ms\x18\x1c \x01(\x03R\fappendTimeMs\x12\x18\n" +
 	"\achoices\x18\x1d \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x18\x1e \x01(\x04R\trequester\x12'\n" +
-	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xf9\x02\n" +
-	"\x04File\x12/\n" +
-	"\x06status\x18\x01 \x01(\x0e2\x17.chat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
+	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xfd\x02\n" +
+	"\x04File\x123\n" +
+	"\x06status\x18\x01 \x01(\x0e2\x1b.raftchat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -4237,14 +4237,14 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06Hidden\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xa5\x03\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xad\x03\n" +
 	"\x06Report\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\x04R\breporter\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04room\x18\x04 \x01(\x04R\x04room\x12\x10\n" +
-	"\x03seq\x18\x05 \x01(\x04R\x03seq\x120\n" +
-	"\x06copies\x18\x06 \x03(\v2\x18.chat.fsm.v1.Report.CopyR\x06copies\x12&\n" +
+	"\x03seq\x18\x05 \x01(\x04R\x03seq\x124\n" +
+	"\x06copies\x18\x06 \x03(\v2\x1c.raftchat.fsm.v1.Report.CopyR\x06copies\x12&\n" +
 	"\x0fresolve_time_ms\x18\a \x01(\x03R\rresolveTimeMs\x12\x1a\n" +
 	"\bresolver\x18\b \x01(\x04R\bresolver\x12\x1e\n" +
 	"\n" +
@@ -4253,12 +4253,12 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\vsender_name\x18\n" +
 	" \x01(\tR\n" +
 	"senderName\x12'\n" +
-	"\x0ferased_accounts\x18\v \x03(\x04R\x0eerasedAccounts\x1aH\n" +
+	"\x0ferased_accounts\x18\v \x03(\x04R\x0eerasedAccounts\x1aL\n" +
 	"\x04Copy\x12\x10\n" +
-	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
-	"\amessage\x18\x02 \x01(\v2\x14.chat.fsm.v1.MessageR\amessage\"|\n" +
-	"\x05Sinks\x12'\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x11.chat.fsm.v1.SinkR\x05sinks\x12#\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x122\n" +
+	"\amessage\x18\x02 \x01(\v2\x18.raftchat.fsm.v1.MessageR\amessage\"\x80\x01\n" +
+	"\x05Sinks\x12+\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x15.raftchat.fsm.v1.SinkR\x05sinks\x12#\n" +
 	"\rtrimmed_index\x18\x02 \x01(\x04R\ftrimmedIndex\x12%\n" +
 	"\x0etrimmed_number\x18\x03 \x01(\rR\rtrimmedNumber\"\xa4\x01\n" +
 	"\x04Sink\x12\x12\n" +
@@ -4268,31 +4268,31 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\rR\x06number\x12\x1e\n" +
 	"\vgap_time_ms\x18\x05 \x01(\x03R\tgapTimeMs\x12\x1c\n" +
-	"\tsuspended\x18\x06 \x01(\bR\tsuspended\"U\n" +
+	"\tsuspended\x18\x06 \x01(\bR\tsuspended\"Y\n" +
 	"\n" +
 	"SinkEvents\x12\x17\n" +
-	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12.\n" +
-	"\x06events\x18\x02 \x03(\v2\x16.chat.fsm.v1.SinkEventR\x06events\"\xd2\x01\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x122\n" +
+	"\x06events\x18\x02 \x03(\v2\x1a.raftchat.fsm.v1.SinkEventR\x06events\"\xda\x01\n" +
 	"\tSinkEvent\x12\x16\n" +
-	"\x06number\x18\x01 \x01(\rR\x06number\x12.\n" +
-	"\x04kind\x18\x02 \x01(\x0e2\x1a.chat.fsm.v1.SinkEventKindR\x04kind\x12\x12\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x122\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x1e.raftchat.fsm.v1.SinkEventKindR\x04kind\x12\x12\n" +
 	"\x04room\x18\x03 \x01(\x04R\x04room\x12\x16\n" +
 	"\x06object\x18\x04 \x01(\x04R\x06object\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12\x10\n" +
-	"\x03seq\x18\x06 \x01(\x04R\x03seq\x12+\n" +
-	"\x06effect\x18\a \x01(\v2\x13.chat.fsm.v1.EffectR\x06effect\"\xa2\x01\n" +
+	"\x03seq\x18\x06 \x01(\x04R\x03seq\x12/\n" +
+	"\x06effect\x18\a \x01(\v2\x17.raftchat.fsm.v1.EffectR\x06effect\"\xa2\x01\n" +
 	"\x06Effect\x12\x1b\n" +
 	"\tfirst_seq\x18\x01 \x01(\x04R\bfirstSeq\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x12\n" +
 	"\x04edit\x18\x03 \x01(\x04R\x04edit\x12\x1a\n" +
 	"\bmentions\x18\x04 \x03(\x04R\bmentions\x12\x18\n" +
 	"\adeletes\x18\x05 \x01(\bR\adeletes\x12\x18\n" +
-	"\ainvites\x18\x06 \x01(\bR\ainvites\"P\n" +
+	"\ainvites\x18\x06 \x01(\bR\ainvites\"T\n" +
 	"\tOperation\x12\x16\n" +
-	"\x06intent\x18\x01 \x01(\fR\x06intent\x12+\n" +
-	"\x06result\x18\x02 \x01(\v2\x13.chat.fsm.v1.ResultR\x06result\"F\n" +
-	"\x0eRemovedServers\x124\n" +
-	"\aservers\x18\x01 \x03(\v2\x1a.chat.fsm.v1.RemovedServerR\aservers\"a\n" +
+	"\x06intent\x18\x01 \x01(\fR\x06intent\x12/\n" +
+	"\x06result\x18\x02 \x01(\v2\x17.raftchat.fsm.v1.ResultR\x06result\"J\n" +
+	"\x0eRemovedServers\x128\n" +
+	"\aservers\x18\x01 \x03(\v2\x1e.raftchat.fsm.v1.RemovedServerR\aservers\"a\n" +
 	"\rRemovedServer\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x17\n" +
@@ -4301,7 +4301,7 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"BucketMark\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\xe1\x02\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\xe5\x02\n" +
 	"\bSnapshot\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -4310,8 +4310,8 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12$\n" +
 	"\rconfiguration\x18\x05 \x01(\fR\rconfiguration\x12/\n" +
 	"\x13configuration_index\x18\x06 \x01(\x04R\x12configurationIndex\x12#\n" +
-	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x120\n" +
-	"\x05files\x18\b \x03(\v2\x1a.chat.fsm.v1.Snapshot.FileR\x05files\x12\x16\n" +
+	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x124\n" +
+	"\x05files\x18\b \x03(\v2\x1e.raftchat.fsm.v1.Snapshot.FileR\x05files\x12\x16\n" +
 	"\x06backup\x18\t \x01(\bR\x06backup\x1a.\n" +
 	"\x04File\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -4347,88 +4347,88 @@ const file_chat_fsm_v1_record_proto_rawDesc = "" +
 	"\x1eSINK_EVENT_KIND_BLOCKS_CHANGED\x10\vB\"Z example.com/chat/fsm/fsmpb;fsmpbb\x06proto3"
 
 var (
-	file_chat_fsm_v1_record_proto_rawDescOnce sync.Once
-	file_chat_fsm_v1_record_proto_rawDescData []byte
+	file_raftchat_fsm_v1_record_proto_rawDescOnce sync.Once
+	file_raftchat_fsm_v1_record_proto_rawDescData []byte
 )
 
-func file_chat_fsm_v1_record_proto_rawDescGZIP() []byte {
-	file_chat_fsm_v1_record_proto_rawDescOnce.Do(func() {
-		file_chat_fsm_v1_record_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)))
+func file_raftchat_fsm_v1_record_proto_rawDescGZIP() []byte {
+	file_raftchat_fsm_v1_record_proto_rawDescOnce.Do(func() {
+		file_raftchat_fsm_v1_record_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_record_proto_rawDesc), len(file_raftchat_fsm_v1_record_proto_rawDesc)))
 	})
-	return file_chat_fsm_v1_record_proto_rawDescData
+	return file_raftchat_fsm_v1_record_proto_rawDescData
 }
 
-var file_chat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_chat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
-var file_chat_fsm_v1_record_proto_goTypes = []any{
-	(StreamState)(0),             // 0: chat.fsm.v1.StreamState
-	(FileStatus)(0),              // 1: chat.fsm.v1.FileStatus
-	(SinkEventKind)(0),           // 2: chat.fsm.v1.SinkEventKind
-	(*Meta)(nil),                 // 3: chat.fsm.v1.Meta
-	(*Mark)(nil),                 // 4: chat.fsm.v1.Mark
-	(*Account)(nil),              // 5: chat.fsm.v1.Account
-	(*Skeleton)(nil),             // 6: chat.fsm.v1.Skeleton
-	(*Profile)(nil),              // 7: chat.fsm.v1.Profile
-	(*Usage)(nil),                // 8: chat.fsm.v1.Usage
-	(*Session)(nil),              // 9: chat.fsm.v1.Session
-	(*Room)(nil),                 // 10: chat.fsm.v1.Room
-	(*ActiveRooms)(nil),          // 11: chat.fsm.v1.ActiveRooms
-	(*RoomDetails)(nil),          // 12: chat.fsm.v1.RoomDetails
-	(*Member)(nil),               // 13: chat.fsm.v1.Member
-	(*Message)(nil),              // 14: chat.fsm.v1.Message
-	(*File)(nil),                 // 15: chat.fsm.v1.File
-	(*FileUsage)(nil),            // 16: chat.fsm.v1.FileUsage
-	(*Imported)(nil),             // 17: chat.fsm.v1.Imported
-	(*FirstMention)(nil),         // 18: chat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 19: chat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 20: chat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 21: chat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 22: chat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 23: chat.fsm.v1.Hidden
-	(*Report)(nil),               // 24: chat.fsm.v1.Report
-	(*Sinks)(nil),                // 25: chat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 26: chat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 27: chat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 28: chat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 29: chat.fsm.v1.Effect
-	(*Operation)(nil),            // 30: chat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 31: chat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 32: chat.fsm.v1.RemovedServer
-	(*BucketMark)(nil),           // 33: chat.fsm.v1.BucketMark
-	(*Snapshot)(nil),             // 34: chat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 35: chat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 36: chat.fsm.v1.Snapshot.File
-	(AccountKind)(0),             // 37: chat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 38: chat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 39: chat.fsm.v1.Rules
-	(Role)(0),                    // 40: chat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 41: chat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 42: chat.fsm.v1.Attachment
-	(*Result)(nil),               // 43: chat.fsm.v1.Result
+var file_raftchat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_raftchat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_raftchat_fsm_v1_record_proto_goTypes = []any{
+	(StreamState)(0),             // 0: raftchat.fsm.v1.StreamState
+	(FileStatus)(0),              // 1: raftchat.fsm.v1.FileStatus
+	(SinkEventKind)(0),           // 2: raftchat.fsm.v1.SinkEventKind
+	(*Meta)(nil),                 // 3: raftchat.fsm.v1.Meta
+	(*Mark)(nil),                 // 4: raftchat.fsm.v1.Mark
+	(*Account)(nil),              // 5: raftchat.fsm.v1.Account
+	(*Skeleton)(nil),             // 6: raftchat.fsm.v1.Skeleton
+	(*Profile)(nil),              // 7: raftchat.fsm.v1.Profile
+	(*Usage)(nil),                // 8: raftchat.fsm.v1.Usage
+	(*Session)(nil),              // 9: raftchat.fsm.v1.Session
+	(*Room)(nil),                 // 10: raftchat.fsm.v1.Room
+	(*ActiveRooms)(nil),          // 11: raftchat.fsm.v1.ActiveRooms
+	(*RoomDetails)(nil),          // 12: raftchat.fsm.v1.RoomDetails
+	(*Member)(nil),               // 13: raftchat.fsm.v1.Member
+	(*Message)(nil),              // 14: raftchat.fsm.v1.Message
+	(*File)(nil),                 // 15: raftchat.fsm.v1.File
+	(*FileUsage)(nil),            // 16: raftchat.fsm.v1.FileUsage
+	(*Imported)(nil),             // 17: raftchat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 18: raftchat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 19: raftchat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 20: raftchat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 21: raftchat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 22: raftchat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 23: raftchat.fsm.v1.Hidden
+	(*Report)(nil),               // 24: raftchat.fsm.v1.Report
+	(*Sinks)(nil),                // 25: raftchat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 26: raftchat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 27: raftchat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 28: raftchat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 29: raftchat.fsm.v1.Effect
+	(*Operation)(nil),            // 30: raftchat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 31: raftchat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 32: raftchat.fsm.v1.RemovedServer
+	(*BucketMark)(nil),           // 33: raftchat.fsm.v1.BucketMark
+	(*Snapshot)(nil),             // 34: raftchat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 35: raftchat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 36: raftchat.fsm.v1.Snapshot.File
+	(AccountKind)(0),             // 37: raftchat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 38: raftchat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 39: raftchat.fsm.v1.Rules
+	(Role)(0),                    // 40: raftchat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 41: raftchat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 42: raftchat.fsm.v1.Attachment
+	(*Result)(nil),               // 43: raftchat.fsm.v1.Result
 }
-var file_chat_fsm_v1_record_proto_depIdxs = []int32{
-	4,  // 0: chat.fsm.v1.Meta.mark:type_name -> chat.fsm.v1.Mark
-	37, // 1: chat.fsm.v1.Account.kind:type_name -> chat.fsm.v1.AccountKind
-	38, // 2: chat.fsm.v1.Room.kind:type_name -> chat.fsm.v1.RoomKind
-	39, // 3: chat.fsm.v1.Room.rules:type_name -> chat.fsm.v1.Rules
-	40, // 4: chat.fsm.v1.Member.role:type_name -> chat.fsm.v1.Role
-	41, // 5: chat.fsm.v1.Member.settings:type_name -> chat.fsm.v1.NotificationSettings
-	40, // 6: chat.fsm.v1.Member.inviter_role:type_name -> chat.fsm.v1.Role
-	40, // 7: chat.fsm.v1.Member.restricted_by:type_name -> chat.fsm.v1.Role
-	42, // 8: chat.fsm.v1.Message.attachments:type_name -> chat.fsm.v1.Attachment
-	19, // 9: chat.fsm.v1.Message.reactions:type_name -> chat.fsm.v1.Reaction
-	18, // 10: chat.fsm.v1.Message.mention_history:type_name -> chat.fsm.v1.FirstMention
-	0,  // 11: chat.fsm.v1.Message.stream_state:type_name -> chat.fsm.v1.StreamState
-	1,  // 12: chat.fsm.v1.File.status:type_name -> chat.fsm.v1.FileStatus
-	35, // 13: chat.fsm.v1.Report.copies:type_name -> chat.fsm.v1.Report.Copy
-	26, // 14: chat.fsm.v1.Sinks.sinks:type_name -> chat.fsm.v1.Sink
-	28, // 15: chat.fsm.v1.SinkEvents.events:type_name -> chat.fsm.v1.SinkEvent
-	2,  // 16: chat.fsm.v1.SinkEvent.kind:type_name -> chat.fsm.v1.SinkEventKind
-	29, // 17: chat.fsm.v1.SinkEvent.effect:type_name -> chat.fsm.v1.Effect
-	43, // 18: chat.fsm.v1.Operation.result:type_name -> chat.fsm.v1.Result
-	32, // 19: chat.fsm.v1.RemovedServers.servers:type_name -> chat.fsm.v1.RemovedServer
-	36, // 20: chat.fsm.v1.Snapshot.files:type_name -> chat.fsm.v1.Snapshot.File
-	14, // 21: chat.fsm.v1.Report.Copy.message:type_name -> chat.fsm.v1.Message
+var file_raftchat_fsm_v1_record_proto_depIdxs = []int32{
+	4,  // 0: raftchat.fsm.v1.Meta.mark:type_name -> raftchat.fsm.v1.Mark
+	37, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	38, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
+	39, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
+	40, // 4: raftchat.fsm.v1.Member.role:type_name -> raftchat.fsm.v1.Role
+	41, // 5: raftchat.fsm.v1.Member.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	40, // 6: raftchat.fsm.v1.Member.inviter_role:type_name -> raftchat.fsm.v1.Role
+	40, // 7: raftchat.fsm.v1.Member.restricted_by:type_name -> raftchat.fsm.v1.Role
+	42, // 8: raftchat.fsm.v1.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	19, // 9: raftchat.fsm.v1.Message.reactions:type_name -> raftchat.fsm.v1.Reaction
+	18, // 10: raftchat.fsm.v1.Message.mention_history:type_name -> raftchat.fsm.v1.FirstMention
+	0,  // 11: raftchat.fsm.v1.Message.stream_state:type_name -> raftchat.fsm.v1.StreamState
+	1,  // 12: raftchat.fsm.v1.File.status:type_name -> raftchat.fsm.v1.FileStatus
+	35, // 13: raftchat.fsm.v1.Report.copies:type_name -> raftchat.fsm.v1.Report.Copy
+	26, // 14: raftchat.fsm.v1.Sinks.sinks:type_name -> raftchat.fsm.v1.Sink
+	28, // 15: raftchat.fsm.v1.SinkEvents.events:type_name -> raftchat.fsm.v1.SinkEvent
+	2,  // 16: raftchat.fsm.v1.SinkEvent.kind:type_name -> raftchat.fsm.v1.SinkEventKind
+	29, // 17: raftchat.fsm.v1.SinkEvent.effect:type_name -> raftchat.fsm.v1.Effect
+	43, // 18: raftchat.fsm.v1.Operation.result:type_name -> raftchat.fsm.v1.Result
+	32, // 19: raftchat.fsm.v1.RemovedServers.servers:type_name -> raftchat.fsm.v1.RemovedServer
+	36, // 20: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
+	14, // 21: raftchat.fsm.v1.Report.Copy.message:type_name -> raftchat.fsm.v1.Message
 	22, // [22:22] is the sub-list for method output_type
 	22, // [22:22] is the sub-list for method input_type
 	22, // [22:22] is the sub-list for extension type_name
@@ -4436,22 +4436,22 @@ var file_chat_fsm_v1_record_proto_depIdxs = []int32{
 	0,  // [0:22] is the sub-list for field type_name
 }
 
-func init() { file_chat_fsm_v1_record_proto_init() }
-func file_chat_fsm_v1_record_proto_init() {
-	if File_chat_fsm_v1_record_proto != nil {
+func init() { file_raftchat_fsm_v1_record_proto_init() }
+func file_raftchat_fsm_v1_record_proto_init() {
+	if File_raftchat_fsm_v1_record_proto != nil {
 		return
 	}
-	file_chat_fsm_v1_entry_proto_init()
-	file_chat_fsm_v1_record_proto_msgTypes[3].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[5].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{}
-	file_chat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
+	file_raftchat_fsm_v1_entry_proto_init()
+	file_raftchat_fsm_v1_record_proto_msgTypes[3].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_record_proto_msgTypes[5].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 		(*RoomEvent_Imported)(nil),
 	}
-	file_chat_fsm_v1_record_proto_msgTypes[19].OneofWrappers = []any{
+	file_raftchat_fsm_v1_record_proto_msgTypes[19].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -4463,18 +4463,18 @@ func file_chat_fsm_v1_record_proto_init() {
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_fsm_v1_record_proto_rawDesc), len(file_chat_fsm_v1_record_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_record_proto_rawDesc), len(file_raftchat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      3,
 			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
-		GoTypes:           file_chat_fsm_v1_record_proto_goTypes,
-		DependencyIndexes: file_chat_fsm_v1_record_proto_depIdxs,
-		EnumInfos:         file_chat_fsm_v1_record_proto_enumTypes,
-		MessageInfos:      file_chat_fsm_v1_record_proto_msgTypes,
+		GoTypes:           file_raftchat_fsm_v1_record_proto_goTypes,
+		DependencyIndexes: file_raftchat_fsm_v1_record_proto_depIdxs,
+		EnumInfos:         file_raftchat_fsm_v1_record_proto_enumTypes,
+		MessageInfos:      file_raftchat_fsm_v1_record_proto_msgTypes,
 	}.Build()
-	File_chat_fsm_v1_record_proto = out.File
-	file_chat_fsm_v1_record_proto_goTypes = nil
-	file_chat_fsm_v1_record_proto_depIdxs = nil
+	File_raftchat_fsm_v1_record_proto = out.File
+	file_raftchat_fsm_v1_record_proto_goTypes = nil
+	file_raftchat_fsm_v1_record_proto_depIdxs = nil
 }

@@ -43,7 +43,7 @@ func fieldsWithoutLevel(k *commandKind, level uint32, known []string) (missing [
 		checked[m.FullName()] = true
 		for i := range m.Fields().Len() {
 			f := m.Fields().Get(i)
-			switch name := strings.TrimPrefix(string(f.FullName()), "chat.fsm.v1."); {
+			switch name := strings.TrimPrefix(string(f.FullName()), "raftchat.fsm.v1."); {
 			case k.fields[f.FullName()] > level: // also covers the fields in f
 			case !slices.Contains(known, name):
 				missing = append(missing, name)
@@ -79,7 +79,7 @@ func TestCommandKinds_NewFieldHasLevel(t *testing.T) {
 	if got := fieldsWithoutLevel(k, 1, known); !slices.Equal(got, []string{"MarkRead.seq"}) {
 		t.Errorf("a new field without a level: got %q", got)
 	}
-	k.fields = map[protoreflect.FullName]uint32{"chat.fsm.v1.MarkRead.seq": 2}
+	k.fields = map[protoreflect.FullName]uint32{"raftchat.fsm.v1.MarkRead.seq": 2}
 	if got := fieldsWithoutLevel(k, 1, known); got != nil {
 		t.Errorf("a new field with a level: got %q", got)
 	}
@@ -131,7 +131,7 @@ func TestRaiseLevel(t *testing.T) {
 // uses, not of all fields that it has.
 func TestRequiredLevel(t *testing.T) {
 	k := commandKinds[fsmpb.Kind_KIND_HIDE_MESSAGES]
-	k.fields = map[protoreflect.FullName]uint32{"chat.fsm.v1.HideMessages.seqs": 99}
+	k.fields = map[protoreflect.FullName]uint32{"raftchat.fsm.v1.HideMessages.seqs": 99}
 	t.Cleanup(func() { k.fields = nil })
 	for name, tt := range map[string]struct {
 		payload proto.Message

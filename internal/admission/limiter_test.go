@@ -54,8 +54,8 @@ func TestLimiter_AllCommands(t *testing.T) {
 			check(m.New(), 1)
 			for i := range m.Descriptor().Fields().Len() {
 				switch f, payload := m.Descriptor().Fields().Get(i), m.New(); {
-				case f.FullName() == "chat.fsm.v1.DeleteReports.reports",
-					f.FullName() == "chat.fsm.v1.CleanReactions.accounts":
+				case f.FullName() == "raftchat.fsm.v1.DeleteReports.reports",
+					f.FullName() == "raftchat.fsm.v1.CleanReactions.accounts":
 					// only the leader proposes them
 				case f.IsList() && f.Kind() == protoreflect.Uint64Kind:
 					for range 100 {

@@ -1,5 +1,5 @@
 // Package clusterconv converts between the types of package cluster and the
-// messages of chat.admin.v1.ClusterService. The service and its client both
+// messages of raftchat.admin.v1.ClusterService. The service and its client both
 // need the conversions, and package cluster must not import generated code.
 //
 // The constants of roles and actions have the same numbers on both sides.

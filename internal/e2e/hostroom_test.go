@@ -185,7 +185,7 @@ func TestHostRoom_NotForOperators(t *testing.T) {
 			grpc.WithContextDialer(c.Dialer("operator")), grpc.WithTransportCredentials(insecure.NewCredentials())))
 		defer conn.Close()
 		for _, m := range adminpb.HostService_ServiceDesc.Methods {
-			err := conn.Invoke(ctx, "/chat.admin.v1.HostService/"+m.MethodName, &emptypb.Empty{}, &emptypb.Empty{})
+			err := conn.Invoke(ctx, "/raftchat.admin.v1.HostService/"+m.MethodName, &emptypb.Empty{}, &emptypb.Empty{})
 			if status.Code(err) != codes.Unimplemented {
 				t.Errorf("%s: got %v", m.MethodName, err)
 			}

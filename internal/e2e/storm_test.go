@@ -32,7 +32,7 @@ func TestStorm(t *testing.T) {
 		limits := chattest.WithServer(func(*chat.Node) *grpc.Server { return grpc.NewServer(chat.ServerOptions()...) })
 		c := chattest.New(t, 3, limits, chattest.WithLogin(withHostToken), chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
-				if method, _ := grpc.Method(ctx); isKilled.Load() && method == "/chat.v1.EventService/Subscribe" {
+				if method, _ := grpc.Method(ctx); isKilled.Load() && method == "/raftchat.v1.EventService/Subscribe" {
 					attempts.Add(1)
 					arrivals.Store(time.Now().UnixMilli(), true)
 					time.Sleep(time.Second)

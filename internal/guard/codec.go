@@ -27,7 +27,7 @@ type generatedMessage interface {
 func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if m, ok := v.(generatedMessage); ok {
 		switch proto.MessageName(m) {
-		case "grpc.health.v1.HealthCheckRequest", "grpc.health.v1.HealthListRequest", "chat.peer.v1.TunnelRequest":
+		case "grpc.health.v1.HealthCheckRequest", "grpc.health.v1.HealthListRequest", "raftchat.peer.v1.TunnelRequest":
 			buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
 			defer buffer.Free()
 			return decodeRequest(buffer.ReadOnlyData(), m, maxRequestValues)

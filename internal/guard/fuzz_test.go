@@ -21,7 +21,7 @@ import (
 // name.
 func requestTypes() (types []protoreflect.MessageType) {
 	protoregistry.GlobalTypes.RangeMessages(func(m protoreflect.MessageType) bool {
-		if name := string(m.Descriptor().FullName()); strings.HasPrefix(name, "chat.") && strings.HasSuffix(name, "Request") {
+		if name := string(m.Descriptor().FullName()); strings.HasPrefix(name, "raftchat.") && strings.HasSuffix(name, "Request") {
 			types = append(types, m)
 		}
 		return true

@@ -119,7 +119,8 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 	switch method := info.FullMethodName; {
 	case l.unaryMethods[method]:
 		ctx, cancel = context.WithTimeout(ctx, UnaryTimeout)
-	case strings.HasPrefix(method, "/chat.v1."), method == healthpb.Health_Watch_FullMethodName, isReflection(method):
+	case strings.HasPrefix(method, "/raftchat.v1."),
+		method == healthpb.Health_Watch_FullMethodName, isReflection(method):
 		ctx, cancel = context.WithCancel(ctx)
 	default:
 		return ctx, nil
@@ -130,8 +131,8 @@ func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Cont
 func isReflection(method string) bool { return strings.HasPrefix(method, "/grpc.reflection.") }
 
 // limitStandardStream is an interceptor that limits the requests and the
-// responses of the streams for health and reflection. The handlers of chat.v1
-// apply these limits themselves.
+// responses of the streams for health and reflection. The handlers of
+// raftchat.v1 apply these limits themselves.
 func (l callLimits) limitStandardStream(
 	srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
@@ -183,7 +184,7 @@ func listUnaryMethods() map[string]bool {
 		}
 		return true
 	}
-	for _, schema := range []protoreflect.FullName{"chat.v1", "chat.admin.v1", "grpc.health.v1"} {
+	for _, schema := range []protoreflect.FullName{"raftchat.v1", "raftchat.admin.v1", "grpc.health.v1"} {
 		protoregistry.GlobalFiles.RangeFilesByPackage(schema, addFile)
 	}
 	return names

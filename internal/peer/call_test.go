@@ -268,7 +268,7 @@ func TestCalls_Errors(t *testing.T) {
 func TestCalls_UnknownMethod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{})
-		err := a.Invoke(withTimeout(t, time.Second), "b", "b", "/chat.admin.v1.ClusterService/New",
+		err := a.Invoke(withTimeout(t, time.Second), "b", "b", "/raftchat.admin.v1.ClusterService/New",
 			&peerpb.ProbeRequest{}, &peerpb.ProbeResponse{})
 		if !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 			t.Error(err)

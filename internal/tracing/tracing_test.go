@@ -9,8 +9,8 @@ import (
 // traceSend makes the calls of this package that a send with a hook makes.
 func traceSend(ctx context.Context) {
 	_, _ = LocalParent{}.GetRequestMetadata(ctx)
-	_, onStream := StartStreamCall(ctx, "/chat.v1.MessageService/Send")
-	ctx, call := StartCall(WithLocalParent(ctx), "/chat.v1.MessageService/Send")
+	_, onStream := StartStreamCall(ctx, "/raftchat.v1.MessageService/Send")
+	ctx, call := StartCall(WithLocalParent(ctx), "/raftchat.v1.MessageService/Send")
 	ctx, hook := StartStep(ctx, "Authorizer")
 	hook.End(nil)
 	RecordProposal(ctx, time.Time{}, time.Time{}, false)

@@ -21,7 +21,7 @@ var NewAdminClient func(conn AdminConn) any
 
 // AdminConn carries the calls of an admin.Client to a cluster.
 type AdminConn interface {
-	// Invoke calls a method of chat.admin.v1 by its full gRPC name.
+	// Invoke calls a method of raftchat.admin.v1 by its full gRPC name.
 	Invoke(ctx context.Context, method string, req, resp any) error
 	// Backup writes a backup to w.
 	Backup(ctx context.Context, w io.Writer) error

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/admin/v1/admin.proto
+// source: raftchat/admin/v1/admin.proto
 
 package adminpb
 
@@ -33,12 +33,13 @@ type ManagedAccount struct {
 	// data remains, but only its export has its display name, avatar and custom
 	// data.
 	Disabled bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
-	// The bytes that count towards the quota; see chat.v1.Settings.quota_bytes.
+	// The bytes that count towards the quota; see
+	// raftchat.v1.Settings.quota_bytes.
 	StoredBytes int64 `protobuf:"varint,3,opt,name=stored_bytes,json=storedBytes,proto3" json:"stored_bytes,omitempty"`
 	// Set if the account has a quota of its own. 0 means no limit.
 	QuotaBytes *int64 `protobuf:"varint,4,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
 	// The last two fields again, for the files in the bucket; see
-	// chat.v1.Settings.file_quota_bytes.
+	// raftchat.v1.Settings.file_quota_bytes.
 	FileBytes int64 `protobuf:"varint,5,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
 	// As quota_bytes, for the files.
 	FileQuotaBytes *int64 `protobuf:"varint,6,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
@@ -48,7 +49,7 @@ type ManagedAccount struct {
 
 func (x *ManagedAccount) Reset() {
 	*x = ManagedAccount{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -60,7 +61,7 @@ func (x *ManagedAccount) String() string {
 func (*ManagedAccount) ProtoMessage() {}
 
 func (x *ManagedAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -73,7 +74,7 @@ func (x *ManagedAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManagedAccount.ProtoReflect.Descriptor instead.
 func (*ManagedAccount) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *ManagedAccount) GetAccount() *chatpb.Account {
@@ -143,7 +144,7 @@ type ManagedReport struct {
 
 func (x *ManagedReport) Reset() {
 	*x = ManagedReport{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -155,7 +156,7 @@ func (x *ManagedReport) String() string {
 func (*ManagedReport) ProtoMessage() {}
 
 func (x *ManagedReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -168,7 +169,7 @@ func (x *ManagedReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManagedReport.ProtoReflect.Descriptor instead.
 func (*ManagedReport) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *ManagedReport) GetReport() *chatpb.Report {
@@ -237,7 +238,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -249,7 +250,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -262,7 +263,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Sink) GetName() string {
@@ -288,7 +289,8 @@ func (x *Sink) GetMaxLag() *durationpb.Duration {
 
 type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
+	// Parts of the name or of the display name; see
+	// raftchat.v1.ListAccountsRequest.
 	Pattern       string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -298,7 +300,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -310,7 +312,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -323,7 +325,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListAccountsRequest) GetPattern() string {
@@ -358,7 +360,7 @@ type ListAccountsResponse struct {
 
 func (x *ListAccountsResponse) Reset() {
 	*x = ListAccountsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -370,7 +372,7 @@ func (x *ListAccountsResponse) String() string {
 func (*ListAccountsResponse) ProtoMessage() {}
 
 func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -383,7 +385,7 @@ func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListAccountsResponse) GetAccounts() []*ManagedAccount {
@@ -410,7 +412,7 @@ type ListLargestAccountsRequest struct {
 
 func (x *ListLargestAccountsRequest) Reset() {
 	*x = ListLargestAccountsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +424,7 @@ func (x *ListLargestAccountsRequest) String() string {
 func (*ListLargestAccountsRequest) ProtoMessage() {}
 
 func (x *ListLargestAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +437,7 @@ func (x *ListLargestAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLargestAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListLargestAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListLargestAccountsRequest) GetPageSize() int32 {
@@ -455,7 +457,7 @@ type ListLargestAccountsResponse struct {
 
 func (x *ListLargestAccountsResponse) Reset() {
 	*x = ListLargestAccountsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -467,7 +469,7 @@ func (x *ListLargestAccountsResponse) String() string {
 func (*ListLargestAccountsResponse) ProtoMessage() {}
 
 func (x *ListLargestAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -480,7 +482,7 @@ func (x *ListLargestAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLargestAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListLargestAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListLargestAccountsResponse) GetAccounts() []*ManagedAccount {
@@ -493,14 +495,14 @@ func (x *ListLargestAccountsResponse) GetAccounts() []*ManagedAccount {
 type CreateAccountRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	// As for chat.v1.AccountService.Register.
+	// As for raftchat.v1.AccountService.Register.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// PERSON or BOT. UNSPECIFIED means PERSON.
-	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// As for chat.v1.AccountService.Register. Empty for an account to which
+	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.v1.AccountKind" json:"kind,omitempty"`
+	// As for raftchat.v1.AccountService.Register. Empty for an account to which
 	// nobody can log in with a password, and for a bot.
 	Password string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
-	// Whether the user may call chat.admin.v1.
+	// Whether the user may call raftchat.admin.v1.
 	Operator      bool `protobuf:"varint,5,opt,name=operator,proto3" json:"operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -508,7 +510,7 @@ type CreateAccountRequest struct {
 
 func (x *CreateAccountRequest) Reset() {
 	*x = CreateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +522,7 @@ func (x *CreateAccountRequest) String() string {
 func (*CreateAccountRequest) ProtoMessage() {}
 
 func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +535,7 @@ func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountRequest.ProtoReflect.Descriptor instead.
 func (*CreateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateAccountRequest) GetOperationId() string {
@@ -581,7 +583,7 @@ type CreateAccountResponse struct {
 
 func (x *CreateAccountResponse) Reset() {
 	*x = CreateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -593,7 +595,7 @@ func (x *CreateAccountResponse) String() string {
 func (*CreateAccountResponse) ProtoMessage() {}
 
 func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -606,7 +608,7 @@ func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountResponse.ProtoReflect.Descriptor instead.
 func (*CreateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreateAccountResponse) GetAccount() *ManagedAccount {
@@ -622,20 +624,20 @@ type UpdateAccountRequest struct {
 	// The name of the user.
 	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
 	// PERSON or BOT. UNSPECIFIED keeps the kind.
-	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// As for chat.v1.AccountService.Register. Empty keeps the password.
+	Kind chatpb.AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.v1.AccountKind" json:"kind,omitempty"`
+	// As for raftchat.v1.AccountService.Register. Empty keeps the password.
 	Password string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
-	// Whether the user may call chat.admin.v1.
+	// Whether the user may call raftchat.admin.v1.
 	Operator *bool `protobuf:"varint,5,opt,name=operator,proto3,oneof" json:"operator,omitempty"`
 	// See ManagedAccount.disabled.
 	Disabled *bool `protobuf:"varint,6,opt,name=disabled,proto3,oneof" json:"disabled,omitempty"`
 	// End all sessions of the account. This revokes the tokens of a bot.
 	EndSessions bool `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
-	// A quota for this account in place of chat.v1.Settings.quota_bytes. It also
-	// applies to a bot, and to the calls that the host program makes as this
+	// A quota for this account in place of raftchat.v1.Settings.quota_bytes. It
+	// also applies to a bot, and to the calls that the host program makes as this
 	// user. 0 means no limit, and -1 removes the account's own quota.
 	QuotaBytes *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
-	// The same in place of chat.v1.Settings.file_quota_bytes.
+	// The same in place of raftchat.v1.Settings.file_quota_bytes.
 	FileQuotaBytes *int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -643,7 +645,7 @@ type UpdateAccountRequest struct {
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -655,7 +657,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -668,7 +670,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UpdateAccountRequest) GetOperationId() string {
@@ -744,7 +746,7 @@ type UpdateAccountResponse struct {
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +758,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +771,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *ManagedAccount {
@@ -783,7 +785,7 @@ type CreateTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the user.
 	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
-	// As in chat.v1.Session. At most 256 bytes.
+	// As in raftchat.v1.Session. At most 256 bytes.
 	Label         string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -791,7 +793,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -803,7 +805,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -816,7 +818,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateTokenRequest) GetUser() string {
@@ -835,7 +837,7 @@ func (x *CreateTokenRequest) GetLabel() string {
 
 type CreateTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in chat.v1.LoginResponse. The cluster stores only a hash, and cannot
+	// As in raftchat.v1.LoginResponse. The cluster stores only a hash, and cannot
 	// return the token again.
 	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -844,7 +846,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +858,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +871,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -893,7 +895,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -905,7 +907,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -918,7 +920,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteAccountRequest) GetOperationId() string {
@@ -950,7 +952,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +964,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +977,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 type ReleaseNameRequest struct {
@@ -989,7 +991,7 @@ type ReleaseNameRequest struct {
 
 func (x *ReleaseNameRequest) Reset() {
 	*x = ReleaseNameRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1003,7 @@ func (x *ReleaseNameRequest) String() string {
 func (*ReleaseNameRequest) ProtoMessage() {}
 
 func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1016,7 @@ func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseNameRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReleaseNameRequest) GetOperationId() string {
@@ -1039,7 +1041,7 @@ type ReleaseNameResponse struct {
 
 func (x *ReleaseNameResponse) Reset() {
 	*x = ReleaseNameResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1051,7 +1053,7 @@ func (x *ReleaseNameResponse) String() string {
 func (*ReleaseNameResponse) ProtoMessage() {}
 
 func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1064,12 +1066,13 @@ func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseNameResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 type ListRoomsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Parts of the name or of the display name; see chat.v1.ListAccountsRequest.
+	// Parts of the name or of the display name; see
+	// raftchat.v1.ListAccountsRequest.
 	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
@@ -1081,7 +1084,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1096,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1109,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListRoomsRequest) GetPattern() string {
@@ -1149,7 +1152,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1164,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1177,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*chatpb.Room {
@@ -1197,14 +1200,14 @@ type ListMembersRequest struct {
 	PageSize  int32                  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// List only the users with this role, which may also be BANNED or INVITED.
-	Role          chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role          chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1219,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1232,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1271,7 +1274,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1286,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1296,7 +1299,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListMembersResponse) GetMembers() []*chatpb.Member {
@@ -1320,7 +1323,7 @@ type SetRoleRequest struct {
 	// The name of the user.
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// BANNED, NONE, READER, MEMBER, MODERATOR or OWNER.
-	Role chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role chatpb.MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// End a ban, and have no effect on a user who is not banned. role must be
 	// NONE. The caller's list of members may be outdated, so a removal never ends
 	// a ban, and the end of a ban never removes a member.
@@ -1331,7 +1334,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1346,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1359,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1402,7 +1405,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1417,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1430,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 type DeleteRoomRequest struct {
@@ -1440,7 +1443,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1455,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1468,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1490,7 +1493,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1505,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1518,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 type DeleteMessagesRequest struct {
@@ -1534,7 +1537,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1549,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1559,7 +1562,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1598,7 +1601,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1613,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1626,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 type ListReportsRequest struct {
@@ -1638,7 +1641,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1653,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1666,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1698,7 +1701,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1713,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1726,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1743,7 +1746,7 @@ func (x *ListReportsResponse) GetNextPageToken() string {
 type ResolveReportRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	// The chat.v1.Report.id.
+	// The raftchat.v1.Report.id.
 	ReportId string `protobuf:"bytes,2,opt,name=report_id,json=reportId,proto3" json:"report_id,omitempty"`
 	// A note for other operators. At most 1,024 bytes.
 	Resolution    string `protobuf:"bytes,3,opt,name=resolution,proto3" json:"resolution,omitempty"`
@@ -1753,7 +1756,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1768,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1781,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1810,7 +1813,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1825,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +1838,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 type GetSettingsRequest struct {
@@ -1846,7 +1849,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1858,7 +1861,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1871,7 +1874,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 type GetSettingsResponse struct {
@@ -1884,7 +1887,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +1899,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +1912,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1919,24 +1922,24 @@ func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
 	return nil
 }
 
-// UpdateSettingsRequest has new values for the fields of chat.v1.Settings. A
-// field that is not set does not change. Each duration is 0 or at least a
+// UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
+// A field that is not set does not change. Each duration is 0 or at least a
 // minute.
 type UpdateSettingsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	// See chat.v1.Settings.edit_window.
+	// See raftchat.v1.Settings.edit_window.
 	EditWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=edit_window,json=editWindow,proto3" json:"edit_window,omitempty"`
-	// See chat.v1.Settings.delete_window.
+	// See raftchat.v1.Settings.delete_window.
 	DeleteWindow *durationpb.Duration `protobuf:"bytes,3,opt,name=delete_window,json=deleteWindow,proto3" json:"delete_window,omitempty"`
 	// The age at which messages are removed permanently. It is also the upper
 	// limit for the existing rooms, unless longer_retention_allowed is set. The
 	// default 0 keeps all messages. A message expires when the clocks of a
 	// majority of the voters say so.
 	Retention *durationpb.Duration `protobuf:"bytes,4,opt,name=retention,proto3" json:"retention,omitempty"`
-	// See chat.v1.Settings.guests_allowed.
+	// See raftchat.v1.Settings.guests_allowed.
 	GuestsAllowed *bool `protobuf:"varint,5,opt,name=guests_allowed,json=guestsAllowed,proto3,oneof" json:"guests_allowed,omitempty"`
-	// See chat.v1.Settings.registration_closed.
+	// See raftchat.v1.Settings.registration_closed.
 	RegistrationClosed *bool `protobuf:"varint,6,opt,name=registration_closed,json=registrationClosed,proto3,oneof" json:"registration_closed,omitempty"`
 	// Turning it off removes the messages that rooms have kept longer.
 	LongerRetentionAllowed *bool `protobuf:"varint,7,opt,name=longer_retention_allowed,json=longerRetentionAllowed,proto3,oneof" json:"longer_retention_allowed,omitempty"`
@@ -1954,7 +1957,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1966,7 +1969,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +1982,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -2069,7 +2072,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2084,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2097,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2112,7 +2115,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2124,7 +2127,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2137,7 +2140,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 type ListSinksResponse struct {
@@ -2150,7 +2153,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2165,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2178,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2185,13 +2188,13 @@ func (x *ListSinksResponse) GetSinks() []*Sink {
 	return nil
 }
 
-var File_chat_admin_v1_admin_proto protoreflect.FileDescriptor
+var File_raftchat_admin_v1_admin_proto protoreflect.FileDescriptor
 
-const file_chat_admin_v1_admin_proto_rawDesc = "" +
+const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x19chat/admin/v1/admin.proto\x12\rchat.admin.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/cluster.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x94\x02\n" +
-	"\x0eManagedAccount\x12*\n" +
-	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12\x1a\n" +
+	"\x1draftchat/admin/v1/admin.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\x98\x02\n" +
+	"\x0eManagedAccount\x12.\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12!\n" +
 	"\fstored_bytes\x18\x03 \x01(\x03R\vstoredBytes\x12$\n" +
 	"\vquota_bytes\x18\x04 \x01(\x03H\x00R\n" +
@@ -2200,12 +2203,12 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"file_bytes\x18\x05 \x01(\x03R\tfileBytes\x12-\n" +
 	"\x10file_quota_bytes\x18\x06 \x01(\x03H\x01R\x0efileQuotaBytes\x88\x01\x01B\x0e\n" +
 	"\f_quota_bytesB\x13\n" +
-	"\x11_file_quota_bytes\"\xbc\x02\n" +
-	"\rManagedReport\x12'\n" +
-	"\x06report\x18\x01 \x01(\v2\x0f.chat.v1.ReportR\x06report\x12;\n" +
+	"\x11_file_quota_bytes\"\xc4\x02\n" +
+	"\rManagedReport\x12+\n" +
+	"\x06report\x18\x01 \x01(\v2\x13.raftchat.v1.ReportR\x06report\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"createTime\x12!\n" +
-	"\x04room\x18\x03 \x01(\v2\r.chat.v1.RoomR\x04room\x12'\n" +
+	"createTime\x12%\n" +
+	"\x04room\x18\x03 \x01(\v2\x11.raftchat.v1.RoomR\x04room\x12'\n" +
 	"\x0fmessage_deleted\x18\x04 \x01(\bR\x0emessageDeleted\x12=\n" +
 	"\fresolve_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vresolveTime\x12\x1a\n" +
 	"\bresolver\x18\x06 \x01(\tR\bresolver\x12\x1e\n" +
@@ -2220,26 +2223,26 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"y\n" +
-	"\x14ListAccountsResponse\x129\n" +
-	"\baccounts\x18\x01 \x03(\v2\x1d.chat.admin.v1.ManagedAccountR\baccounts\x12&\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"}\n" +
+	"\x14ListAccountsResponse\x12=\n" +
+	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"9\n" +
 	"\x1aListLargestAccountsRequest\x12\x1b\n" +
-	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"X\n" +
-	"\x1bListLargestAccountsResponse\x129\n" +
-	"\baccounts\x18\x01 \x03(\v2\x1d.chat.admin.v1.ManagedAccountR\baccounts\"\xaf\x01\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"\\\n" +
+	"\x1bListLargestAccountsResponse\x12=\n" +
+	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\"\xb3\x01\n" +
 	"\x14CreateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12(\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x14.chat.v1.AccountKindR\x04kind\x12\x1a\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1a\n" +
-	"\boperator\x18\x05 \x01(\bR\boperator\"P\n" +
-	"\x15CreateAccountResponse\x127\n" +
-	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\"\x8c\x03\n" +
+	"\boperator\x18\x05 \x01(\bR\boperator\"T\n" +
+	"\x15CreateAccountResponse\x12;\n" +
+	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\"\x90\x03\n" +
 	"\x14UpdateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
-	"\x04user\x18\x02 \x01(\tR\x04user\x12(\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x14.chat.v1.AccountKindR\x04kind\x12\x1a\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12,\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1f\n" +
 	"\boperator\x18\x05 \x01(\bH\x00R\boperator\x88\x01\x01\x12\x1f\n" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
@@ -2250,9 +2253,9 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\t_operatorB\v\n" +
 	"\t_disabledB\x0e\n" +
 	"\f_quota_bytesB\x13\n" +
-	"\x11_file_quota_bytes\"P\n" +
-	"\x15UpdateAccountResponse\x127\n" +
-	"\aaccount\x18\x01 \x01(\v2\x1d.chat.admin.v1.ManagedAccountR\aaccount\">\n" +
+	"\x11_file_quota_bytes\"T\n" +
+	"\x15UpdateAccountResponse\x12;\n" +
+	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\">\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\"+\n" +
@@ -2272,24 +2275,24 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
-	"\x04user\x18\x04 \x01(\tR\x04user\"`\n" +
-	"\x11ListRoomsResponse\x12#\n" +
-	"\x05rooms\x18\x01 \x03(\v2\r.chat.v1.RoomR\x05rooms\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x92\x01\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\"d\n" +
+	"\x11ListRoomsResponse\x12'\n" +
+	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x96\x01\n" +
 	"\x12ListMembersRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\"h\n" +
-	"\x13ListMembersResponse\x12)\n" +
-	"\amembers\x18\x01 \x03(\v2\x0f.chat.v1.MemberR\amembers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa2\x01\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12+\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\"l\n" +
+	"\x13ListMembersResponse\x12-\n" +
+	"\amembers\x18\x01 \x03(\v2\x13.raftchat.v1.MemberR\amembers\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa6\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04user\x18\x03 \x01(\tR\x04user\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x17\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
 	"\x0fSetRoleResponse\"O\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
@@ -2306,9 +2309,9 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1a\n" +
-	"\bresolved\x18\x03 \x01(\bR\bresolved\"u\n" +
-	"\x13ListReportsResponse\x126\n" +
-	"\areports\x18\x01 \x03(\v2\x1c.chat.admin.v1.ManagedReportR\areports\x12&\n" +
+	"\bresolved\x18\x03 \x01(\bR\bresolved\"y\n" +
+	"\x13ListReportsResponse\x12:\n" +
+	"\areports\x18\x01 \x03(\v2 .raftchat.admin.v1.ManagedReportR\areports\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"v\n" +
 	"\x14ResolveReportRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x1b\n" +
@@ -2317,9 +2320,9 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"resolution\x18\x03 \x01(\tR\n" +
 	"resolution\"\x17\n" +
 	"\x15ResolveReportResponse\"\x14\n" +
-	"\x12GetSettingsRequest\"D\n" +
-	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\xe5\x05\n" +
+	"\x12GetSettingsRequest\"H\n" +
+	"\x13GetSettingsResponse\x121\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\"\xe5\x05\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2341,152 +2344,152 @@ const file_chat_admin_v1_admin_proto_rawDesc = "" +
 	"\f_quota_bytesB\x11\n" +
 	"\x0f_max_file_bytesB\x13\n" +
 	"\x11_file_quota_bytesB\x19\n" +
-	"\x17_guest_file_quota_bytes\"G\n" +
-	"\x16UpdateSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\"\x12\n" +
-	"\x10ListSinksRequest\">\n" +
-	"\x11ListSinksResponse\x12)\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x13.chat.admin.v1.SinkR\x05sinks2\xee\v\n" +
-	"\fAdminService\x12W\n" +
-	"\fListAccounts\x12\".chat.admin.v1.ListAccountsRequest\x1a#.chat.admin.v1.ListAccountsResponse\x12l\n" +
-	"\x13ListLargestAccounts\x12).chat.admin.v1.ListLargestAccountsRequest\x1a*.chat.admin.v1.ListLargestAccountsResponse\x12Z\n" +
-	"\rCreateAccount\x12#.chat.admin.v1.CreateAccountRequest\x1a$.chat.admin.v1.CreateAccountResponse\x12Z\n" +
-	"\rUpdateAccount\x12#.chat.admin.v1.UpdateAccountRequest\x1a$.chat.admin.v1.UpdateAccountResponse\x12T\n" +
-	"\vCreateToken\x12!.chat.admin.v1.CreateTokenRequest\x1a\".chat.admin.v1.CreateTokenResponse\x12Z\n" +
-	"\rDeleteAccount\x12#.chat.admin.v1.DeleteAccountRequest\x1a$.chat.admin.v1.DeleteAccountResponse\x12T\n" +
-	"\vReleaseName\x12!.chat.admin.v1.ReleaseNameRequest\x1a\".chat.admin.v1.ReleaseNameResponse\x12N\n" +
-	"\tListRooms\x12\x1f.chat.admin.v1.ListRoomsRequest\x1a .chat.admin.v1.ListRoomsResponse\x12T\n" +
-	"\vListMembers\x12!.chat.admin.v1.ListMembersRequest\x1a\".chat.admin.v1.ListMembersResponse\x12H\n" +
-	"\aSetRole\x12\x1d.chat.admin.v1.SetRoleRequest\x1a\x1e.chat.admin.v1.SetRoleResponse\x12Q\n" +
+	"\x17_guest_file_quota_bytes\"K\n" +
+	"\x16UpdateSettingsResponse\x121\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\"\x12\n" +
+	"\x10ListSinksRequest\"B\n" +
+	"\x11ListSinksResponse\x12-\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xf6\f\n" +
+	"\fAdminService\x12_\n" +
+	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\x12t\n" +
+	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\x12b\n" +
+	"\rCreateAccount\x12'.raftchat.admin.v1.CreateAccountRequest\x1a(.raftchat.admin.v1.CreateAccountResponse\x12b\n" +
+	"\rUpdateAccount\x12'.raftchat.admin.v1.UpdateAccountRequest\x1a(.raftchat.admin.v1.UpdateAccountResponse\x12\\\n" +
+	"\vCreateToken\x12%.raftchat.admin.v1.CreateTokenRequest\x1a&.raftchat.admin.v1.CreateTokenResponse\x12b\n" +
+	"\rDeleteAccount\x12'.raftchat.admin.v1.DeleteAccountRequest\x1a(.raftchat.admin.v1.DeleteAccountResponse\x12\\\n" +
+	"\vReleaseName\x12%.raftchat.admin.v1.ReleaseNameRequest\x1a&.raftchat.admin.v1.ReleaseNameResponse\x12V\n" +
+	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\x12\\\n" +
+	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\x12P\n" +
+	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\x12Y\n" +
 	"\n" +
-	"DeleteRoom\x12 .chat.admin.v1.DeleteRoomRequest\x1a!.chat.admin.v1.DeleteRoomResponse\x12]\n" +
-	"\x0eDeleteMessages\x12$.chat.admin.v1.DeleteMessagesRequest\x1a%.chat.admin.v1.DeleteMessagesResponse\x12T\n" +
-	"\vListReports\x12!.chat.admin.v1.ListReportsRequest\x1a\".chat.admin.v1.ListReportsResponse\x12Z\n" +
-	"\rResolveReport\x12#.chat.admin.v1.ResolveReportRequest\x1a$.chat.admin.v1.ResolveReportResponse\x12T\n" +
-	"\vGetSettings\x12!.chat.admin.v1.GetSettingsRequest\x1a\".chat.admin.v1.GetSettingsResponse\x12]\n" +
-	"\x0eUpdateSettings\x12$.chat.admin.v1.UpdateSettingsRequest\x1a%.chat.admin.v1.UpdateSettingsResponse\x12N\n" +
-	"\tListSinks\x12\x1f.chat.admin.v1.ListSinksRequest\x1a .chat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\x12e\n" +
+	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\x12\\\n" +
+	"\vListReports\x12%.raftchat.admin.v1.ListReportsRequest\x1a&.raftchat.admin.v1.ListReportsResponse\x12b\n" +
+	"\rResolveReport\x12'.raftchat.admin.v1.ResolveReportRequest\x1a(.raftchat.admin.v1.ResolveReportResponse\x12\\\n" +
+	"\vGetSettings\x12%.raftchat.admin.v1.GetSettingsRequest\x1a&.raftchat.admin.v1.GetSettingsResponse\x12e\n" +
+	"\x0eUpdateSettings\x12(.raftchat.admin.v1.UpdateSettingsRequest\x1a).raftchat.admin.v1.UpdateSettingsResponse\x12V\n" +
+	"\tListSinks\x12#.raftchat.admin.v1.ListSinksRequest\x1a$.raftchat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
-	file_chat_admin_v1_admin_proto_rawDescOnce sync.Once
-	file_chat_admin_v1_admin_proto_rawDescData []byte
+	file_raftchat_admin_v1_admin_proto_rawDescOnce sync.Once
+	file_raftchat_admin_v1_admin_proto_rawDescData []byte
 )
 
-func file_chat_admin_v1_admin_proto_rawDescGZIP() []byte {
-	file_chat_admin_v1_admin_proto_rawDescOnce.Do(func() {
-		file_chat_admin_v1_admin_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)))
+func file_raftchat_admin_v1_admin_proto_rawDescGZIP() []byte {
+	file_raftchat_admin_v1_admin_proto_rawDescOnce.Do(func() {
+		file_raftchat_admin_v1_admin_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)))
 	})
-	return file_chat_admin_v1_admin_proto_rawDescData
+	return file_raftchat_admin_v1_admin_proto_rawDescData
 }
 
-var file_chat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
-var file_chat_admin_v1_admin_proto_goTypes = []any{
-	(*ManagedAccount)(nil),              // 0: chat.admin.v1.ManagedAccount
-	(*ManagedReport)(nil),               // 1: chat.admin.v1.ManagedReport
-	(*Sink)(nil),                        // 2: chat.admin.v1.Sink
-	(*ListAccountsRequest)(nil),         // 3: chat.admin.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),        // 4: chat.admin.v1.ListAccountsResponse
-	(*ListLargestAccountsRequest)(nil),  // 5: chat.admin.v1.ListLargestAccountsRequest
-	(*ListLargestAccountsResponse)(nil), // 6: chat.admin.v1.ListLargestAccountsResponse
-	(*CreateAccountRequest)(nil),        // 7: chat.admin.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil),       // 8: chat.admin.v1.CreateAccountResponse
-	(*UpdateAccountRequest)(nil),        // 9: chat.admin.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),       // 10: chat.admin.v1.UpdateAccountResponse
-	(*CreateTokenRequest)(nil),          // 11: chat.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),         // 12: chat.admin.v1.CreateTokenResponse
-	(*DeleteAccountRequest)(nil),        // 13: chat.admin.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),       // 14: chat.admin.v1.DeleteAccountResponse
-	(*ReleaseNameRequest)(nil),          // 15: chat.admin.v1.ReleaseNameRequest
-	(*ReleaseNameResponse)(nil),         // 16: chat.admin.v1.ReleaseNameResponse
-	(*ListRoomsRequest)(nil),            // 17: chat.admin.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),           // 18: chat.admin.v1.ListRoomsResponse
-	(*ListMembersRequest)(nil),          // 19: chat.admin.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),         // 20: chat.admin.v1.ListMembersResponse
-	(*SetRoleRequest)(nil),              // 21: chat.admin.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),             // 22: chat.admin.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),           // 23: chat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),          // 24: chat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),       // 25: chat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),      // 26: chat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),          // 27: chat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),         // 28: chat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),        // 29: chat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),       // 30: chat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),          // 31: chat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),         // 32: chat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),       // 33: chat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),      // 34: chat.admin.v1.UpdateSettingsResponse
-	(*ListSinksRequest)(nil),            // 35: chat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 36: chat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 37: chat.v1.Account
-	(*chatpb.Report)(nil),               // 38: chat.v1.Report
+var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_raftchat_admin_v1_admin_proto_goTypes = []any{
+	(*ManagedAccount)(nil),              // 0: raftchat.admin.v1.ManagedAccount
+	(*ManagedReport)(nil),               // 1: raftchat.admin.v1.ManagedReport
+	(*Sink)(nil),                        // 2: raftchat.admin.v1.Sink
+	(*ListAccountsRequest)(nil),         // 3: raftchat.admin.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),        // 4: raftchat.admin.v1.ListAccountsResponse
+	(*ListLargestAccountsRequest)(nil),  // 5: raftchat.admin.v1.ListLargestAccountsRequest
+	(*ListLargestAccountsResponse)(nil), // 6: raftchat.admin.v1.ListLargestAccountsResponse
+	(*CreateAccountRequest)(nil),        // 7: raftchat.admin.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),       // 8: raftchat.admin.v1.CreateAccountResponse
+	(*UpdateAccountRequest)(nil),        // 9: raftchat.admin.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 10: raftchat.admin.v1.UpdateAccountResponse
+	(*CreateTokenRequest)(nil),          // 11: raftchat.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),         // 12: raftchat.admin.v1.CreateTokenResponse
+	(*DeleteAccountRequest)(nil),        // 13: raftchat.admin.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 14: raftchat.admin.v1.DeleteAccountResponse
+	(*ReleaseNameRequest)(nil),          // 15: raftchat.admin.v1.ReleaseNameRequest
+	(*ReleaseNameResponse)(nil),         // 16: raftchat.admin.v1.ReleaseNameResponse
+	(*ListRoomsRequest)(nil),            // 17: raftchat.admin.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),           // 18: raftchat.admin.v1.ListRoomsResponse
+	(*ListMembersRequest)(nil),          // 19: raftchat.admin.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),         // 20: raftchat.admin.v1.ListMembersResponse
+	(*SetRoleRequest)(nil),              // 21: raftchat.admin.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),             // 22: raftchat.admin.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),           // 23: raftchat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),          // 24: raftchat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),       // 25: raftchat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 26: raftchat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 27: raftchat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 28: raftchat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 29: raftchat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 30: raftchat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 31: raftchat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 32: raftchat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 33: raftchat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 34: raftchat.admin.v1.UpdateSettingsResponse
+	(*ListSinksRequest)(nil),            // 35: raftchat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 36: raftchat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 37: raftchat.v1.Account
+	(*chatpb.Report)(nil),               // 38: raftchat.v1.Report
 	(*timestamppb.Timestamp)(nil),       // 39: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 40: chat.v1.Room
+	(*chatpb.Room)(nil),                 // 40: raftchat.v1.Room
 	(*durationpb.Duration)(nil),         // 41: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 42: chat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 43: chat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 44: chat.v1.Member
-	(*chatpb.Settings)(nil),             // 45: chat.v1.Settings
+	(chatpb.AccountKind)(0),             // 42: raftchat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 43: raftchat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 44: raftchat.v1.Member
+	(*chatpb.Settings)(nil),             // 45: raftchat.v1.Settings
 }
-var file_chat_admin_v1_admin_proto_depIdxs = []int32{
-	37, // 0: chat.admin.v1.ManagedAccount.account:type_name -> chat.v1.Account
-	38, // 1: chat.admin.v1.ManagedReport.report:type_name -> chat.v1.Report
-	39, // 2: chat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	40, // 3: chat.admin.v1.ManagedReport.room:type_name -> chat.v1.Room
-	39, // 4: chat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	41, // 5: chat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	41, // 6: chat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
-	0,  // 7: chat.admin.v1.ListAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	0,  // 8: chat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> chat.admin.v1.ManagedAccount
-	42, // 9: chat.admin.v1.CreateAccountRequest.kind:type_name -> chat.v1.AccountKind
-	0,  // 10: chat.admin.v1.CreateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	42, // 11: chat.admin.v1.UpdateAccountRequest.kind:type_name -> chat.v1.AccountKind
-	0,  // 12: chat.admin.v1.UpdateAccountResponse.account:type_name -> chat.admin.v1.ManagedAccount
-	40, // 13: chat.admin.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	43, // 14: chat.admin.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	44, // 15: chat.admin.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	43, // 16: chat.admin.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
-	1,  // 17: chat.admin.v1.ListReportsResponse.reports:type_name -> chat.admin.v1.ManagedReport
-	45, // 18: chat.admin.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	41, // 19: chat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	41, // 20: chat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	41, // 21: chat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	45, // 22: chat.admin.v1.UpdateSettingsResponse.settings:type_name -> chat.v1.Settings
-	2,  // 23: chat.admin.v1.ListSinksResponse.sinks:type_name -> chat.admin.v1.Sink
-	3,  // 24: chat.admin.v1.AdminService.ListAccounts:input_type -> chat.admin.v1.ListAccountsRequest
-	5,  // 25: chat.admin.v1.AdminService.ListLargestAccounts:input_type -> chat.admin.v1.ListLargestAccountsRequest
-	7,  // 26: chat.admin.v1.AdminService.CreateAccount:input_type -> chat.admin.v1.CreateAccountRequest
-	9,  // 27: chat.admin.v1.AdminService.UpdateAccount:input_type -> chat.admin.v1.UpdateAccountRequest
-	11, // 28: chat.admin.v1.AdminService.CreateToken:input_type -> chat.admin.v1.CreateTokenRequest
-	13, // 29: chat.admin.v1.AdminService.DeleteAccount:input_type -> chat.admin.v1.DeleteAccountRequest
-	15, // 30: chat.admin.v1.AdminService.ReleaseName:input_type -> chat.admin.v1.ReleaseNameRequest
-	17, // 31: chat.admin.v1.AdminService.ListRooms:input_type -> chat.admin.v1.ListRoomsRequest
-	19, // 32: chat.admin.v1.AdminService.ListMembers:input_type -> chat.admin.v1.ListMembersRequest
-	21, // 33: chat.admin.v1.AdminService.SetRole:input_type -> chat.admin.v1.SetRoleRequest
-	23, // 34: chat.admin.v1.AdminService.DeleteRoom:input_type -> chat.admin.v1.DeleteRoomRequest
-	25, // 35: chat.admin.v1.AdminService.DeleteMessages:input_type -> chat.admin.v1.DeleteMessagesRequest
-	27, // 36: chat.admin.v1.AdminService.ListReports:input_type -> chat.admin.v1.ListReportsRequest
-	29, // 37: chat.admin.v1.AdminService.ResolveReport:input_type -> chat.admin.v1.ResolveReportRequest
-	31, // 38: chat.admin.v1.AdminService.GetSettings:input_type -> chat.admin.v1.GetSettingsRequest
-	33, // 39: chat.admin.v1.AdminService.UpdateSettings:input_type -> chat.admin.v1.UpdateSettingsRequest
-	35, // 40: chat.admin.v1.AdminService.ListSinks:input_type -> chat.admin.v1.ListSinksRequest
-	4,  // 41: chat.admin.v1.AdminService.ListAccounts:output_type -> chat.admin.v1.ListAccountsResponse
-	6,  // 42: chat.admin.v1.AdminService.ListLargestAccounts:output_type -> chat.admin.v1.ListLargestAccountsResponse
-	8,  // 43: chat.admin.v1.AdminService.CreateAccount:output_type -> chat.admin.v1.CreateAccountResponse
-	10, // 44: chat.admin.v1.AdminService.UpdateAccount:output_type -> chat.admin.v1.UpdateAccountResponse
-	12, // 45: chat.admin.v1.AdminService.CreateToken:output_type -> chat.admin.v1.CreateTokenResponse
-	14, // 46: chat.admin.v1.AdminService.DeleteAccount:output_type -> chat.admin.v1.DeleteAccountResponse
-	16, // 47: chat.admin.v1.AdminService.ReleaseName:output_type -> chat.admin.v1.ReleaseNameResponse
-	18, // 48: chat.admin.v1.AdminService.ListRooms:output_type -> chat.admin.v1.ListRoomsResponse
-	20, // 49: chat.admin.v1.AdminService.ListMembers:output_type -> chat.admin.v1.ListMembersResponse
-	22, // 50: chat.admin.v1.AdminService.SetRole:output_type -> chat.admin.v1.SetRoleResponse
-	24, // 51: chat.admin.v1.AdminService.DeleteRoom:output_type -> chat.admin.v1.DeleteRoomResponse
-	26, // 52: chat.admin.v1.AdminService.DeleteMessages:output_type -> chat.admin.v1.DeleteMessagesResponse
-	28, // 53: chat.admin.v1.AdminService.ListReports:output_type -> chat.admin.v1.ListReportsResponse
-	30, // 54: chat.admin.v1.AdminService.ResolveReport:output_type -> chat.admin.v1.ResolveReportResponse
-	32, // 55: chat.admin.v1.AdminService.GetSettings:output_type -> chat.admin.v1.GetSettingsResponse
-	34, // 56: chat.admin.v1.AdminService.UpdateSettings:output_type -> chat.admin.v1.UpdateSettingsResponse
-	36, // 57: chat.admin.v1.AdminService.ListSinks:output_type -> chat.admin.v1.ListSinksResponse
+var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
+	37, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
+	38, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
+	39, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	40, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
+	39, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	41, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	41, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	0,  // 7: raftchat.admin.v1.ListAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
+	0,  // 8: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
+	42, // 9: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 10: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	42, // 11: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 12: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	40, // 13: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	43, // 14: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	44, // 15: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	43, // 16: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	1,  // 17: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
+	45, // 18: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	41, // 19: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	41, // 20: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	41, // 21: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	45, // 22: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	2,  // 23: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 24: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	5,  // 25: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	7,  // 26: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	9,  // 27: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	11, // 28: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	13, // 29: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	15, // 30: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	17, // 31: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	19, // 32: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	21, // 33: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	23, // 34: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	25, // 35: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	27, // 36: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	29, // 37: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	31, // 38: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	33, // 39: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	35, // 40: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 41: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	6,  // 42: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	8,  // 43: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	10, // 44: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	12, // 45: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	14, // 46: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	16, // 47: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	18, // 48: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	20, // 49: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	22, // 50: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	24, // 51: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	26, // 52: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	28, // 53: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	30, // 54: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	32, // 55: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	34, // 56: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	36, // 57: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
 	41, // [41:58] is the sub-list for method output_type
 	24, // [24:41] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
@@ -2494,29 +2497,29 @@ var file_chat_admin_v1_admin_proto_depIdxs = []int32{
 	0,  // [0:24] is the sub-list for field type_name
 }
 
-func init() { file_chat_admin_v1_admin_proto_init() }
-func file_chat_admin_v1_admin_proto_init() {
-	if File_chat_admin_v1_admin_proto != nil {
+func init() { file_raftchat_admin_v1_admin_proto_init() }
+func file_raftchat_admin_v1_admin_proto_init() {
+	if File_raftchat_admin_v1_admin_proto != nil {
 		return
 	}
-	file_chat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
-	file_chat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
-	file_chat_admin_v1_admin_proto_msgTypes[33].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_admin_proto_rawDesc), len(file_chat_admin_v1_admin_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_admin_v1_admin_proto_goTypes,
-		DependencyIndexes: file_chat_admin_v1_admin_proto_depIdxs,
-		MessageInfos:      file_chat_admin_v1_admin_proto_msgTypes,
+		GoTypes:           file_raftchat_admin_v1_admin_proto_goTypes,
+		DependencyIndexes: file_raftchat_admin_v1_admin_proto_depIdxs,
+		MessageInfos:      file_raftchat_admin_v1_admin_proto_msgTypes,
 	}.Build()
-	File_chat_admin_v1_admin_proto = out.File
-	file_chat_admin_v1_admin_proto_goTypes = nil
-	file_chat_admin_v1_admin_proto_depIdxs = nil
+	File_raftchat_admin_v1_admin_proto = out.File
+	file_raftchat_admin_v1_admin_proto_goTypes = nil
+	file_raftchat_admin_v1_admin_proto_depIdxs = nil
 }

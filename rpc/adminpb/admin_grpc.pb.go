@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/admin/v1/admin.proto
+// source: raftchat/admin/v1/admin.proto
 
 package adminpb
 
@@ -19,23 +19,23 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AdminService_ListAccounts_FullMethodName        = "/chat.admin.v1.AdminService/ListAccounts"
-	AdminService_ListLargestAccounts_FullMethodName = "/chat.admin.v1.AdminService/ListLargestAccounts"
-	AdminService_CreateAccount_FullMethodName       = "/chat.admin.v1.AdminService/CreateAccount"
-	AdminService_UpdateAccount_FullMethodName       = "/chat.admin.v1.AdminService/UpdateAccount"
-	AdminService_CreateToken_FullMethodName         = "/chat.admin.v1.AdminService/CreateToken"
-	AdminService_DeleteAccount_FullMethodName       = "/chat.admin.v1.AdminService/DeleteAccount"
-	AdminService_ReleaseName_FullMethodName         = "/chat.admin.v1.AdminService/ReleaseName"
-	AdminService_ListRooms_FullMethodName           = "/chat.admin.v1.AdminService/ListRooms"
-	AdminService_ListMembers_FullMethodName         = "/chat.admin.v1.AdminService/ListMembers"
-	AdminService_SetRole_FullMethodName             = "/chat.admin.v1.AdminService/SetRole"
-	AdminService_DeleteRoom_FullMethodName          = "/chat.admin.v1.AdminService/DeleteRoom"
-	AdminService_DeleteMessages_FullMethodName      = "/chat.admin.v1.AdminService/DeleteMessages"
-	AdminService_ListReports_FullMethodName         = "/chat.admin.v1.AdminService/ListReports"
-	AdminService_ResolveReport_FullMethodName       = "/chat.admin.v1.AdminService/ResolveReport"
-	AdminService_GetSettings_FullMethodName         = "/chat.admin.v1.AdminService/GetSettings"
-	AdminService_UpdateSettings_FullMethodName      = "/chat.admin.v1.AdminService/UpdateSettings"
-	AdminService_ListSinks_FullMethodName           = "/chat.admin.v1.AdminService/ListSinks"
+	AdminService_ListAccounts_FullMethodName        = "/raftchat.admin.v1.AdminService/ListAccounts"
+	AdminService_ListLargestAccounts_FullMethodName = "/raftchat.admin.v1.AdminService/ListLargestAccounts"
+	AdminService_CreateAccount_FullMethodName       = "/raftchat.admin.v1.AdminService/CreateAccount"
+	AdminService_UpdateAccount_FullMethodName       = "/raftchat.admin.v1.AdminService/UpdateAccount"
+	AdminService_CreateToken_FullMethodName         = "/raftchat.admin.v1.AdminService/CreateToken"
+	AdminService_DeleteAccount_FullMethodName       = "/raftchat.admin.v1.AdminService/DeleteAccount"
+	AdminService_ReleaseName_FullMethodName         = "/raftchat.admin.v1.AdminService/ReleaseName"
+	AdminService_ListRooms_FullMethodName           = "/raftchat.admin.v1.AdminService/ListRooms"
+	AdminService_ListMembers_FullMethodName         = "/raftchat.admin.v1.AdminService/ListMembers"
+	AdminService_SetRole_FullMethodName             = "/raftchat.admin.v1.AdminService/SetRole"
+	AdminService_DeleteRoom_FullMethodName          = "/raftchat.admin.v1.AdminService/DeleteRoom"
+	AdminService_DeleteMessages_FullMethodName      = "/raftchat.admin.v1.AdminService/DeleteMessages"
+	AdminService_ListReports_FullMethodName         = "/raftchat.admin.v1.AdminService/ListReports"
+	AdminService_ResolveReport_FullMethodName       = "/raftchat.admin.v1.AdminService/ResolveReport"
+	AdminService_GetSettings_FullMethodName         = "/raftchat.admin.v1.AdminService/GetSettings"
+	AdminService_UpdateSettings_FullMethodName      = "/raftchat.admin.v1.AdminService/UpdateSettings"
+	AdminService_ListSinks_FullMethodName           = "/raftchat.admin.v1.AdminService/ListSinks"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -43,8 +43,8 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // AdminService manages the accounts, rooms, reports and settings of a cluster.
-// The comment of chat.v1.AccountService describes sessions, retries and errors.
-// Lists have pages as in chat.v1.
+// The comment of raftchat.v1.AccountService describes sessions, retries and
+// errors. Lists have pages as in raftchat.v1.
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
 // (PERMISSION_DENIED). The host program and programs with the credentials of
@@ -83,13 +83,15 @@ type AdminServiceClient interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS), as for chat.v1.AccountService.Register.
-	//     If the host program authenticates the users itself or has reserved the
-	//     name, only an account with the same name counts.
+	//   - NAME_TAKEN (ALREADY_EXISTS), as for
+	//     raftchat.v1.AccountService.Register. If the host program authenticates
+	//     the users itself or has reserved the name, only an account with the
+	//     same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
 	//     authenticates the users itself or has reserved the name.
-	//   - TLS_REQUIRED for a password, as for chat.v1.AccountService.Register.
+	//   - TLS_REQUIRED for a password, as for
+	//     raftchat.v1.AccountService.Register.
 	//
 	// Retry: safe. If a retry has another password, the account keeps the
 	// password of the first attempt.
@@ -126,8 +128,8 @@ type AdminServiceClient interface {
 	// Retry: possible, but each success creates a session.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
-	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
-	// account with the user's next call. To lock such a user out, disable the
+	// raftchat.v1.AccountService.DeleteAccount. A user of the host program gets a
+	// new account with the user's next call. To lock such a user out, disable the
 	// account instead.
 	//
 	// A deleted account has no name, so this method cannot erase it later. For
@@ -400,8 +402,8 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 // for forward compatibility.
 //
 // AdminService manages the accounts, rooms, reports and settings of a cluster.
-// The comment of chat.v1.AccountService describes sessions, retries and errors.
-// Lists have pages as in chat.v1.
+// The comment of raftchat.v1.AccountService describes sessions, retries and
+// errors. Lists have pages as in raftchat.v1.
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
 // (PERMISSION_DENIED). The host program and programs with the credentials of
@@ -440,13 +442,15 @@ type AdminServiceServer interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS), as for chat.v1.AccountService.Register.
-	//     If the host program authenticates the users itself or has reserved the
-	//     name, only an account with the same name counts.
+	//   - NAME_TAKEN (ALREADY_EXISTS), as for
+	//     raftchat.v1.AccountService.Register. If the host program authenticates
+	//     the users itself or has reserved the name, only an account with the
+	//     same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
 	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
 	//     authenticates the users itself or has reserved the name.
-	//   - TLS_REQUIRED for a password, as for chat.v1.AccountService.Register.
+	//   - TLS_REQUIRED for a password, as for
+	//     raftchat.v1.AccountService.Register.
 	//
 	// Retry: safe. If a retry has another password, the account keeps the
 	// password of the first attempt.
@@ -483,8 +487,8 @@ type AdminServiceServer interface {
 	// Retry: possible, but each success creates a session.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
-	// chat.v1.AccountService.DeleteAccount. A user of the host program gets a new
-	// account with the user's next call. To lock such a user out, disable the
+	// raftchat.v1.AccountService.DeleteAccount. A user of the host program gets a
+	// new account with the user's next call. To lock such a user out, disable the
 	// account instead.
 	//
 	// A deleted account has no name, so this method cannot erase it later. For
@@ -964,7 +968,7 @@ func _AdminService_ListSinks_Handler(srv interface{}, ctx context.Context, dec f
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var AdminService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.admin.v1.AdminService",
+	ServiceName: "raftchat.admin.v1.AdminService",
 	HandlerType: (*AdminServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -1037,5 +1041,5 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/admin/v1/admin.proto",
+	Metadata: "raftchat/admin/v1/admin.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/admin/v1/cluster.proto
+// source: raftchat/admin/v1/cluster.proto
 
 package adminpb
 
@@ -65,11 +65,11 @@ func (x ServerRole) String() string {
 }
 
 func (ServerRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_admin_v1_cluster_proto_enumTypes[0].Descriptor()
+	return file_raftchat_admin_v1_cluster_proto_enumTypes[0].Descriptor()
 }
 
 func (ServerRole) Type() protoreflect.EnumType {
-	return &file_chat_admin_v1_cluster_proto_enumTypes[0]
+	return &file_raftchat_admin_v1_cluster_proto_enumTypes[0]
 }
 
 func (x ServerRole) Number() protoreflect.EnumNumber {
@@ -78,7 +78,7 @@ func (x ServerRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ServerRole.Descriptor instead.
 func (ServerRole) EnumDescriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
 // StepAction is the kind of a Step.
@@ -125,11 +125,11 @@ func (x StepAction) String() string {
 }
 
 func (StepAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_admin_v1_cluster_proto_enumTypes[1].Descriptor()
+	return file_raftchat_admin_v1_cluster_proto_enumTypes[1].Descriptor()
 }
 
 func (StepAction) Type() protoreflect.EnumType {
-	return &file_chat_admin_v1_cluster_proto_enumTypes[1]
+	return &file_raftchat_admin_v1_cluster_proto_enumTypes[1]
 }
 
 func (x StepAction) Number() protoreflect.EnumNumber {
@@ -138,7 +138,7 @@ func (x StepAction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StepAction.Descriptor instead.
 func (StepAction) EnumDescriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
 }
 
 // ClusterStatus is the state of a node and of its cluster, as that node knows
@@ -152,7 +152,7 @@ type ClusterStatus struct {
 	// Empty if the node knows no leader.
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The role of the node itself.
-	Role chatpb.Role `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.Role" json:"role,omitempty"`
+	Role chatpb.Role `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.Role" json:"role,omitempty"`
 	// Whether the node can serve clients.
 	Ready bool `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Why the node is not ready, as a text for people.
@@ -186,7 +186,7 @@ type ClusterStatus struct {
 
 func (x *ClusterStatus) Reset() {
 	*x = ClusterStatus{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -198,7 +198,7 @@ func (x *ClusterStatus) String() string {
 func (*ClusterStatus) ProtoMessage() {}
 
 func (x *ClusterStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -211,7 +211,7 @@ func (x *ClusterStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterStatus.ProtoReflect.Descriptor instead.
 func (*ClusterStatus) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *ClusterStatus) GetNodeId() string {
@@ -349,7 +349,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -361,7 +361,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -374,7 +374,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *BackupStatus) GetWindow() *durationpb.Duration {
@@ -421,7 +421,7 @@ type Server struct {
 	// node has taken the address, and the server has not reported a new address.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// Whether the server votes.
-	Role ServerRole `protobuf:"varint,3,opt,name=role,proto3,enum=chat.admin.v1.ServerRole" json:"role,omitempty"`
+	Role ServerRole `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.admin.v1.ServerRole" json:"role,omitempty"`
 	// Whether the server answers.
 	Alive bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	// Whether an operator has asked to remove the server.
@@ -437,7 +437,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +449,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +462,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Server) GetId() string {
@@ -534,7 +534,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -546,7 +546,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -559,7 +559,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Finding) GetCode() string {
@@ -601,7 +601,7 @@ func (x *Finding) GetFix() string {
 type Step struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What happens to the server.
-	Action StepAction `protobuf:"varint,1,opt,name=action,proto3,enum=chat.admin.v1.StepAction" json:"action,omitempty"`
+	Action StepAction `protobuf:"varint,1,opt,name=action,proto3,enum=raftchat.admin.v1.StepAction" json:"action,omitempty"`
 	// The server that the step concerns.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The number of voters that may fail after the step.
@@ -612,7 +612,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -624,7 +624,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -637,7 +637,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Step) GetAction() StepAction {
@@ -669,7 +669,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -681,7 +681,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -694,7 +694,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type GetStatusResponse struct {
@@ -707,7 +707,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +719,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +732,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetStatusResponse) GetStatus() *ClusterStatus {
@@ -750,7 +750,7 @@ type DiagnoseRequest struct {
 
 func (x *DiagnoseRequest) Reset() {
 	*x = DiagnoseRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +762,7 @@ func (x *DiagnoseRequest) String() string {
 func (*DiagnoseRequest) ProtoMessage() {}
 
 func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +775,7 @@ func (x *DiagnoseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiagnoseRequest.ProtoReflect.Descriptor instead.
 func (*DiagnoseRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 type DiagnoseResponse struct {
@@ -790,7 +790,7 @@ type DiagnoseResponse struct {
 
 func (x *DiagnoseResponse) Reset() {
 	*x = DiagnoseResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -802,7 +802,7 @@ func (x *DiagnoseResponse) String() string {
 func (*DiagnoseResponse) ProtoMessage() {}
 
 func (x *DiagnoseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -815,7 +815,7 @@ func (x *DiagnoseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiagnoseResponse.ProtoReflect.Descriptor instead.
 func (*DiagnoseResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DiagnoseResponse) GetStatus() *ClusterStatus {
@@ -837,7 +837,7 @@ type RemoveServersRequest struct {
 
 func (x *RemoveServersRequest) Reset() {
 	*x = RemoveServersRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +849,7 @@ func (x *RemoveServersRequest) String() string {
 func (*RemoveServersRequest) ProtoMessage() {}
 
 func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +862,7 @@ func (x *RemoveServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemoveServersRequest) GetNodeIds() []string {
@@ -889,7 +889,7 @@ type RemoveServersResponse struct {
 
 func (x *RemoveServersResponse) Reset() {
 	*x = RemoveServersResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +901,7 @@ func (x *RemoveServersResponse) String() string {
 func (*RemoveServersResponse) ProtoMessage() {}
 
 func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +914,7 @@ func (x *RemoveServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveServersResponse) GetSteps() []*Step {
@@ -934,7 +934,7 @@ type KeepServersRequest struct {
 
 func (x *KeepServersRequest) Reset() {
 	*x = KeepServersRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +946,7 @@ func (x *KeepServersRequest) String() string {
 func (*KeepServersRequest) ProtoMessage() {}
 
 func (x *KeepServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +959,7 @@ func (x *KeepServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServersRequest.ProtoReflect.Descriptor instead.
 func (*KeepServersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeepServersRequest) GetNodeIds() []string {
@@ -977,7 +977,7 @@ type KeepServersResponse struct {
 
 func (x *KeepServersResponse) Reset() {
 	*x = KeepServersResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -989,7 +989,7 @@ func (x *KeepServersResponse) String() string {
 func (*KeepServersResponse) ProtoMessage() {}
 
 func (x *KeepServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1002,7 +1002,7 @@ func (x *KeepServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServersResponse.ProtoReflect.Descriptor instead.
 func (*KeepServersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 type TransferLeadershipRequest struct {
@@ -1015,7 +1015,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1027,7 +1027,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1040,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -1058,7 +1058,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1070,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,20 +1083,20 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
-var File_chat_admin_v1_cluster_proto protoreflect.FileDescriptor
+var File_raftchat_admin_v1_cluster_proto protoreflect.FileDescriptor
 
-const file_chat_admin_v1_cluster_proto_rawDesc = "" +
+const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x1bchat/admin/v1/cluster.proto\x12\rchat.admin.v1\x1a\x15chat/v1/cluster.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x04\n" +
+	"\x1fraftchat/admin/v1/cluster.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/cluster.proto\"\xc5\x04\n" +
 	"\rClusterStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x1b\n" +
-	"\tleader_id\x18\x03 \x01(\tR\bleaderId\x12!\n" +
-	"\x04role\x18\x04 \x01(\x0e2\r.chat.v1.RoleR\x04role\x12\x14\n" +
+	"\tleader_id\x18\x03 \x01(\tR\bleaderId\x12%\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x11.raftchat.v1.RoleR\x04role\x12\x14\n" +
 	"\x05ready\x18\x05 \x01(\bR\x05ready\x12\x16\n" +
 	"\x06detail\x18\x06 \x01(\tR\x06detail\x12\x12\n" +
 	"\x04term\x18\a \x01(\x04R\x04term\x12'\n" +
@@ -1106,10 +1106,10 @@ const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	" \x01(\x04R\rverifiedIndex\x12\x14\n" +
 	"\x05level\x18\v \x01(\rR\x05level\x12\x16\n" +
 	"\x06voters\x18\f \x01(\x05R\x06voters\x12-\n" +
-	"\x12failures_tolerated\x18\r \x01(\x05R\x11failuresTolerated\x12/\n" +
-	"\aservers\x18\x0e \x03(\v2\x15.chat.admin.v1.ServerR\aservers\x122\n" +
-	"\bfindings\x18\x0f \x03(\v2\x16.chat.admin.v1.FindingR\bfindings\x123\n" +
-	"\x06backup\x18\x10 \x01(\v2\x1b.chat.admin.v1.BackupStatusR\x06backup\"\xeb\x01\n" +
+	"\x12failures_tolerated\x18\r \x01(\x05R\x11failuresTolerated\x123\n" +
+	"\aservers\x18\x0e \x03(\v2\x19.raftchat.admin.v1.ServerR\aservers\x126\n" +
+	"\bfindings\x18\x0f \x03(\v2\x1a.raftchat.admin.v1.FindingR\bfindings\x127\n" +
+	"\x06backup\x18\x10 \x01(\v2\x1f.raftchat.admin.v1.BackupStatusR\x06backup\"\xeb\x01\n" +
 	"\fBackupStatus\x121\n" +
 	"\x06window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06window\x12+\n" +
 	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12;\n" +
@@ -1118,11 +1118,11 @@ const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
 	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
-	"stateBytes\"\xe9\x01\n" +
+	"stateBytes\"\xed\x01\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\x12-\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x19.chat.admin.v1.ServerRoleR\x04role\x12\x14\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x121\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x1d.raftchat.admin.v1.ServerRoleR\x04role\x12\x14\n" +
 	"\x05alive\x18\x04 \x01(\bR\x05alive\x12\x18\n" +
 	"\aleaving\x18\x05 \x01(\bR\aleaving\x12\x10\n" +
 	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12D\n" +
@@ -1132,22 +1132,22 @@ const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1a\n" +
 	"\bcritical\x18\x03 \x01(\bR\bcritical\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x10\n" +
-	"\x03fix\x18\x05 \x01(\tR\x03fix\"\x81\x01\n" +
-	"\x04Step\x121\n" +
-	"\x06action\x18\x01 \x01(\x0e2\x19.chat.admin.v1.StepActionR\x06action\x12\x17\n" +
+	"\x03fix\x18\x05 \x01(\tR\x03fix\"\x85\x01\n" +
+	"\x04Step\x125\n" +
+	"\x06action\x18\x01 \x01(\x0e2\x1d.raftchat.admin.v1.StepActionR\x06action\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12-\n" +
 	"\x12failures_tolerated\x18\x03 \x01(\x05R\x11failuresTolerated\"\x12\n" +
-	"\x10GetStatusRequest\"I\n" +
-	"\x11GetStatusResponse\x124\n" +
-	"\x06status\x18\x01 \x01(\v2\x1c.chat.admin.v1.ClusterStatusR\x06status\"\x11\n" +
-	"\x0fDiagnoseRequest\"H\n" +
-	"\x10DiagnoseResponse\x124\n" +
-	"\x06status\x18\x01 \x01(\v2\x1c.chat.admin.v1.ClusterStatusR\x06status\"N\n" +
+	"\x10GetStatusRequest\"M\n" +
+	"\x11GetStatusResponse\x128\n" +
+	"\x06status\x18\x01 \x01(\v2 .raftchat.admin.v1.ClusterStatusR\x06status\"\x11\n" +
+	"\x0fDiagnoseRequest\"L\n" +
+	"\x10DiagnoseResponse\x128\n" +
+	"\x06status\x18\x01 \x01(\v2 .raftchat.admin.v1.ClusterStatusR\x06status\"N\n" +
 	"\x14RemoveServersRequest\x12\x19\n" +
 	"\bnode_ids\x18\x01 \x03(\tR\anodeIds\x12\x1b\n" +
-	"\tplan_only\x18\x02 \x01(\bR\bplanOnly\"B\n" +
-	"\x15RemoveServersResponse\x12)\n" +
-	"\x05steps\x18\x01 \x03(\v2\x13.chat.admin.v1.StepR\x05steps\"/\n" +
+	"\tplan_only\x18\x02 \x01(\bR\bplanOnly\"F\n" +
+	"\x15RemoveServersResponse\x12-\n" +
+	"\x05steps\x18\x01 \x03(\v2\x17.raftchat.admin.v1.StepR\x05steps\"/\n" +
 	"\x12KeepServersRequest\x12\x19\n" +
 	"\bnode_ids\x18\x01 \x03(\tR\anodeIds\"\x15\n" +
 	"\x13KeepServersResponse\"4\n" +
@@ -1166,74 +1166,74 @@ const file_chat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18STEP_ACTION_BECOME_VOTER\x10\x01\x12\x1e\n" +
 	"\x1aSTEP_ACTION_BECOME_STANDBY\x10\x02\x12\x1d\n" +
 	"\x19STEP_ACTION_BECOME_LEADER\x10\x03\x12\x1d\n" +
-	"\x19STEP_ACTION_LEAVE_CLUSTER\x10\x042\xca\x03\n" +
-	"\x0eClusterService\x12N\n" +
-	"\tGetStatus\x12\x1f.chat.admin.v1.GetStatusRequest\x1a .chat.admin.v1.GetStatusResponse\x12K\n" +
-	"\bDiagnose\x12\x1e.chat.admin.v1.DiagnoseRequest\x1a\x1f.chat.admin.v1.DiagnoseResponse\x12Z\n" +
-	"\rRemoveServers\x12#.chat.admin.v1.RemoveServersRequest\x1a$.chat.admin.v1.RemoveServersResponse\x12T\n" +
-	"\vKeepServers\x12!.chat.admin.v1.KeepServersRequest\x1a\".chat.admin.v1.KeepServersResponse\x12i\n" +
-	"\x12TransferLeadership\x12(.chat.admin.v1.TransferLeadershipRequest\x1a).chat.admin.v1.TransferLeadershipResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"\x19STEP_ACTION_LEAVE_CLUSTER\x10\x042\xf2\x03\n" +
+	"\x0eClusterService\x12V\n" +
+	"\tGetStatus\x12#.raftchat.admin.v1.GetStatusRequest\x1a$.raftchat.admin.v1.GetStatusResponse\x12S\n" +
+	"\bDiagnose\x12\".raftchat.admin.v1.DiagnoseRequest\x1a#.raftchat.admin.v1.DiagnoseResponse\x12b\n" +
+	"\rRemoveServers\x12'.raftchat.admin.v1.RemoveServersRequest\x1a(.raftchat.admin.v1.RemoveServersResponse\x12\\\n" +
+	"\vKeepServers\x12%.raftchat.admin.v1.KeepServersRequest\x1a&.raftchat.admin.v1.KeepServersResponse\x12q\n" +
+	"\x12TransferLeadership\x12,.raftchat.admin.v1.TransferLeadershipRequest\x1a-.raftchat.admin.v1.TransferLeadershipResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
-	file_chat_admin_v1_cluster_proto_rawDescOnce sync.Once
-	file_chat_admin_v1_cluster_proto_rawDescData []byte
+	file_raftchat_admin_v1_cluster_proto_rawDescOnce sync.Once
+	file_raftchat_admin_v1_cluster_proto_rawDescData []byte
 )
 
-func file_chat_admin_v1_cluster_proto_rawDescGZIP() []byte {
-	file_chat_admin_v1_cluster_proto_rawDescOnce.Do(func() {
-		file_chat_admin_v1_cluster_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_admin_v1_cluster_proto_rawDesc), len(file_chat_admin_v1_cluster_proto_rawDesc)))
+func file_raftchat_admin_v1_cluster_proto_rawDescGZIP() []byte {
+	file_raftchat_admin_v1_cluster_proto_rawDescOnce.Do(func() {
+		file_raftchat_admin_v1_cluster_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_cluster_proto_rawDesc), len(file_raftchat_admin_v1_cluster_proto_rawDesc)))
 	})
-	return file_chat_admin_v1_cluster_proto_rawDescData
+	return file_raftchat_admin_v1_cluster_proto_rawDescData
 }
 
-var file_chat_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
-var file_chat_admin_v1_cluster_proto_goTypes = []any{
-	(ServerRole)(0),                    // 0: chat.admin.v1.ServerRole
-	(StepAction)(0),                    // 1: chat.admin.v1.StepAction
-	(*ClusterStatus)(nil),              // 2: chat.admin.v1.ClusterStatus
-	(*BackupStatus)(nil),               // 3: chat.admin.v1.BackupStatus
-	(*Server)(nil),                     // 4: chat.admin.v1.Server
-	(*Finding)(nil),                    // 5: chat.admin.v1.Finding
-	(*Step)(nil),                       // 6: chat.admin.v1.Step
-	(*GetStatusRequest)(nil),           // 7: chat.admin.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),          // 8: chat.admin.v1.GetStatusResponse
-	(*DiagnoseRequest)(nil),            // 9: chat.admin.v1.DiagnoseRequest
-	(*DiagnoseResponse)(nil),           // 10: chat.admin.v1.DiagnoseResponse
-	(*RemoveServersRequest)(nil),       // 11: chat.admin.v1.RemoveServersRequest
-	(*RemoveServersResponse)(nil),      // 12: chat.admin.v1.RemoveServersResponse
-	(*KeepServersRequest)(nil),         // 13: chat.admin.v1.KeepServersRequest
-	(*KeepServersResponse)(nil),        // 14: chat.admin.v1.KeepServersResponse
-	(*TransferLeadershipRequest)(nil),  // 15: chat.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 16: chat.admin.v1.TransferLeadershipResponse
-	(chatpb.Role)(0),                   // 17: chat.v1.Role
+var file_raftchat_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_raftchat_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_raftchat_admin_v1_cluster_proto_goTypes = []any{
+	(ServerRole)(0),                    // 0: raftchat.admin.v1.ServerRole
+	(StepAction)(0),                    // 1: raftchat.admin.v1.StepAction
+	(*ClusterStatus)(nil),              // 2: raftchat.admin.v1.ClusterStatus
+	(*BackupStatus)(nil),               // 3: raftchat.admin.v1.BackupStatus
+	(*Server)(nil),                     // 4: raftchat.admin.v1.Server
+	(*Finding)(nil),                    // 5: raftchat.admin.v1.Finding
+	(*Step)(nil),                       // 6: raftchat.admin.v1.Step
+	(*GetStatusRequest)(nil),           // 7: raftchat.admin.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),          // 8: raftchat.admin.v1.GetStatusResponse
+	(*DiagnoseRequest)(nil),            // 9: raftchat.admin.v1.DiagnoseRequest
+	(*DiagnoseResponse)(nil),           // 10: raftchat.admin.v1.DiagnoseResponse
+	(*RemoveServersRequest)(nil),       // 11: raftchat.admin.v1.RemoveServersRequest
+	(*RemoveServersResponse)(nil),      // 12: raftchat.admin.v1.RemoveServersResponse
+	(*KeepServersRequest)(nil),         // 13: raftchat.admin.v1.KeepServersRequest
+	(*KeepServersResponse)(nil),        // 14: raftchat.admin.v1.KeepServersResponse
+	(*TransferLeadershipRequest)(nil),  // 15: raftchat.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 16: raftchat.admin.v1.TransferLeadershipResponse
+	(chatpb.Role)(0),                   // 17: raftchat.v1.Role
 	(*durationpb.Duration)(nil),        // 18: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil),      // 19: google.protobuf.Timestamp
 }
-var file_chat_admin_v1_cluster_proto_depIdxs = []int32{
-	17, // 0: chat.admin.v1.ClusterStatus.role:type_name -> chat.v1.Role
-	4,  // 1: chat.admin.v1.ClusterStatus.servers:type_name -> chat.admin.v1.Server
-	5,  // 2: chat.admin.v1.ClusterStatus.findings:type_name -> chat.admin.v1.Finding
-	3,  // 3: chat.admin.v1.ClusterStatus.backup:type_name -> chat.admin.v1.BackupStatus
-	18, // 4: chat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
-	18, // 5: chat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
-	19, // 6: chat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
-	0,  // 7: chat.admin.v1.Server.role:type_name -> chat.admin.v1.ServerRole
-	19, // 8: chat.admin.v1.Server.last_answer_time:type_name -> google.protobuf.Timestamp
-	1,  // 9: chat.admin.v1.Step.action:type_name -> chat.admin.v1.StepAction
-	2,  // 10: chat.admin.v1.GetStatusResponse.status:type_name -> chat.admin.v1.ClusterStatus
-	2,  // 11: chat.admin.v1.DiagnoseResponse.status:type_name -> chat.admin.v1.ClusterStatus
-	6,  // 12: chat.admin.v1.RemoveServersResponse.steps:type_name -> chat.admin.v1.Step
-	7,  // 13: chat.admin.v1.ClusterService.GetStatus:input_type -> chat.admin.v1.GetStatusRequest
-	9,  // 14: chat.admin.v1.ClusterService.Diagnose:input_type -> chat.admin.v1.DiagnoseRequest
-	11, // 15: chat.admin.v1.ClusterService.RemoveServers:input_type -> chat.admin.v1.RemoveServersRequest
-	13, // 16: chat.admin.v1.ClusterService.KeepServers:input_type -> chat.admin.v1.KeepServersRequest
-	15, // 17: chat.admin.v1.ClusterService.TransferLeadership:input_type -> chat.admin.v1.TransferLeadershipRequest
-	8,  // 18: chat.admin.v1.ClusterService.GetStatus:output_type -> chat.admin.v1.GetStatusResponse
-	10, // 19: chat.admin.v1.ClusterService.Diagnose:output_type -> chat.admin.v1.DiagnoseResponse
-	12, // 20: chat.admin.v1.ClusterService.RemoveServers:output_type -> chat.admin.v1.RemoveServersResponse
-	14, // 21: chat.admin.v1.ClusterService.KeepServers:output_type -> chat.admin.v1.KeepServersResponse
-	16, // 22: chat.admin.v1.ClusterService.TransferLeadership:output_type -> chat.admin.v1.TransferLeadershipResponse
+var file_raftchat_admin_v1_cluster_proto_depIdxs = []int32{
+	17, // 0: raftchat.admin.v1.ClusterStatus.role:type_name -> raftchat.v1.Role
+	4,  // 1: raftchat.admin.v1.ClusterStatus.servers:type_name -> raftchat.admin.v1.Server
+	5,  // 2: raftchat.admin.v1.ClusterStatus.findings:type_name -> raftchat.admin.v1.Finding
+	3,  // 3: raftchat.admin.v1.ClusterStatus.backup:type_name -> raftchat.admin.v1.BackupStatus
+	18, // 4: raftchat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
+	18, // 5: raftchat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
+	19, // 6: raftchat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
+	0,  // 7: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
+	19, // 8: raftchat.admin.v1.Server.last_answer_time:type_name -> google.protobuf.Timestamp
+	1,  // 9: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
+	2,  // 10: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	2,  // 11: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	6,  // 12: raftchat.admin.v1.RemoveServersResponse.steps:type_name -> raftchat.admin.v1.Step
+	7,  // 13: raftchat.admin.v1.ClusterService.GetStatus:input_type -> raftchat.admin.v1.GetStatusRequest
+	9,  // 14: raftchat.admin.v1.ClusterService.Diagnose:input_type -> raftchat.admin.v1.DiagnoseRequest
+	11, // 15: raftchat.admin.v1.ClusterService.RemoveServers:input_type -> raftchat.admin.v1.RemoveServersRequest
+	13, // 16: raftchat.admin.v1.ClusterService.KeepServers:input_type -> raftchat.admin.v1.KeepServersRequest
+	15, // 17: raftchat.admin.v1.ClusterService.TransferLeadership:input_type -> raftchat.admin.v1.TransferLeadershipRequest
+	8,  // 18: raftchat.admin.v1.ClusterService.GetStatus:output_type -> raftchat.admin.v1.GetStatusResponse
+	10, // 19: raftchat.admin.v1.ClusterService.Diagnose:output_type -> raftchat.admin.v1.DiagnoseResponse
+	12, // 20: raftchat.admin.v1.ClusterService.RemoveServers:output_type -> raftchat.admin.v1.RemoveServersResponse
+	14, // 21: raftchat.admin.v1.ClusterService.KeepServers:output_type -> raftchat.admin.v1.KeepServersResponse
+	16, // 22: raftchat.admin.v1.ClusterService.TransferLeadership:output_type -> raftchat.admin.v1.TransferLeadershipResponse
 	18, // [18:23] is the sub-list for method output_type
 	13, // [13:18] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
@@ -1241,27 +1241,27 @@ var file_chat_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // [0:13] is the sub-list for field type_name
 }
 
-func init() { file_chat_admin_v1_cluster_proto_init() }
-func file_chat_admin_v1_cluster_proto_init() {
-	if File_chat_admin_v1_cluster_proto != nil {
+func init() { file_raftchat_admin_v1_cluster_proto_init() }
+func file_raftchat_admin_v1_cluster_proto_init() {
+	if File_raftchat_admin_v1_cluster_proto != nil {
 		return
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_cluster_proto_rawDesc), len(file_chat_admin_v1_cluster_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_cluster_proto_rawDesc), len(file_raftchat_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
 			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_admin_v1_cluster_proto_goTypes,
-		DependencyIndexes: file_chat_admin_v1_cluster_proto_depIdxs,
-		EnumInfos:         file_chat_admin_v1_cluster_proto_enumTypes,
-		MessageInfos:      file_chat_admin_v1_cluster_proto_msgTypes,
+		GoTypes:           file_raftchat_admin_v1_cluster_proto_goTypes,
+		DependencyIndexes: file_raftchat_admin_v1_cluster_proto_depIdxs,
+		EnumInfos:         file_raftchat_admin_v1_cluster_proto_enumTypes,
+		MessageInfos:      file_raftchat_admin_v1_cluster_proto_msgTypes,
 	}.Build()
-	File_chat_admin_v1_cluster_proto = out.File
-	file_chat_admin_v1_cluster_proto_goTypes = nil
-	file_chat_admin_v1_cluster_proto_depIdxs = nil
+	File_raftchat_admin_v1_cluster_proto = out.File
+	file_raftchat_admin_v1_cluster_proto_goTypes = nil
+	file_raftchat_admin_v1_cluster_proto_depIdxs = nil
 }

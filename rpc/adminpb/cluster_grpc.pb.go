@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/admin/v1/cluster.proto
+// source: raftchat/admin/v1/cluster.proto
 
 package adminpb
 
@@ -19,11 +19,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ClusterService_GetStatus_FullMethodName          = "/chat.admin.v1.ClusterService/GetStatus"
-	ClusterService_Diagnose_FullMethodName           = "/chat.admin.v1.ClusterService/Diagnose"
-	ClusterService_RemoveServers_FullMethodName      = "/chat.admin.v1.ClusterService/RemoveServers"
-	ClusterService_KeepServers_FullMethodName        = "/chat.admin.v1.ClusterService/KeepServers"
-	ClusterService_TransferLeadership_FullMethodName = "/chat.admin.v1.ClusterService/TransferLeadership"
+	ClusterService_GetStatus_FullMethodName          = "/raftchat.admin.v1.ClusterService/GetStatus"
+	ClusterService_Diagnose_FullMethodName           = "/raftchat.admin.v1.ClusterService/Diagnose"
+	ClusterService_RemoveServers_FullMethodName      = "/raftchat.admin.v1.ClusterService/RemoveServers"
+	ClusterService_KeepServers_FullMethodName        = "/raftchat.admin.v1.ClusterService/KeepServers"
+	ClusterService_TransferLeadership_FullMethodName = "/raftchat.admin.v1.ClusterService/TransferLeadership"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -32,7 +32,7 @@ const (
 //
 // ClusterService shows and changes the servers of a cluster. Every node answers
 // every method, and passes a call on to the leader where that is necessary. The
-// comment of chat.v1.AccountService describes sessions and errors.
+// comment of raftchat.v1.AccountService describes sessions and errors.
 //
 // Callers: The host program, and programs with the credentials of the nodes,
 // may call all methods. Users whose accounts are operators may call GetStatus
@@ -150,7 +150,7 @@ func (c *clusterServiceClient) TransferLeadership(ctx context.Context, in *Trans
 //
 // ClusterService shows and changes the servers of a cluster. Every node answers
 // every method, and passes a call on to the leader where that is necessary. The
-// comment of chat.v1.AccountService describes sessions and errors.
+// comment of raftchat.v1.AccountService describes sessions and errors.
 //
 // Callers: The host program, and programs with the credentials of the nodes,
 // may call all methods. Users whose accounts are operators may call GetStatus
@@ -342,7 +342,7 @@ func _ClusterService_TransferLeadership_Handler(srv interface{}, ctx context.Con
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var ClusterService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.admin.v1.ClusterService",
+	ServiceName: "raftchat.admin.v1.ClusterService",
 	HandlerType: (*ClusterServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -367,5 +367,5 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/admin/v1/cluster.proto",
+	Metadata: "raftchat/admin/v1/cluster.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/admin/v1/host.proto
+// source: raftchat/admin/v1/host.proto
 
 package adminpb
 
@@ -63,11 +63,11 @@ func (x ImportNoteKind) String() string {
 }
 
 func (ImportNoteKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_admin_v1_host_proto_enumTypes[0].Descriptor()
+	return file_raftchat_admin_v1_host_proto_enumTypes[0].Descriptor()
 }
 
 func (ImportNoteKind) Type() protoreflect.EnumType {
-	return &file_chat_admin_v1_host_proto_enumTypes[0]
+	return &file_raftchat_admin_v1_host_proto_enumTypes[0]
 }
 
 func (x ImportNoteKind) Number() protoreflect.EnumNumber {
@@ -76,7 +76,7 @@ func (x ImportNoteKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ImportNoteKind.Descriptor instead.
 func (ImportNoteKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{0}
 }
 
 type EnsureRoomRequest struct {
@@ -106,7 +106,7 @@ type EnsureRoomRequest struct {
 
 func (x *EnsureRoomRequest) Reset() {
 	*x = EnsureRoomRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -118,7 +118,7 @@ func (x *EnsureRoomRequest) String() string {
 func (*EnsureRoomRequest) ProtoMessage() {}
 
 func (x *EnsureRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -131,7 +131,7 @@ func (x *EnsureRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoomRequest.ProtoReflect.Descriptor instead.
 func (*EnsureRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *EnsureRoomRequest) GetOperationId() string {
@@ -193,7 +193,7 @@ type EnsureRoomResponse struct {
 
 func (x *EnsureRoomResponse) Reset() {
 	*x = EnsureRoomResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -205,7 +205,7 @@ func (x *EnsureRoomResponse) String() string {
 func (*EnsureRoomResponse) ProtoMessage() {}
 
 func (x *EnsureRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -218,7 +218,7 @@ func (x *EnsureRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoomResponse.ProtoReflect.Descriptor instead.
 func (*EnsureRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *EnsureRoomResponse) GetRoom() *chatpb.Room {
@@ -238,7 +238,7 @@ type FindRoomRequest struct {
 
 func (x *FindRoomRequest) Reset() {
 	*x = FindRoomRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +250,7 @@ func (x *FindRoomRequest) String() string {
 func (*FindRoomRequest) ProtoMessage() {}
 
 func (x *FindRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +263,7 @@ func (x *FindRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoomRequest.ProtoReflect.Descriptor instead.
 func (*FindRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *FindRoomRequest) GetKey() string {
@@ -283,7 +283,7 @@ type FindRoomResponse struct {
 
 func (x *FindRoomResponse) Reset() {
 	*x = FindRoomResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +295,7 @@ func (x *FindRoomResponse) String() string {
 func (*FindRoomResponse) ProtoMessage() {}
 
 func (x *FindRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +308,7 @@ func (x *FindRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoomResponse.ProtoReflect.Descriptor instead.
 func (*FindRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *FindRoomResponse) GetRoom() *chatpb.Room {
@@ -330,7 +330,7 @@ type RemoveMembersRequest struct {
 
 func (x *RemoveMembersRequest) Reset() {
 	*x = RemoveMembersRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -342,7 +342,7 @@ func (x *RemoveMembersRequest) String() string {
 func (*RemoveMembersRequest) ProtoMessage() {}
 
 func (x *RemoveMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -355,7 +355,7 @@ func (x *RemoveMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RemoveMembersRequest) GetOperationId() string {
@@ -387,7 +387,7 @@ type RemoveMembersResponse struct {
 
 func (x *RemoveMembersResponse) Reset() {
 	*x = RemoveMembersResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -399,7 +399,7 @@ func (x *RemoveMembersResponse) String() string {
 func (*RemoveMembersResponse) ProtoMessage() {}
 
 func (x *RemoveMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -412,7 +412,7 @@ func (x *RemoveMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{5}
 }
 
 type PostRequest struct {
@@ -420,7 +420,7 @@ type PostRequest struct {
 	// Its target is not a user. A thread_root starts the thread if necessary.
 	Message *chatpb.SendRequest `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	// The user in whose name the message is sent, and whose read marker moves to
-	// it. Empty sends a message with chat.v1.Message.system.
+	// it. Empty sends a message with raftchat.v1.Message.system.
 	Sender        string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -428,7 +428,7 @@ type PostRequest struct {
 
 func (x *PostRequest) Reset() {
 	*x = PostRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +440,7 @@ func (x *PostRequest) String() string {
 func (*PostRequest) ProtoMessage() {}
 
 func (x *PostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +453,7 @@ func (x *PostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostRequest.ProtoReflect.Descriptor instead.
 func (*PostRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PostRequest) GetMessage() *chatpb.SendRequest {
@@ -480,7 +480,7 @@ type PostResponse struct {
 
 func (x *PostResponse) Reset() {
 	*x = PostResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -492,7 +492,7 @@ func (x *PostResponse) String() string {
 func (*PostResponse) ProtoMessage() {}
 
 func (x *PostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -505,7 +505,7 @@ func (x *PostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostResponse.ProtoReflect.Descriptor instead.
 func (*PostResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PostResponse) GetReceipt() *chatpb.Receipt {
@@ -525,7 +525,7 @@ type AppendPostRequest struct {
 
 func (x *AppendPostRequest) Reset() {
 	*x = AppendPostRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +537,7 @@ func (x *AppendPostRequest) String() string {
 func (*AppendPostRequest) ProtoMessage() {}
 
 func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +550,7 @@ func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPostRequest.ProtoReflect.Descriptor instead.
 func (*AppendPostRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AppendPostRequest) GetAppend() *chatpb.AppendMessageRequest {
@@ -568,7 +568,7 @@ type AppendPostResponse struct {
 
 func (x *AppendPostResponse) Reset() {
 	*x = AppendPostResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -580,7 +580,7 @@ func (x *AppendPostResponse) String() string {
 func (*AppendPostResponse) ProtoMessage() {}
 
 func (x *AppendPostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -593,7 +593,7 @@ func (x *AppendPostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPostResponse.ProtoReflect.Descriptor instead.
 func (*AppendPostResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{9}
 }
 
 type UpdatePostRequest struct {
@@ -606,7 +606,7 @@ type UpdatePostRequest struct {
 
 func (x *UpdatePostRequest) Reset() {
 	*x = UpdatePostRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -618,7 +618,7 @@ func (x *UpdatePostRequest) String() string {
 func (*UpdatePostRequest) ProtoMessage() {}
 
 func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -631,7 +631,7 @@ func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePostRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdatePostRequest) GetUpdate() *chatpb.UpdateMessageRequest {
@@ -649,7 +649,7 @@ type UpdatePostResponse struct {
 
 func (x *UpdatePostResponse) Reset() {
 	*x = UpdatePostResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -661,7 +661,7 @@ func (x *UpdatePostResponse) String() string {
 func (*UpdatePostResponse) ProtoMessage() {}
 
 func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -674,7 +674,7 @@ func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePostResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{11}
 }
 
 type ReadMessagesRequest struct {
@@ -687,7 +687,7 @@ type ReadMessagesRequest struct {
 
 func (x *ReadMessagesRequest) Reset() {
 	*x = ReadMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -699,7 +699,7 @@ func (x *ReadMessagesRequest) String() string {
 func (*ReadMessagesRequest) ProtoMessage() {}
 
 func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -712,7 +712,7 @@ func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ReadMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReadMessagesRequest) GetQuery() *chatpb.ListMessagesRequest {
@@ -732,7 +732,7 @@ type ReadMessagesResponse struct {
 
 func (x *ReadMessagesResponse) Reset() {
 	*x = ReadMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +744,7 @@ func (x *ReadMessagesResponse) String() string {
 func (*ReadMessagesResponse) ProtoMessage() {}
 
 func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +757,7 @@ func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ReadMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
@@ -779,7 +779,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -791,7 +791,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -804,7 +804,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadFileRequest) GetUri() string {
@@ -833,7 +833,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +845,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +858,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadFileResponse) GetAttachment() *chatpb.Attachment {
@@ -929,7 +929,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +941,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +954,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -1070,8 +1070,8 @@ type ImportedMessage struct {
 	// Up to 32 reactions, 8 of one user, and 1,000 of all users together. Further
 	// reactions are omitted.
 	Reactions []*ImportedReaction `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
-	// The fields below have the limits of chat.v1.SendRequest. Mentions of users
-	// who are not members are omitted.
+	// The fields below have the limits of raftchat.v1.SendRequest. Mentions of
+	// users who are not members are omitted.
 	Text string `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
 	// At most 50 names.
 	Mentions []string `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
@@ -1079,7 +1079,7 @@ type ImportedMessage struct {
 	Attachments []*chatpb.Attachment `protobuf:"bytes,10,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	// Custom data, at most 4,096 bytes.
 	Data string `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
-	// See chat.v1.Message.type.
+	// See raftchat.v1.Message.type.
 	Type string `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
 	// Pins the message, unless its room or thread has 100 pins.
 	Pinned        bool `protobuf:"varint,13,opt,name=pinned,proto3" json:"pinned,omitempty"`
@@ -1089,7 +1089,7 @@ type ImportedMessage struct {
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1101,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1114,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -1211,7 +1211,7 @@ func (x *ImportedMessage) GetPinned() bool {
 // ImportedReaction lists the users who have the same reaction to a message.
 type ImportedReaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An emoji or a short text, as in chat.v1.ReactRequest.
+	// An emoji or a short text, as in raftchat.v1.ReactRequest.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// The names of the users.
 	Users         []string `protobuf:"bytes,2,rep,name=users,proto3" json:"users,omitempty"`
@@ -1221,7 +1221,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1233,7 +1233,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1246,7 +1246,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -1280,7 +1280,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1292,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1305,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1342,7 +1342,7 @@ type ImportNote struct {
 	// Index of the message in the request.
 	Index int32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Whether the message was imported.
-	Kind ImportNoteKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.admin.v1.ImportNoteKind" json:"kind,omitempty"`
+	Kind ImportNoteKind `protobuf:"varint,2,opt,name=kind,proto3,enum=raftchat.admin.v1.ImportNoteKind" json:"kind,omitempty"`
 	// Names the field, what has happened, and the next step.
 	Text          string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1351,7 +1351,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_chat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1363,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1376,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_chat_admin_v1_host_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1400,55 +1400,55 @@ func (x *ImportNote) GetText() string {
 	return ""
 }
 
-var File_chat_admin_v1_host_proto protoreflect.FileDescriptor
+var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
-const file_chat_admin_v1_host_proto_rawDesc = "" +
+const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x18chat/admin/v1/host.proto\x12\rchat.admin.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xff\x01\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
 	"\fdisplay_name\x18\x03 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\x17\n" +
-	"\x04data\x18\x04 \x01(\tH\x01R\x04data\x88\x01\x01\x12$\n" +
-	"\x05rules\x18\x05 \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12\x18\n" +
+	"\x04data\x18\x04 \x01(\tH\x01R\x04data\x88\x01\x01\x12(\n" +
+	"\x05rules\x18\x05 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x06 \x03(\tR\amembers\x12\x16\n" +
 	"\x06unread\x18\a \x01(\x04R\x06unreadB\x0f\n" +
 	"\r_display_nameB\a\n" +
-	"\x05_data\"7\n" +
-	"\x12EnsureRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"#\n" +
+	"\x05_data\";\n" +
+	"\x12EnsureRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"#\n" +
 	"\x0fFindRoomRequest\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"5\n" +
-	"\x10FindRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"l\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"9\n" +
+	"\x10FindRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"l\n" +
 	"\x14RemoveMembersRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x18\n" +
 	"\amembers\x18\x03 \x03(\tR\amembers\"\x17\n" +
-	"\x15RemoveMembersResponse\"U\n" +
-	"\vPostRequest\x12.\n" +
-	"\amessage\x18\x01 \x01(\v2\x14.chat.v1.SendRequestR\amessage\x12\x16\n" +
-	"\x06sender\x18\x02 \x01(\tR\x06sender\":\n" +
-	"\fPostResponse\x12*\n" +
-	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"J\n" +
-	"\x11AppendPostRequest\x125\n" +
-	"\x06append\x18\x01 \x01(\v2\x1d.chat.v1.AppendMessageRequestR\x06append\"\x14\n" +
-	"\x12AppendPostResponse\"J\n" +
-	"\x11UpdatePostRequest\x125\n" +
-	"\x06update\x18\x01 \x01(\v2\x1d.chat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
-	"\x12UpdatePostResponse\"I\n" +
-	"\x13ReadMessagesRequest\x122\n" +
-	"\x05query\x18\x01 \x01(\v2\x1c.chat.v1.ListMessagesRequestR\x05query\"I\n" +
-	"\x14ReadMessagesResponse\x121\n" +
-	"\x04page\x18\x01 \x01(\v2\x1d.chat.v1.ListMessagesResponseR\x04page\";\n" +
+	"\x15RemoveMembersResponse\"Y\n" +
+	"\vPostRequest\x122\n" +
+	"\amessage\x18\x01 \x01(\v2\x18.raftchat.v1.SendRequestR\amessage\x12\x16\n" +
+	"\x06sender\x18\x02 \x01(\tR\x06sender\">\n" +
+	"\fPostResponse\x12.\n" +
+	"\areceipt\x18\x01 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"N\n" +
+	"\x11AppendPostRequest\x129\n" +
+	"\x06append\x18\x01 \x01(\v2!.raftchat.v1.AppendMessageRequestR\x06append\"\x14\n" +
+	"\x12AppendPostResponse\"N\n" +
+	"\x11UpdatePostRequest\x129\n" +
+	"\x06update\x18\x01 \x01(\v2!.raftchat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
+	"\x12UpdatePostResponse\"M\n" +
+	"\x13ReadMessagesRequest\x126\n" +
+	"\x05query\x18\x01 \x01(\v2 .raftchat.v1.ListMessagesRequestR\x05query\"M\n" +
+	"\x14ReadMessagesResponse\x125\n" +
+	"\x04page\x18\x01 \x01(\v2!.raftchat.v1.ListMessagesResponseR\x04page\";\n" +
 	"\x0fReadFileRequest\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x04R\x06offset\"[\n" +
-	"\x10ReadFileResponse\x123\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\"_\n" +
+	"\x10ReadFileResponse\x127\n" +
 	"\n" +
-	"attachment\x18\x01 \x01(\v2\x13.chat.v1.AttachmentR\n" +
+	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\xbb\x04\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xc3\x04\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -1459,14 +1459,14 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"\fdirect_users\x18\x03 \x03(\tR\vdirectUsers\x12!\n" +
 	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x18\n" +
-	"\amembers\x18\x06 \x03(\tR\amembers\x12:\n" +
-	"\bmessages\x18\a \x03(\v2\x1e.chat.admin.v1.ImportedMessageR\bmessages\x12[\n" +
-	"\rdisplay_names\x18\b \x03(\v26.chat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
+	"\amembers\x18\x06 \x03(\tR\amembers\x12>\n" +
+	"\bmessages\x18\a \x03(\v2\".raftchat.admin.v1.ImportedMessageR\bmessages\x12_\n" +
+	"\rdisplay_names\x18\b \x03(\v2:.raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
 	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x12'\n" +
 	"\x0fconfirmed_users\x18\v \x03(\tR\x0econfirmedUsers\x1a?\n" +
 	"\x11DisplayNamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x03\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
@@ -1476,133 +1476,133 @@ const file_chat_admin_v1_host_proto_rawDesc = "" +
 	"updateTime\x12\x19\n" +
 	"\breply_to\x18\x05 \x01(\tR\areplyTo\x12\x1f\n" +
 	"\vthread_root\x18\x06 \x01(\tR\n" +
-	"threadRoot\x12=\n" +
-	"\treactions\x18\a \x03(\v2\x1f.chat.admin.v1.ImportedReactionR\treactions\x12\x12\n" +
+	"threadRoot\x12A\n" +
+	"\treactions\x18\a \x03(\v2#.raftchat.admin.v1.ImportedReactionR\treactions\x12\x12\n" +
 	"\x04text\x18\b \x01(\tR\x04text\x12\x1a\n" +
-	"\bmentions\x18\t \x03(\tR\bmentions\x125\n" +
+	"\bmentions\x18\t \x03(\tR\bmentions\x129\n" +
 	"\vattachments\x18\n" +
-	" \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
+	" \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\v \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18\f \x01(\tR\x04type\x12\x16\n" +
 	"\x06pinned\x18\r \x01(\bR\x06pinned\":\n" +
 	"\x10ImportedReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05users\x18\x02 \x03(\tR\x05users\"\x94\x01\n" +
+	"\x05users\x18\x02 \x03(\tR\x05users\"\x98\x01\n" +
 	"\x16ImportMessagesResponse\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x14\n" +
 	"\x05added\x18\x02 \x01(\x05R\x05added\x12\x1a\n" +
-	"\bexisting\x18\x03 \x01(\x05R\bexisting\x12/\n" +
-	"\x05notes\x18\x04 \x03(\v2\x19.chat.admin.v1.ImportNoteR\x05notes\"i\n" +
+	"\bexisting\x18\x03 \x01(\x05R\bexisting\x123\n" +
+	"\x05notes\x18\x04 \x03(\v2\x1d.raftchat.admin.v1.ImportNoteR\x05notes\"m\n" +
 	"\n" +
 	"ImportNote\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x05R\x05index\x121\n" +
-	"\x04kind\x18\x02 \x01(\x0e2\x1d.chat.admin.v1.ImportNoteKindR\x04kind\x12\x12\n" +
+	"\x05index\x18\x01 \x01(\x05R\x05index\x125\n" +
+	"\x04kind\x18\x02 \x01(\x0e2!.raftchat.admin.v1.ImportNoteKindR\x04kind\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text*\x8a\x01\n" +
 	"\x0eImportNoteKind\x12 \n" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
-	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xf5\x05\n" +
-	"\vHostService\x12Q\n" +
+	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xbd\x06\n" +
+	"\vHostService\x12Y\n" +
 	"\n" +
-	"EnsureRoom\x12 .chat.admin.v1.EnsureRoomRequest\x1a!.chat.admin.v1.EnsureRoomResponse\x12K\n" +
-	"\bFindRoom\x12\x1e.chat.admin.v1.FindRoomRequest\x1a\x1f.chat.admin.v1.FindRoomResponse\x12Z\n" +
-	"\rRemoveMembers\x12#.chat.admin.v1.RemoveMembersRequest\x1a$.chat.admin.v1.RemoveMembersResponse\x12?\n" +
-	"\x04Post\x12\x1a.chat.admin.v1.PostRequest\x1a\x1b.chat.admin.v1.PostResponse\x12Q\n" +
+	"EnsureRoom\x12$.raftchat.admin.v1.EnsureRoomRequest\x1a%.raftchat.admin.v1.EnsureRoomResponse\x12S\n" +
+	"\bFindRoom\x12\".raftchat.admin.v1.FindRoomRequest\x1a#.raftchat.admin.v1.FindRoomResponse\x12b\n" +
+	"\rRemoveMembers\x12'.raftchat.admin.v1.RemoveMembersRequest\x1a(.raftchat.admin.v1.RemoveMembersResponse\x12G\n" +
+	"\x04Post\x12\x1e.raftchat.admin.v1.PostRequest\x1a\x1f.raftchat.admin.v1.PostResponse\x12Y\n" +
 	"\n" +
-	"AppendPost\x12 .chat.admin.v1.AppendPostRequest\x1a!.chat.admin.v1.AppendPostResponse\x12Q\n" +
+	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\x12Y\n" +
 	"\n" +
-	"UpdatePost\x12 .chat.admin.v1.UpdatePostRequest\x1a!.chat.admin.v1.UpdatePostResponse\x12W\n" +
-	"\fReadMessages\x12\".chat.admin.v1.ReadMessagesRequest\x1a#.chat.admin.v1.ReadMessagesResponse\x12K\n" +
-	"\bReadFile\x12\x1e.chat.admin.v1.ReadFileRequest\x1a\x1f.chat.admin.v1.ReadFileResponse\x12]\n" +
-	"\x0eImportMessages\x12$.chat.admin.v1.ImportMessagesRequest\x1a%.chat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\x12_\n" +
+	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\x12S\n" +
+	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\x12e\n" +
+	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
-	file_chat_admin_v1_host_proto_rawDescOnce sync.Once
-	file_chat_admin_v1_host_proto_rawDescData []byte
+	file_raftchat_admin_v1_host_proto_rawDescOnce sync.Once
+	file_raftchat_admin_v1_host_proto_rawDescData []byte
 )
 
-func file_chat_admin_v1_host_proto_rawDescGZIP() []byte {
-	file_chat_admin_v1_host_proto_rawDescOnce.Do(func() {
-		file_chat_admin_v1_host_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)))
+func file_raftchat_admin_v1_host_proto_rawDescGZIP() []byte {
+	file_raftchat_admin_v1_host_proto_rawDescOnce.Do(func() {
+		file_raftchat_admin_v1_host_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)))
 	})
-	return file_chat_admin_v1_host_proto_rawDescData
+	return file_raftchat_admin_v1_host_proto_rawDescData
 }
 
-var file_chat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
-var file_chat_admin_v1_host_proto_goTypes = []any{
-	(ImportNoteKind)(0),                 // 0: chat.admin.v1.ImportNoteKind
-	(*EnsureRoomRequest)(nil),           // 1: chat.admin.v1.EnsureRoomRequest
-	(*EnsureRoomResponse)(nil),          // 2: chat.admin.v1.EnsureRoomResponse
-	(*FindRoomRequest)(nil),             // 3: chat.admin.v1.FindRoomRequest
-	(*FindRoomResponse)(nil),            // 4: chat.admin.v1.FindRoomResponse
-	(*RemoveMembersRequest)(nil),        // 5: chat.admin.v1.RemoveMembersRequest
-	(*RemoveMembersResponse)(nil),       // 6: chat.admin.v1.RemoveMembersResponse
-	(*PostRequest)(nil),                 // 7: chat.admin.v1.PostRequest
-	(*PostResponse)(nil),                // 8: chat.admin.v1.PostResponse
-	(*AppendPostRequest)(nil),           // 9: chat.admin.v1.AppendPostRequest
-	(*AppendPostResponse)(nil),          // 10: chat.admin.v1.AppendPostResponse
-	(*UpdatePostRequest)(nil),           // 11: chat.admin.v1.UpdatePostRequest
-	(*UpdatePostResponse)(nil),          // 12: chat.admin.v1.UpdatePostResponse
-	(*ReadMessagesRequest)(nil),         // 13: chat.admin.v1.ReadMessagesRequest
-	(*ReadMessagesResponse)(nil),        // 14: chat.admin.v1.ReadMessagesResponse
-	(*ReadFileRequest)(nil),             // 15: chat.admin.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),            // 16: chat.admin.v1.ReadFileResponse
-	(*ImportMessagesRequest)(nil),       // 17: chat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 18: chat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 19: chat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 20: chat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 21: chat.admin.v1.ImportNote
-	nil,                                 // 22: chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	(*chatpb.Rules)(nil),                // 23: chat.v1.Rules
-	(*chatpb.Room)(nil),                 // 24: chat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 25: chat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 26: chat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 27: chat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 28: chat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 29: chat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 30: chat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 31: chat.v1.Attachment
+var file_raftchat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_raftchat_admin_v1_host_proto_goTypes = []any{
+	(ImportNoteKind)(0),                 // 0: raftchat.admin.v1.ImportNoteKind
+	(*EnsureRoomRequest)(nil),           // 1: raftchat.admin.v1.EnsureRoomRequest
+	(*EnsureRoomResponse)(nil),          // 2: raftchat.admin.v1.EnsureRoomResponse
+	(*FindRoomRequest)(nil),             // 3: raftchat.admin.v1.FindRoomRequest
+	(*FindRoomResponse)(nil),            // 4: raftchat.admin.v1.FindRoomResponse
+	(*RemoveMembersRequest)(nil),        // 5: raftchat.admin.v1.RemoveMembersRequest
+	(*RemoveMembersResponse)(nil),       // 6: raftchat.admin.v1.RemoveMembersResponse
+	(*PostRequest)(nil),                 // 7: raftchat.admin.v1.PostRequest
+	(*PostResponse)(nil),                // 8: raftchat.admin.v1.PostResponse
+	(*AppendPostRequest)(nil),           // 9: raftchat.admin.v1.AppendPostRequest
+	(*AppendPostResponse)(nil),          // 10: raftchat.admin.v1.AppendPostResponse
+	(*UpdatePostRequest)(nil),           // 11: raftchat.admin.v1.UpdatePostRequest
+	(*UpdatePostResponse)(nil),          // 12: raftchat.admin.v1.UpdatePostResponse
+	(*ReadMessagesRequest)(nil),         // 13: raftchat.admin.v1.ReadMessagesRequest
+	(*ReadMessagesResponse)(nil),        // 14: raftchat.admin.v1.ReadMessagesResponse
+	(*ReadFileRequest)(nil),             // 15: raftchat.admin.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),            // 16: raftchat.admin.v1.ReadFileResponse
+	(*ImportMessagesRequest)(nil),       // 17: raftchat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 18: raftchat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 19: raftchat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 20: raftchat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 21: raftchat.admin.v1.ImportNote
+	nil,                                 // 22: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	(*chatpb.Rules)(nil),                // 23: raftchat.v1.Rules
+	(*chatpb.Room)(nil),                 // 24: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 25: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 26: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 27: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 28: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 29: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 30: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 31: raftchat.v1.Attachment
 	(*timestamppb.Timestamp)(nil),       // 32: google.protobuf.Timestamp
 }
-var file_chat_admin_v1_host_proto_depIdxs = []int32{
-	23, // 0: chat.admin.v1.EnsureRoomRequest.rules:type_name -> chat.v1.Rules
-	24, // 1: chat.admin.v1.EnsureRoomResponse.room:type_name -> chat.v1.Room
-	24, // 2: chat.admin.v1.FindRoomResponse.room:type_name -> chat.v1.Room
-	25, // 3: chat.admin.v1.PostRequest.message:type_name -> chat.v1.SendRequest
-	26, // 4: chat.admin.v1.PostResponse.receipt:type_name -> chat.v1.Receipt
-	27, // 5: chat.admin.v1.AppendPostRequest.append:type_name -> chat.v1.AppendMessageRequest
-	28, // 6: chat.admin.v1.UpdatePostRequest.update:type_name -> chat.v1.UpdateMessageRequest
-	29, // 7: chat.admin.v1.ReadMessagesRequest.query:type_name -> chat.v1.ListMessagesRequest
-	30, // 8: chat.admin.v1.ReadMessagesResponse.page:type_name -> chat.v1.ListMessagesResponse
-	31, // 9: chat.admin.v1.ReadFileResponse.attachment:type_name -> chat.v1.Attachment
-	18, // 10: chat.admin.v1.ImportMessagesRequest.messages:type_name -> chat.admin.v1.ImportedMessage
-	22, // 11: chat.admin.v1.ImportMessagesRequest.display_names:type_name -> chat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	32, // 12: chat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	32, // 13: chat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	19, // 14: chat.admin.v1.ImportedMessage.reactions:type_name -> chat.admin.v1.ImportedReaction
-	31, // 15: chat.admin.v1.ImportedMessage.attachments:type_name -> chat.v1.Attachment
-	21, // 16: chat.admin.v1.ImportMessagesResponse.notes:type_name -> chat.admin.v1.ImportNote
-	0,  // 17: chat.admin.v1.ImportNote.kind:type_name -> chat.admin.v1.ImportNoteKind
-	1,  // 18: chat.admin.v1.HostService.EnsureRoom:input_type -> chat.admin.v1.EnsureRoomRequest
-	3,  // 19: chat.admin.v1.HostService.FindRoom:input_type -> chat.admin.v1.FindRoomRequest
-	5,  // 20: chat.admin.v1.HostService.RemoveMembers:input_type -> chat.admin.v1.RemoveMembersRequest
-	7,  // 21: chat.admin.v1.HostService.Post:input_type -> chat.admin.v1.PostRequest
-	9,  // 22: chat.admin.v1.HostService.AppendPost:input_type -> chat.admin.v1.AppendPostRequest
-	11, // 23: chat.admin.v1.HostService.UpdatePost:input_type -> chat.admin.v1.UpdatePostRequest
-	13, // 24: chat.admin.v1.HostService.ReadMessages:input_type -> chat.admin.v1.ReadMessagesRequest
-	15, // 25: chat.admin.v1.HostService.ReadFile:input_type -> chat.admin.v1.ReadFileRequest
-	17, // 26: chat.admin.v1.HostService.ImportMessages:input_type -> chat.admin.v1.ImportMessagesRequest
-	2,  // 27: chat.admin.v1.HostService.EnsureRoom:output_type -> chat.admin.v1.EnsureRoomResponse
-	4,  // 28: chat.admin.v1.HostService.FindRoom:output_type -> chat.admin.v1.FindRoomResponse
-	6,  // 29: chat.admin.v1.HostService.RemoveMembers:output_type -> chat.admin.v1.RemoveMembersResponse
-	8,  // 30: chat.admin.v1.HostService.Post:output_type -> chat.admin.v1.PostResponse
-	10, // 31: chat.admin.v1.HostService.AppendPost:output_type -> chat.admin.v1.AppendPostResponse
-	12, // 32: chat.admin.v1.HostService.UpdatePost:output_type -> chat.admin.v1.UpdatePostResponse
-	14, // 33: chat.admin.v1.HostService.ReadMessages:output_type -> chat.admin.v1.ReadMessagesResponse
-	16, // 34: chat.admin.v1.HostService.ReadFile:output_type -> chat.admin.v1.ReadFileResponse
-	20, // 35: chat.admin.v1.HostService.ImportMessages:output_type -> chat.admin.v1.ImportMessagesResponse
+var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
+	23, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
+	24, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	24, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	25, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	26, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	27, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	28, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	29, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	30, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	31, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	18, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
+	22, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	32, // 12: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	32, // 13: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	19, // 14: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	31, // 15: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	21, // 16: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 17: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	1,  // 18: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	3,  // 19: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	5,  // 20: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	7,  // 21: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	9,  // 22: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	11, // 23: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	13, // 24: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	15, // 25: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	17, // 26: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	2,  // 27: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	4,  // 28: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	6,  // 29: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	8,  // 30: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	10, // 31: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	12, // 32: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	14, // 33: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	16, // 34: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	20, // 35: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
 	27, // [27:36] is the sub-list for method output_type
 	18, // [18:27] is the sub-list for method input_type
 	18, // [18:18] is the sub-list for extension type_name
@@ -1610,28 +1610,28 @@ var file_chat_admin_v1_host_proto_depIdxs = []int32{
 	0,  // [0:18] is the sub-list for field type_name
 }
 
-func init() { file_chat_admin_v1_host_proto_init() }
-func file_chat_admin_v1_host_proto_init() {
-	if File_chat_admin_v1_host_proto != nil {
+func init() { file_raftchat_admin_v1_host_proto_init() }
+func file_raftchat_admin_v1_host_proto_init() {
+	if File_raftchat_admin_v1_host_proto != nil {
 		return
 	}
-	file_chat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
+	file_raftchat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_admin_v1_host_proto_rawDesc), len(file_chat_admin_v1_host_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
 			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_admin_v1_host_proto_goTypes,
-		DependencyIndexes: file_chat_admin_v1_host_proto_depIdxs,
-		EnumInfos:         file_chat_admin_v1_host_proto_enumTypes,
-		MessageInfos:      file_chat_admin_v1_host_proto_msgTypes,
+		GoTypes:           file_raftchat_admin_v1_host_proto_goTypes,
+		DependencyIndexes: file_raftchat_admin_v1_host_proto_depIdxs,
+		EnumInfos:         file_raftchat_admin_v1_host_proto_enumTypes,
+		MessageInfos:      file_raftchat_admin_v1_host_proto_msgTypes,
 	}.Build()
-	File_chat_admin_v1_host_proto = out.File
-	file_chat_admin_v1_host_proto_goTypes = nil
-	file_chat_admin_v1_host_proto_depIdxs = nil
+	File_raftchat_admin_v1_host_proto = out.File
+	file_raftchat_admin_v1_host_proto_goTypes = nil
+	file_raftchat_admin_v1_host_proto_depIdxs = nil
 }

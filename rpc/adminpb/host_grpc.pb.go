@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/admin/v1/host.proto
+// source: raftchat/admin/v1/host.proto
 
 package adminpb
 
@@ -19,15 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	HostService_EnsureRoom_FullMethodName     = "/chat.admin.v1.HostService/EnsureRoom"
-	HostService_FindRoom_FullMethodName       = "/chat.admin.v1.HostService/FindRoom"
-	HostService_RemoveMembers_FullMethodName  = "/chat.admin.v1.HostService/RemoveMembers"
-	HostService_Post_FullMethodName           = "/chat.admin.v1.HostService/Post"
-	HostService_AppendPost_FullMethodName     = "/chat.admin.v1.HostService/AppendPost"
-	HostService_UpdatePost_FullMethodName     = "/chat.admin.v1.HostService/UpdatePost"
-	HostService_ReadMessages_FullMethodName   = "/chat.admin.v1.HostService/ReadMessages"
-	HostService_ReadFile_FullMethodName       = "/chat.admin.v1.HostService/ReadFile"
-	HostService_ImportMessages_FullMethodName = "/chat.admin.v1.HostService/ImportMessages"
+	HostService_EnsureRoom_FullMethodName     = "/raftchat.admin.v1.HostService/EnsureRoom"
+	HostService_FindRoom_FullMethodName       = "/raftchat.admin.v1.HostService/FindRoom"
+	HostService_RemoveMembers_FullMethodName  = "/raftchat.admin.v1.HostService/RemoveMembers"
+	HostService_Post_FullMethodName           = "/raftchat.admin.v1.HostService/Post"
+	HostService_AppendPost_FullMethodName     = "/raftchat.admin.v1.HostService/AppendPost"
+	HostService_UpdatePost_FullMethodName     = "/raftchat.admin.v1.HostService/UpdatePost"
+	HostService_ReadMessages_FullMethodName   = "/raftchat.admin.v1.HostService/ReadMessages"
+	HostService_ReadFile_FullMethodName       = "/raftchat.admin.v1.HostService/ReadFile"
+	HostService_ImportMessages_FullMethodName = "/raftchat.admin.v1.HostService/ImportMessages"
 )
 
 // HostServiceClient is the client API for HostService service.
@@ -35,8 +35,8 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // HostService lets the host program run conversations of its own, such as one
-// for each order. The comment of chat.v1.AccountService describes retries and
-// errors.
+// for each order. The comment of raftchat.v1.AccountService describes retries
+// and errors.
 //
 // Callers: the host program, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users, who cannot notice
@@ -85,7 +85,7 @@ type HostServiceClient interface {
 	// Retry: safe.
 	Post(ctx context.Context, in *PostRequest, opts ...grpc.CallOption) (*PostResponse, error)
 	// AppendPost continues or ends a message that Post has begun with stream, as
-	// chat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+	// raftchat.v1.MessageService.AppendMessage does. Rules and the hooks do not
 	// apply.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
@@ -93,9 +93,9 @@ type HostServiceClient interface {
 	//
 	// Retry: safe, even without an operation ID.
 	AppendPost(ctx context.Context, in *AppendPostRequest, opts ...grpc.CallOption) (*AppendPostResponse, error)
-	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
-	// for example a card whose order has a new status. The sender and the type
-	// stay. Rules, the time limit for edits and the hooks do not apply.
+	// UpdatePost edits any message as raftchat.v1.MessageService.UpdateMessage
+	// does, for example a card whose order has a new status. The sender and the
+	// type stay. Rules, the time limit for edits and the hooks do not apply.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
 	// (NOT_FOUND), REVISION_CHANGED (ABORTED).
@@ -110,7 +110,7 @@ type HostServiceClient interface {
 	// ReadFile returns a part of any stored file that a message, an avatar or a
 	// report has. Compare the whole content with Attachment.sha256.
 	//
-	// Reasons: those of chat.v1.FileService.DownloadFile.
+	// Reasons: those of raftchat.v1.FileService.DownloadFile.
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
@@ -263,8 +263,8 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // for forward compatibility.
 //
 // HostService lets the host program run conversations of its own, such as one
-// for each order. The comment of chat.v1.AccountService describes retries and
-// errors.
+// for each order. The comment of raftchat.v1.AccountService describes retries
+// and errors.
 //
 // Callers: the host program, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users, who cannot notice
@@ -313,7 +313,7 @@ type HostServiceServer interface {
 	// Retry: safe.
 	Post(context.Context, *PostRequest) (*PostResponse, error)
 	// AppendPost continues or ends a message that Post has begun with stream, as
-	// chat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+	// raftchat.v1.MessageService.AppendMessage does. Rules and the hooks do not
 	// apply.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
@@ -321,9 +321,9 @@ type HostServiceServer interface {
 	//
 	// Retry: safe, even without an operation ID.
 	AppendPost(context.Context, *AppendPostRequest) (*AppendPostResponse, error)
-	// UpdatePost edits any message as chat.v1.MessageService.UpdateMessage does,
-	// for example a card whose order has a new status. The sender and the type
-	// stay. Rules, the time limit for edits and the hooks do not apply.
+	// UpdatePost edits any message as raftchat.v1.MessageService.UpdateMessage
+	// does, for example a card whose order has a new status. The sender and the
+	// type stay. Rules, the time limit for edits and the hooks do not apply.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
 	// (NOT_FOUND), REVISION_CHANGED (ABORTED).
@@ -338,7 +338,7 @@ type HostServiceServer interface {
 	// ReadFile returns a part of any stored file that a message, an avatar or a
 	// report has. Compare the whole content with Attachment.sha256.
 	//
-	// Reasons: those of chat.v1.FileService.DownloadFile.
+	// Reasons: those of raftchat.v1.FileService.DownloadFile.
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
@@ -610,7 +610,7 @@ func _HostService_ImportMessages_Handler(srv interface{}, ctx context.Context, d
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var HostService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.admin.v1.HostService",
+	ServiceName: "raftchat.admin.v1.HostService",
 	HandlerType: (*HostServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -651,5 +651,5 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/admin/v1/host.proto",
+	Metadata: "raftchat/admin/v1/host.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/account.proto
+// source: raftchat/v1/account.proto
 
 package chatpb
 
@@ -64,11 +64,11 @@ func (x AccountKind) String() string {
 }
 
 func (AccountKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_account_proto_enumTypes[0].Descriptor()
+	return file_raftchat_v1_account_proto_enumTypes[0].Descriptor()
 }
 
 func (AccountKind) Type() protoreflect.EnumType {
-	return &file_chat_v1_account_proto_enumTypes[0]
+	return &file_raftchat_v1_account_proto_enumTypes[0]
 }
 
 func (x AccountKind) Number() protoreflect.EnumNumber {
@@ -77,7 +77,7 @@ func (x AccountKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AccountKind.Descriptor instead.
 func (AccountKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{0}
 }
 
 // PresenceState says whether a user is connected.
@@ -124,11 +124,11 @@ func (x PresenceState) String() string {
 }
 
 func (PresenceState) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_account_proto_enumTypes[1].Descriptor()
+	return file_raftchat_v1_account_proto_enumTypes[1].Descriptor()
 }
 
 func (PresenceState) Type() protoreflect.EnumType {
-	return &file_chat_v1_account_proto_enumTypes[1]
+	return &file_raftchat_v1_account_proto_enumTypes[1]
 }
 
 func (x PresenceState) Number() protoreflect.EnumNumber {
@@ -137,7 +137,7 @@ func (x PresenceState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PresenceState.Descriptor instead.
 func (PresenceState) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{1}
 }
 
 // Account is the information about a user that the caller may see.
@@ -167,8 +167,8 @@ type Account struct {
 	// Only set for the caller's own account.
 	Privacy *Privacy `protobuf:"bytes,7,opt,name=privacy,proto3" json:"privacy,omitempty"`
 	// Whether the user is a person, a guest or a bot.
-	Kind AccountKind `protobuf:"varint,8,opt,name=kind,proto3,enum=chat.v1.AccountKind" json:"kind,omitempty"`
-	// Whether the user may call chat.admin.v1. Only set for the caller's own
+	Kind AccountKind `protobuf:"varint,8,opt,name=kind,proto3,enum=raftchat.v1.AccountKind" json:"kind,omitempty"`
+	// Whether the user may call raftchat.admin.v1. Only set for the caller's own
 	// account.
 	Operator bool `protobuf:"varint,9,opt,name=operator,proto3" json:"operator,omitempty"`
 	// Whether name is an ID from the host program: 1 to 255 bytes, which all
@@ -187,7 +187,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_chat_v1_account_proto_msgTypes[0]
+	mi := &file_raftchat_v1_account_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -199,7 +199,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[0]
+	mi := &file_raftchat_v1_account_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -212,7 +212,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Account) GetName() string {
@@ -317,7 +317,7 @@ type Privacy struct {
 
 func (x *Privacy) Reset() {
 	*x = Privacy{}
-	mi := &file_chat_v1_account_proto_msgTypes[1]
+	mi := &file_raftchat_v1_account_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -329,7 +329,7 @@ func (x *Privacy) String() string {
 func (*Privacy) ProtoMessage() {}
 
 func (x *Privacy) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[1]
+	mi := &file_raftchat_v1_account_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -342,7 +342,7 @@ func (x *Privacy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Privacy.ProtoReflect.Descriptor instead.
 func (*Privacy) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Privacy) GetHidePresence() bool {
@@ -384,7 +384,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_chat_v1_account_proto_msgTypes[2]
+	mi := &file_raftchat_v1_account_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -396,7 +396,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[2]
+	mi := &file_raftchat_v1_account_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -409,7 +409,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Session) GetId() string {
@@ -465,7 +465,7 @@ type RegisterRequest struct {
 
 func (x *RegisterRequest) Reset() {
 	*x = RegisterRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[3]
+	mi := &file_raftchat_v1_account_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -477,7 +477,7 @@ func (x *RegisterRequest) String() string {
 func (*RegisterRequest) ProtoMessage() {}
 
 func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[3]
+	mi := &file_raftchat_v1_account_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -490,7 +490,7 @@ func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterRequest.ProtoReflect.Descriptor instead.
 func (*RegisterRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RegisterRequest) GetOperationId() string {
@@ -524,7 +524,7 @@ type RegisterResponse struct {
 
 func (x *RegisterResponse) Reset() {
 	*x = RegisterResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[4]
+	mi := &file_raftchat_v1_account_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +536,7 @@ func (x *RegisterResponse) String() string {
 func (*RegisterResponse) ProtoMessage() {}
 
 func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[4]
+	mi := &file_raftchat_v1_account_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +549,7 @@ func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterResponse.ProtoReflect.Descriptor instead.
 func (*RegisterResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RegisterResponse) GetAccount() *Account {
@@ -571,7 +571,7 @@ type LoginRequest struct {
 
 func (x *LoginRequest) Reset() {
 	*x = LoginRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[5]
+	mi := &file_raftchat_v1_account_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -583,7 +583,7 @@ func (x *LoginRequest) String() string {
 func (*LoginRequest) ProtoMessage() {}
 
 func (x *LoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[5]
+	mi := &file_raftchat_v1_account_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -596,7 +596,7 @@ func (x *LoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginRequest.ProtoReflect.Descriptor instead.
 func (*LoginRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LoginRequest) GetName() string {
@@ -631,7 +631,7 @@ type LoginResponse struct {
 
 func (x *LoginResponse) Reset() {
 	*x = LoginResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[6]
+	mi := &file_raftchat_v1_account_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -643,7 +643,7 @@ func (x *LoginResponse) String() string {
 func (*LoginResponse) ProtoMessage() {}
 
 func (x *LoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[6]
+	mi := &file_raftchat_v1_account_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -656,7 +656,7 @@ func (x *LoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginResponse.ProtoReflect.Descriptor instead.
 func (*LoginResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LoginResponse) GetToken() string {
@@ -697,7 +697,7 @@ type CreateGuestRequest struct {
 
 func (x *CreateGuestRequest) Reset() {
 	*x = CreateGuestRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[7]
+	mi := &file_raftchat_v1_account_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +709,7 @@ func (x *CreateGuestRequest) String() string {
 func (*CreateGuestRequest) ProtoMessage() {}
 
 func (x *CreateGuestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[7]
+	mi := &file_raftchat_v1_account_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +722,7 @@ func (x *CreateGuestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuestRequest.ProtoReflect.Descriptor instead.
 func (*CreateGuestRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateGuestRequest) GetDisplayName() string {
@@ -747,7 +747,7 @@ type CreateGuestResponse struct {
 
 func (x *CreateGuestResponse) Reset() {
 	*x = CreateGuestResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[8]
+	mi := &file_raftchat_v1_account_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -759,7 +759,7 @@ func (x *CreateGuestResponse) String() string {
 func (*CreateGuestResponse) ProtoMessage() {}
 
 func (x *CreateGuestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[8]
+	mi := &file_raftchat_v1_account_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -772,7 +772,7 @@ func (x *CreateGuestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuestResponse.ProtoReflect.Descriptor instead.
 func (*CreateGuestResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreateGuestResponse) GetToken() string {
@@ -811,7 +811,7 @@ type LogoutRequest struct {
 
 func (x *LogoutRequest) Reset() {
 	*x = LogoutRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[9]
+	mi := &file_raftchat_v1_account_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -823,7 +823,7 @@ func (x *LogoutRequest) String() string {
 func (*LogoutRequest) ProtoMessage() {}
 
 func (x *LogoutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[9]
+	mi := &file_raftchat_v1_account_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -836,7 +836,7 @@ func (x *LogoutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogoutRequest.ProtoReflect.Descriptor instead.
 func (*LogoutRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LogoutRequest) GetOperationId() string {
@@ -868,7 +868,7 @@ type LogoutResponse struct {
 
 func (x *LogoutResponse) Reset() {
 	*x = LogoutResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[10]
+	mi := &file_raftchat_v1_account_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -880,7 +880,7 @@ func (x *LogoutResponse) String() string {
 func (*LogoutResponse) ProtoMessage() {}
 
 func (x *LogoutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[10]
+	mi := &file_raftchat_v1_account_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -893,7 +893,7 @@ func (x *LogoutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogoutResponse.ProtoReflect.Descriptor instead.
 func (*LogoutResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{10}
 }
 
 type ChangePasswordRequest struct {
@@ -909,7 +909,7 @@ type ChangePasswordRequest struct {
 
 func (x *ChangePasswordRequest) Reset() {
 	*x = ChangePasswordRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[11]
+	mi := &file_raftchat_v1_account_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +921,7 @@ func (x *ChangePasswordRequest) String() string {
 func (*ChangePasswordRequest) ProtoMessage() {}
 
 func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[11]
+	mi := &file_raftchat_v1_account_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +934,7 @@ func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
 func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ChangePasswordRequest) GetOperationId() string {
@@ -968,7 +968,7 @@ type ChangePasswordResponse struct {
 
 func (x *ChangePasswordResponse) Reset() {
 	*x = ChangePasswordResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[12]
+	mi := &file_raftchat_v1_account_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -980,7 +980,7 @@ func (x *ChangePasswordResponse) String() string {
 func (*ChangePasswordResponse) ProtoMessage() {}
 
 func (x *ChangePasswordResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[12]
+	mi := &file_raftchat_v1_account_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -993,7 +993,7 @@ func (x *ChangePasswordResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordResponse.ProtoReflect.Descriptor instead.
 func (*ChangePasswordResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ChangePasswordResponse) GetToken() string {
@@ -1020,7 +1020,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[13]
+	mi := &file_raftchat_v1_account_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1032,7 +1032,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[13]
+	mi := &file_raftchat_v1_account_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1045,7 +1045,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteAccountRequest) GetOperationId() string {
@@ -1077,7 +1077,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[14]
+	mi := &file_raftchat_v1_account_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1089,7 +1089,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[14]
+	mi := &file_raftchat_v1_account_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1102,7 +1102,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{14}
 }
 
 type ExportAccountRequest struct {
@@ -1116,7 +1116,7 @@ type ExportAccountRequest struct {
 
 func (x *ExportAccountRequest) Reset() {
 	*x = ExportAccountRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[15]
+	mi := &file_raftchat_v1_account_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1128,7 @@ func (x *ExportAccountRequest) String() string {
 func (*ExportAccountRequest) ProtoMessage() {}
 
 func (x *ExportAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[15]
+	mi := &file_raftchat_v1_account_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1141,7 @@ func (x *ExportAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAccountRequest.ProtoReflect.Descriptor instead.
 func (*ExportAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ExportAccountRequest) GetPageToken() string {
@@ -1164,7 +1164,7 @@ type ExportAccountResponse struct {
 
 func (x *ExportAccountResponse) Reset() {
 	*x = ExportAccountResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[16]
+	mi := &file_raftchat_v1_account_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +1176,7 @@ func (x *ExportAccountResponse) String() string {
 func (*ExportAccountResponse) ProtoMessage() {}
 
 func (x *ExportAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[16]
+	mi := &file_raftchat_v1_account_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +1189,7 @@ func (x *ExportAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAccountResponse.ProtoReflect.Descriptor instead.
 func (*ExportAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ExportAccountResponse) GetRecords() []*ExportRecord {
@@ -1227,7 +1227,7 @@ type ExportRecord struct {
 
 func (x *ExportRecord) Reset() {
 	*x = ExportRecord{}
-	mi := &file_chat_v1_account_proto_msgTypes[17]
+	mi := &file_raftchat_v1_account_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1239,7 +1239,7 @@ func (x *ExportRecord) String() string {
 func (*ExportRecord) ProtoMessage() {}
 
 func (x *ExportRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[17]
+	mi := &file_raftchat_v1_account_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1252,7 +1252,7 @@ func (x *ExportRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecord.ProtoReflect.Descriptor instead.
 func (*ExportRecord) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ExportRecord) GetKind() isExportRecord_Kind {
@@ -1430,7 +1430,7 @@ type ExportedReactions struct {
 
 func (x *ExportedReactions) Reset() {
 	*x = ExportedReactions{}
-	mi := &file_chat_v1_account_proto_msgTypes[18]
+	mi := &file_raftchat_v1_account_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1442,7 +1442,7 @@ func (x *ExportedReactions) String() string {
 func (*ExportedReactions) ProtoMessage() {}
 
 func (x *ExportedReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[18]
+	mi := &file_raftchat_v1_account_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1455,7 +1455,7 @@ func (x *ExportedReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedReactions.ProtoReflect.Descriptor instead.
 func (*ExportedReactions) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ExportedReactions) GetMessageId() *MessageId {
@@ -1488,7 +1488,7 @@ type ExportedReport struct {
 
 func (x *ExportedReport) Reset() {
 	*x = ExportedReport{}
-	mi := &file_chat_v1_account_proto_msgTypes[19]
+	mi := &file_raftchat_v1_account_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1500,7 @@ func (x *ExportedReport) String() string {
 func (*ExportedReport) ProtoMessage() {}
 
 func (x *ExportedReport) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[19]
+	mi := &file_raftchat_v1_account_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1513,7 @@ func (x *ExportedReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedReport.ProtoReflect.Descriptor instead.
 func (*ExportedReport) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ExportedReport) GetMessageId() *MessageId {
@@ -1555,7 +1555,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[20]
+	mi := &file_raftchat_v1_account_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1567,7 +1567,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[20]
+	mi := &file_raftchat_v1_account_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1580,7 +1580,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListAccountsRequest) GetPattern() string {
@@ -1618,7 +1618,7 @@ type ListAccountsResponse struct {
 
 func (x *ListAccountsResponse) Reset() {
 	*x = ListAccountsResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[21]
+	mi := &file_raftchat_v1_account_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1630,7 @@ func (x *ListAccountsResponse) String() string {
 func (*ListAccountsResponse) ProtoMessage() {}
 
 func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[21]
+	mi := &file_raftchat_v1_account_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1643,7 @@ func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListAccountsResponse) GetAccounts() []*Account {
@@ -1668,7 +1668,7 @@ type GetOwnAccountRequest struct {
 
 func (x *GetOwnAccountRequest) Reset() {
 	*x = GetOwnAccountRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[22]
+	mi := &file_raftchat_v1_account_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1680,7 +1680,7 @@ func (x *GetOwnAccountRequest) String() string {
 func (*GetOwnAccountRequest) ProtoMessage() {}
 
 func (x *GetOwnAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[22]
+	mi := &file_raftchat_v1_account_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1693,7 +1693,7 @@ func (x *GetOwnAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOwnAccountRequest.ProtoReflect.Descriptor instead.
 func (*GetOwnAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{22}
 }
 
 type GetOwnAccountResponse struct {
@@ -1706,7 +1706,7 @@ type GetOwnAccountResponse struct {
 
 func (x *GetOwnAccountResponse) Reset() {
 	*x = GetOwnAccountResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[23]
+	mi := &file_raftchat_v1_account_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1718,7 @@ func (x *GetOwnAccountResponse) String() string {
 func (*GetOwnAccountResponse) ProtoMessage() {}
 
 func (x *GetOwnAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[23]
+	mi := &file_raftchat_v1_account_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1731,7 @@ func (x *GetOwnAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOwnAccountResponse.ProtoReflect.Descriptor instead.
 func (*GetOwnAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetOwnAccountResponse) GetAccount() *Account {
@@ -1751,7 +1751,7 @@ type BatchGetAccountsRequest struct {
 
 func (x *BatchGetAccountsRequest) Reset() {
 	*x = BatchGetAccountsRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[24]
+	mi := &file_raftchat_v1_account_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1763,7 @@ func (x *BatchGetAccountsRequest) String() string {
 func (*BatchGetAccountsRequest) ProtoMessage() {}
 
 func (x *BatchGetAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[24]
+	mi := &file_raftchat_v1_account_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1776,7 @@ func (x *BatchGetAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetAccountsRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BatchGetAccountsRequest) GetNames() []string {
@@ -1796,7 +1796,7 @@ type BatchGetAccountsResponse struct {
 
 func (x *BatchGetAccountsResponse) Reset() {
 	*x = BatchGetAccountsResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[25]
+	mi := &file_raftchat_v1_account_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1808,7 +1808,7 @@ func (x *BatchGetAccountsResponse) String() string {
 func (*BatchGetAccountsResponse) ProtoMessage() {}
 
 func (x *BatchGetAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[25]
+	mi := &file_raftchat_v1_account_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1821,7 +1821,7 @@ func (x *BatchGetAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetAccountsResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BatchGetAccountsResponse) GetAccounts() []*Account {
@@ -1854,7 +1854,7 @@ type UpdateAccountRequest struct {
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[26]
+	mi := &file_raftchat_v1_account_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +1866,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[26]
+	mi := &file_raftchat_v1_account_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +1879,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UpdateAccountRequest) GetOperationId() string {
@@ -1941,7 +1941,7 @@ type UpdateAccountResponse struct {
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[27]
+	mi := &file_raftchat_v1_account_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +1953,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[27]
+	mi := &file_raftchat_v1_account_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +1966,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *Account {
@@ -1989,7 +1989,7 @@ type BlockAccountRequest struct {
 
 func (x *BlockAccountRequest) Reset() {
 	*x = BlockAccountRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[28]
+	mi := &file_raftchat_v1_account_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2001,7 +2001,7 @@ func (x *BlockAccountRequest) String() string {
 func (*BlockAccountRequest) ProtoMessage() {}
 
 func (x *BlockAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[28]
+	mi := &file_raftchat_v1_account_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2014,7 +2014,7 @@ func (x *BlockAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccountRequest.ProtoReflect.Descriptor instead.
 func (*BlockAccountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *BlockAccountRequest) GetOperationId() string {
@@ -2046,7 +2046,7 @@ type BlockAccountResponse struct {
 
 func (x *BlockAccountResponse) Reset() {
 	*x = BlockAccountResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[29]
+	mi := &file_raftchat_v1_account_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2058,7 +2058,7 @@ func (x *BlockAccountResponse) String() string {
 func (*BlockAccountResponse) ProtoMessage() {}
 
 func (x *BlockAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[29]
+	mi := &file_raftchat_v1_account_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2071,7 +2071,7 @@ func (x *BlockAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccountResponse.ProtoReflect.Descriptor instead.
 func (*BlockAccountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{29}
 }
 
 type ListBlockedAccountsRequest struct {
@@ -2082,7 +2082,7 @@ type ListBlockedAccountsRequest struct {
 
 func (x *ListBlockedAccountsRequest) Reset() {
 	*x = ListBlockedAccountsRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[30]
+	mi := &file_raftchat_v1_account_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2094,7 @@ func (x *ListBlockedAccountsRequest) String() string {
 func (*ListBlockedAccountsRequest) ProtoMessage() {}
 
 func (x *ListBlockedAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[30]
+	mi := &file_raftchat_v1_account_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2107,7 @@ func (x *ListBlockedAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlockedAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListBlockedAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{30}
 }
 
 type ListBlockedAccountsResponse struct {
@@ -2120,7 +2120,7 @@ type ListBlockedAccountsResponse struct {
 
 func (x *ListBlockedAccountsResponse) Reset() {
 	*x = ListBlockedAccountsResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[31]
+	mi := &file_raftchat_v1_account_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2132,7 @@ func (x *ListBlockedAccountsResponse) String() string {
 func (*ListBlockedAccountsResponse) ProtoMessage() {}
 
 func (x *ListBlockedAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[31]
+	mi := &file_raftchat_v1_account_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2145,7 +2145,7 @@ func (x *ListBlockedAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlockedAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListBlockedAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListBlockedAccountsResponse) GetUsers() []string {
@@ -2163,7 +2163,7 @@ type ListSessionsRequest struct {
 
 func (x *ListSessionsRequest) Reset() {
 	*x = ListSessionsRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[32]
+	mi := &file_raftchat_v1_account_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2175,7 @@ func (x *ListSessionsRequest) String() string {
 func (*ListSessionsRequest) ProtoMessage() {}
 
 func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[32]
+	mi := &file_raftchat_v1_account_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2188,7 @@ func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{32}
 }
 
 type ListSessionsResponse struct {
@@ -2201,7 +2201,7 @@ type ListSessionsResponse struct {
 
 func (x *ListSessionsResponse) Reset() {
 	*x = ListSessionsResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[33]
+	mi := &file_raftchat_v1_account_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2213,7 @@ func (x *ListSessionsResponse) String() string {
 func (*ListSessionsResponse) ProtoMessage() {}
 
 func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[33]
+	mi := &file_raftchat_v1_account_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2226,7 @@ func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListSessionsResponse) GetSessions() []*Session {
@@ -2252,7 +2252,7 @@ type UpdateSessionRequest struct {
 
 func (x *UpdateSessionRequest) Reset() {
 	*x = UpdateSessionRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[34]
+	mi := &file_raftchat_v1_account_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2264,7 @@ func (x *UpdateSessionRequest) String() string {
 func (*UpdateSessionRequest) ProtoMessage() {}
 
 func (x *UpdateSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[34]
+	mi := &file_raftchat_v1_account_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2277,7 @@ func (x *UpdateSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSessionRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSessionRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UpdateSessionRequest) GetOperationId() string {
@@ -2309,7 +2309,7 @@ type UpdateSessionResponse struct {
 
 func (x *UpdateSessionResponse) Reset() {
 	*x = UpdateSessionResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[35]
+	mi := &file_raftchat_v1_account_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2321,7 @@ func (x *UpdateSessionResponse) String() string {
 func (*UpdateSessionResponse) ProtoMessage() {}
 
 func (x *UpdateSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[35]
+	mi := &file_raftchat_v1_account_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2334,7 +2334,7 @@ func (x *UpdateSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSessionResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSessionResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{35}
 }
 
 type BatchGetPresencesRequest struct {
@@ -2347,7 +2347,7 @@ type BatchGetPresencesRequest struct {
 
 func (x *BatchGetPresencesRequest) Reset() {
 	*x = BatchGetPresencesRequest{}
-	mi := &file_chat_v1_account_proto_msgTypes[36]
+	mi := &file_raftchat_v1_account_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2359,7 @@ func (x *BatchGetPresencesRequest) String() string {
 func (*BatchGetPresencesRequest) ProtoMessage() {}
 
 func (x *BatchGetPresencesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[36]
+	mi := &file_raftchat_v1_account_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2372,7 @@ func (x *BatchGetPresencesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetPresencesRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetPresencesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *BatchGetPresencesRequest) GetUsers() []string {
@@ -2393,7 +2393,7 @@ type BatchGetPresencesResponse struct {
 
 func (x *BatchGetPresencesResponse) Reset() {
 	*x = BatchGetPresencesResponse{}
-	mi := &file_chat_v1_account_proto_msgTypes[37]
+	mi := &file_raftchat_v1_account_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2405,7 +2405,7 @@ func (x *BatchGetPresencesResponse) String() string {
 func (*BatchGetPresencesResponse) ProtoMessage() {}
 
 func (x *BatchGetPresencesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[37]
+	mi := &file_raftchat_v1_account_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2418,7 +2418,7 @@ func (x *BatchGetPresencesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetPresencesResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetPresencesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *BatchGetPresencesResponse) GetPresences() []*Presence {
@@ -2443,7 +2443,7 @@ type Presence struct {
 	// As in Account.name.
 	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	// Whether the user is connected.
-	State PresenceState `protobuf:"varint,2,opt,name=state,proto3,enum=chat.v1.PresenceState" json:"state,omitempty"`
+	State PresenceState `protobuf:"varint,2,opt,name=state,proto3,enum=raftchat.v1.PresenceState" json:"state,omitempty"`
 	// When the user was last online. Nodes do not store this time, so a node that
 	// has started since then reports the time of the last login instead. Only set
 	// for OFFLINE and AWAY, and not before the first login.
@@ -2454,7 +2454,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_chat_v1_account_proto_msgTypes[38]
+	mi := &file_raftchat_v1_account_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2466,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_account_proto_msgTypes[38]
+	mi := &file_raftchat_v1_account_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2479,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_chat_v1_account_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Presence) GetUser() string {
@@ -2503,11 +2503,11 @@ func (x *Presence) GetLastActivityTime() *timestamppb.Timestamp {
 	return nil
 }
 
-var File_chat_v1_account_proto protoreflect.FileDescriptor
+var File_raftchat_v1_account_proto protoreflect.FileDescriptor
 
-const file_chat_v1_account_proto_rawDesc = "" +
+const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/account.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x03\n" +
+	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2517,9 +2517,9 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\x05 \x01(\tR\tavatarUri\x12\x12\n" +
-	"\x04data\x18\x06 \x01(\tR\x04data\x12*\n" +
-	"\aprivacy\x18\a \x01(\v2\x10.chat.v1.PrivacyR\aprivacy\x12(\n" +
-	"\x04kind\x18\b \x01(\x0e2\x14.chat.v1.AccountKindR\x04kind\x12\x1a\n" +
+	"\x04data\x18\x06 \x01(\tR\x04data\x12.\n" +
+	"\aprivacy\x18\a \x01(\v2\x14.raftchat.v1.PrivacyR\aprivacy\x12,\n" +
+	"\x04kind\x18\b \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\t \x01(\bR\boperator\x12\x1c\n" +
 	"\n" +
 	"name_is_id\x18\n" +
@@ -2539,23 +2539,23 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x0fRegisterRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x03 \x01(\tR\bpassword\">\n" +
-	"\x10RegisterResponse\x12*\n" +
-	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\">\n" +
+	"\bpassword\x18\x03 \x01(\tR\bpassword\"B\n" +
+	"\x10RegisterResponse\x12.\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\">\n" +
 	"\fLoginRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\xb9\x01\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\"\xbd\x01\n" +
 	"\rLoginResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x12*\n" +
-	"\aaccount\x18\x02 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12;\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12.\n" +
+	"\aaccount\x18\x02 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\x12)\n" +
 	"\x10replaced_session\x18\x04 \x01(\bR\x0freplacedSession\"7\n" +
 	"\x12CreateGuestRequest\x12!\n" +
-	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\"\x94\x01\n" +
+	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\"\x98\x01\n" +
 	"\x13CreateGuestResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x12*\n" +
-	"\aaccount\x18\x02 \x01(\v2\x10.chat.v1.AccountR\aaccount\x12;\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12.\n" +
+	"\aaccount\x18\x02 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\"c\n" +
 	"\rLogoutRequest\x12!\n" +
@@ -2577,28 +2577,28 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x15DeleteAccountResponse\"5\n" +
 	"\x14ExportAccountRequest\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x01 \x01(\tR\tpageToken\"p\n" +
-	"\x15ExportAccountResponse\x12/\n" +
-	"\arecords\x18\x01 \x03(\v2\x15.chat.v1.ExportRecordR\arecords\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd1\x03\n" +
-	"\fExportRecord\x12,\n" +
-	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountH\x00R\aaccount\x12,\n" +
-	"\asession\x18\x02 \x01(\v2\x10.chat.v1.SessionH\x00R\asession\x12#\n" +
-	"\x04room\x18\x03 \x01(\v2\r.chat.v1.RoomH\x00R\x04room\x12,\n" +
-	"\amessage\x18\x04 \x01(\v2\x10.chat.v1.MessageH\x00R\amessage\x12:\n" +
-	"\treactions\x18\x05 \x01(\v2\x1a.chat.v1.ExportedReactionsH\x00R\treactions\x129\n" +
-	"\rsaved_message\x18\x06 \x01(\v2\x12.chat.v1.MessageIdH\x00R\fsavedMessage\x12;\n" +
-	"\x0ehidden_message\x18\a \x01(\v2\x12.chat.v1.MessageIdH\x00R\rhiddenMessage\x12#\n" +
-	"\fblocked_user\x18\b \x01(\tH\x00R\vblockedUser\x121\n" +
-	"\x06report\x18\t \x01(\v2\x17.chat.v1.ExportedReportH\x00R\x06reportB\x06\n" +
-	"\x04kind\"Z\n" +
-	"\x11ExportedReactions\x121\n" +
+	"page_token\x18\x01 \x01(\tR\tpageToken\"t\n" +
+	"\x15ExportAccountResponse\x123\n" +
+	"\arecords\x18\x01 \x03(\v2\x19.raftchat.v1.ExportRecordR\arecords\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xf1\x03\n" +
+	"\fExportRecord\x120\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountH\x00R\aaccount\x120\n" +
+	"\asession\x18\x02 \x01(\v2\x14.raftchat.v1.SessionH\x00R\asession\x12'\n" +
+	"\x04room\x18\x03 \x01(\v2\x11.raftchat.v1.RoomH\x00R\x04room\x120\n" +
+	"\amessage\x18\x04 \x01(\v2\x14.raftchat.v1.MessageH\x00R\amessage\x12>\n" +
+	"\treactions\x18\x05 \x01(\v2\x1e.raftchat.v1.ExportedReactionsH\x00R\treactions\x12=\n" +
+	"\rsaved_message\x18\x06 \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\fsavedMessage\x12?\n" +
+	"\x0ehidden_message\x18\a \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\rhiddenMessage\x12#\n" +
+	"\fblocked_user\x18\b \x01(\tH\x00R\vblockedUser\x125\n" +
+	"\x06report\x18\t \x01(\v2\x1b.raftchat.v1.ExportedReportH\x00R\x06reportB\x06\n" +
+	"\x04kind\"^\n" +
+	"\x11ExportedReactions\x125\n" +
 	"\n" +
-	"message_id\x18\x01 \x01(\v2\x12.chat.v1.MessageIdR\tmessageId\x12\x12\n" +
-	"\x04keys\x18\x02 \x03(\tR\x04keys\"\x98\x01\n" +
-	"\x0eExportedReport\x121\n" +
+	"message_id\x18\x01 \x01(\v2\x16.raftchat.v1.MessageIdR\tmessageId\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\"\x9c\x01\n" +
+	"\x0eExportedReport\x125\n" +
 	"\n" +
-	"message_id\x18\x01 \x01(\v2\x12.chat.v1.MessageIdR\tmessageId\x12\x16\n" +
+	"message_id\x18\x01 \x01(\v2\x16.raftchat.v1.MessageIdR\tmessageId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12;\n" +
 	"\vcreate_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\"k\n" +
@@ -2606,17 +2606,17 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"l\n" +
-	"\x14ListAccountsResponse\x12,\n" +
-	"\baccounts\x18\x01 \x03(\v2\x10.chat.v1.AccountR\baccounts\x12&\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"p\n" +
+	"\x14ListAccountsResponse\x120\n" +
+	"\baccounts\x18\x01 \x03(\v2\x14.raftchat.v1.AccountR\baccounts\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x16\n" +
-	"\x14GetOwnAccountRequest\"C\n" +
-	"\x15GetOwnAccountResponse\x12*\n" +
-	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\"/\n" +
+	"\x14GetOwnAccountRequest\"G\n" +
+	"\x15GetOwnAccountResponse\x12.\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\"/\n" +
 	"\x17BatchGetAccountsRequest\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"H\n" +
-	"\x18BatchGetAccountsResponse\x12,\n" +
-	"\baccounts\x18\x01 \x03(\v2\x10.chat.v1.AccountR\baccounts\"\x97\x03\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"L\n" +
+	"\x18BatchGetAccountsResponse\x120\n" +
+	"\baccounts\x18\x01 \x03(\v2\x14.raftchat.v1.AccountR\baccounts\"\x97\x03\n" +
 	"\x14UpdateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12&\n" +
 	"\fdisplay_name\x18\x02 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\"\n" +
@@ -2631,9 +2631,9 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_refuse_new_contacts\"C\n" +
-	"\x15UpdateAccountResponse\x12*\n" +
-	"\aaccount\x18\x01 \x01(\v2\x10.chat.v1.AccountR\aaccount\"d\n" +
+	"\x14_refuse_new_contacts\"G\n" +
+	"\x15UpdateAccountResponse\x12.\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\"d\n" +
 	"\x13BlockAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x16\n" +
@@ -2642,9 +2642,9 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x1aListBlockedAccountsRequest\"3\n" +
 	"\x1bListBlockedAccountsResponse\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"\x15\n" +
-	"\x13ListSessionsRequest\"D\n" +
-	"\x14ListSessionsResponse\x12,\n" +
-	"\bsessions\x18\x01 \x03(\v2\x10.chat.v1.SessionR\bsessions\"\x91\x01\n" +
+	"\x13ListSessionsRequest\"H\n" +
+	"\x14ListSessionsResponse\x120\n" +
+	"\bsessions\x18\x01 \x03(\v2\x14.raftchat.v1.SessionR\bsessions\"\x91\x01\n" +
 	"\x14UpdateSessionRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x19\n" +
 	"\x05label\x18\x02 \x01(\tH\x00R\x05label\x88\x01\x01\x12\"\n" +
@@ -2654,12 +2654,12 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\v_push_token\"\x17\n" +
 	"\x15UpdateSessionResponse\"0\n" +
 	"\x18BatchGetPresencesRequest\x12\x14\n" +
-	"\x05users\x18\x01 \x03(\tR\x05users\"L\n" +
-	"\x19BatchGetPresencesResponse\x12/\n" +
-	"\tpresences\x18\x01 \x03(\v2\x11.chat.v1.PresenceR\tpresences\"\x96\x01\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\"P\n" +
+	"\x19BatchGetPresencesResponse\x123\n" +
+	"\tpresences\x18\x01 \x03(\v2\x15.raftchat.v1.PresenceR\tpresences\"\x9a\x01\n" +
 	"\bPresence\x12\x12\n" +
-	"\x04user\x18\x01 \x01(\tR\x04user\x12,\n" +
-	"\x05state\x18\x02 \x01(\x0e2\x16.chat.v1.PresenceStateR\x05state\x12H\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x120\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x1a.raftchat.v1.PresenceStateR\x05state\x12H\n" +
 	"\x12last_activity_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastActivityTime*r\n" +
 	"\vAccountKind\x12\x1c\n" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
@@ -2670,149 +2670,150 @@ const file_chat_v1_account_proto_rawDesc = "" +
 	"\x1aPRESENCE_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PRESENCE_STATE_OFFLINE\x10\x01\x12\x17\n" +
 	"\x13PRESENCE_STATE_AWAY\x10\x02\x12\x19\n" +
-	"\x15PRESENCE_STATE_ONLINE\x10\x032\xef\t\n" +
-	"\x0eAccountService\x12?\n" +
-	"\bRegister\x12\x18.chat.v1.RegisterRequest\x1a\x19.chat.v1.RegisterResponse\x126\n" +
-	"\x05Login\x12\x15.chat.v1.LoginRequest\x1a\x16.chat.v1.LoginResponse\x12H\n" +
-	"\vCreateGuest\x12\x1b.chat.v1.CreateGuestRequest\x1a\x1c.chat.v1.CreateGuestResponse\x129\n" +
-	"\x06Logout\x12\x16.chat.v1.LogoutRequest\x1a\x17.chat.v1.LogoutResponse\x12Q\n" +
-	"\x0eChangePassword\x12\x1e.chat.v1.ChangePasswordRequest\x1a\x1f.chat.v1.ChangePasswordResponse\x12N\n" +
-	"\rDeleteAccount\x12\x1d.chat.v1.DeleteAccountRequest\x1a\x1e.chat.v1.DeleteAccountResponse\x12N\n" +
-	"\rExportAccount\x12\x1d.chat.v1.ExportAccountRequest\x1a\x1e.chat.v1.ExportAccountResponse\x12K\n" +
-	"\fListAccounts\x12\x1c.chat.v1.ListAccountsRequest\x1a\x1d.chat.v1.ListAccountsResponse\x12N\n" +
-	"\rGetOwnAccount\x12\x1d.chat.v1.GetOwnAccountRequest\x1a\x1e.chat.v1.GetOwnAccountResponse\x12W\n" +
-	"\x10BatchGetAccounts\x12 .chat.v1.BatchGetAccountsRequest\x1a!.chat.v1.BatchGetAccountsResponse\x12Z\n" +
-	"\x11BatchGetPresences\x12!.chat.v1.BatchGetPresencesRequest\x1a\".chat.v1.BatchGetPresencesResponse\x12N\n" +
-	"\rUpdateAccount\x12\x1d.chat.v1.UpdateAccountRequest\x1a\x1e.chat.v1.UpdateAccountResponse\x12K\n" +
-	"\fBlockAccount\x12\x1c.chat.v1.BlockAccountRequest\x1a\x1d.chat.v1.BlockAccountResponse\x12`\n" +
-	"\x13ListBlockedAccounts\x12#.chat.v1.ListBlockedAccountsRequest\x1a$.chat.v1.ListBlockedAccountsResponse\x12K\n" +
-	"\fListSessions\x12\x1c.chat.v1.ListSessionsRequest\x1a\x1d.chat.v1.ListSessionsResponse\x12N\n" +
-	"\rUpdateSession\x12\x1d.chat.v1.UpdateSessionRequest\x1a\x1e.chat.v1.UpdateSessionResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\x15PRESENCE_STATE_ONLINE\x10\x032\xef\n" +
+	"\n" +
+	"\x0eAccountService\x12G\n" +
+	"\bRegister\x12\x1c.raftchat.v1.RegisterRequest\x1a\x1d.raftchat.v1.RegisterResponse\x12>\n" +
+	"\x05Login\x12\x19.raftchat.v1.LoginRequest\x1a\x1a.raftchat.v1.LoginResponse\x12P\n" +
+	"\vCreateGuest\x12\x1f.raftchat.v1.CreateGuestRequest\x1a .raftchat.v1.CreateGuestResponse\x12A\n" +
+	"\x06Logout\x12\x1a.raftchat.v1.LogoutRequest\x1a\x1b.raftchat.v1.LogoutResponse\x12Y\n" +
+	"\x0eChangePassword\x12\".raftchat.v1.ChangePasswordRequest\x1a#.raftchat.v1.ChangePasswordResponse\x12V\n" +
+	"\rDeleteAccount\x12!.raftchat.v1.DeleteAccountRequest\x1a\".raftchat.v1.DeleteAccountResponse\x12V\n" +
+	"\rExportAccount\x12!.raftchat.v1.ExportAccountRequest\x1a\".raftchat.v1.ExportAccountResponse\x12S\n" +
+	"\fListAccounts\x12 .raftchat.v1.ListAccountsRequest\x1a!.raftchat.v1.ListAccountsResponse\x12V\n" +
+	"\rGetOwnAccount\x12!.raftchat.v1.GetOwnAccountRequest\x1a\".raftchat.v1.GetOwnAccountResponse\x12_\n" +
+	"\x10BatchGetAccounts\x12$.raftchat.v1.BatchGetAccountsRequest\x1a%.raftchat.v1.BatchGetAccountsResponse\x12b\n" +
+	"\x11BatchGetPresences\x12%.raftchat.v1.BatchGetPresencesRequest\x1a&.raftchat.v1.BatchGetPresencesResponse\x12V\n" +
+	"\rUpdateAccount\x12!.raftchat.v1.UpdateAccountRequest\x1a\".raftchat.v1.UpdateAccountResponse\x12S\n" +
+	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\x12h\n" +
+	"\x13ListBlockedAccounts\x12'.raftchat.v1.ListBlockedAccountsRequest\x1a(.raftchat.v1.ListBlockedAccountsResponse\x12S\n" +
+	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\x12V\n" +
+	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_account_proto_rawDescOnce sync.Once
-	file_chat_v1_account_proto_rawDescData []byte
+	file_raftchat_v1_account_proto_rawDescOnce sync.Once
+	file_raftchat_v1_account_proto_rawDescData []byte
 )
 
-func file_chat_v1_account_proto_rawDescGZIP() []byte {
-	file_chat_v1_account_proto_rawDescOnce.Do(func() {
-		file_chat_v1_account_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_account_proto_rawDesc), len(file_chat_v1_account_proto_rawDesc)))
+func file_raftchat_v1_account_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_account_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_account_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_account_proto_rawDesc), len(file_raftchat_v1_account_proto_rawDesc)))
 	})
-	return file_chat_v1_account_proto_rawDescData
+	return file_raftchat_v1_account_proto_rawDescData
 }
 
-var file_chat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_chat_v1_account_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
-var file_chat_v1_account_proto_goTypes = []any{
-	(AccountKind)(0),                    // 0: chat.v1.AccountKind
-	(PresenceState)(0),                  // 1: chat.v1.PresenceState
-	(*Account)(nil),                     // 2: chat.v1.Account
-	(*Privacy)(nil),                     // 3: chat.v1.Privacy
-	(*Session)(nil),                     // 4: chat.v1.Session
-	(*RegisterRequest)(nil),             // 5: chat.v1.RegisterRequest
-	(*RegisterResponse)(nil),            // 6: chat.v1.RegisterResponse
-	(*LoginRequest)(nil),                // 7: chat.v1.LoginRequest
-	(*LoginResponse)(nil),               // 8: chat.v1.LoginResponse
-	(*CreateGuestRequest)(nil),          // 9: chat.v1.CreateGuestRequest
-	(*CreateGuestResponse)(nil),         // 10: chat.v1.CreateGuestResponse
-	(*LogoutRequest)(nil),               // 11: chat.v1.LogoutRequest
-	(*LogoutResponse)(nil),              // 12: chat.v1.LogoutResponse
-	(*ChangePasswordRequest)(nil),       // 13: chat.v1.ChangePasswordRequest
-	(*ChangePasswordResponse)(nil),      // 14: chat.v1.ChangePasswordResponse
-	(*DeleteAccountRequest)(nil),        // 15: chat.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),       // 16: chat.v1.DeleteAccountResponse
-	(*ExportAccountRequest)(nil),        // 17: chat.v1.ExportAccountRequest
-	(*ExportAccountResponse)(nil),       // 18: chat.v1.ExportAccountResponse
-	(*ExportRecord)(nil),                // 19: chat.v1.ExportRecord
-	(*ExportedReactions)(nil),           // 20: chat.v1.ExportedReactions
-	(*ExportedReport)(nil),              // 21: chat.v1.ExportedReport
-	(*ListAccountsRequest)(nil),         // 22: chat.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),        // 23: chat.v1.ListAccountsResponse
-	(*GetOwnAccountRequest)(nil),        // 24: chat.v1.GetOwnAccountRequest
-	(*GetOwnAccountResponse)(nil),       // 25: chat.v1.GetOwnAccountResponse
-	(*BatchGetAccountsRequest)(nil),     // 26: chat.v1.BatchGetAccountsRequest
-	(*BatchGetAccountsResponse)(nil),    // 27: chat.v1.BatchGetAccountsResponse
-	(*UpdateAccountRequest)(nil),        // 28: chat.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),       // 29: chat.v1.UpdateAccountResponse
-	(*BlockAccountRequest)(nil),         // 30: chat.v1.BlockAccountRequest
-	(*BlockAccountResponse)(nil),        // 31: chat.v1.BlockAccountResponse
-	(*ListBlockedAccountsRequest)(nil),  // 32: chat.v1.ListBlockedAccountsRequest
-	(*ListBlockedAccountsResponse)(nil), // 33: chat.v1.ListBlockedAccountsResponse
-	(*ListSessionsRequest)(nil),         // 34: chat.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),        // 35: chat.v1.ListSessionsResponse
-	(*UpdateSessionRequest)(nil),        // 36: chat.v1.UpdateSessionRequest
-	(*UpdateSessionResponse)(nil),       // 37: chat.v1.UpdateSessionResponse
-	(*BatchGetPresencesRequest)(nil),    // 38: chat.v1.BatchGetPresencesRequest
-	(*BatchGetPresencesResponse)(nil),   // 39: chat.v1.BatchGetPresencesResponse
-	(*Presence)(nil),                    // 40: chat.v1.Presence
+var file_raftchat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_raftchat_v1_account_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_raftchat_v1_account_proto_goTypes = []any{
+	(AccountKind)(0),                    // 0: raftchat.v1.AccountKind
+	(PresenceState)(0),                  // 1: raftchat.v1.PresenceState
+	(*Account)(nil),                     // 2: raftchat.v1.Account
+	(*Privacy)(nil),                     // 3: raftchat.v1.Privacy
+	(*Session)(nil),                     // 4: raftchat.v1.Session
+	(*RegisterRequest)(nil),             // 5: raftchat.v1.RegisterRequest
+	(*RegisterResponse)(nil),            // 6: raftchat.v1.RegisterResponse
+	(*LoginRequest)(nil),                // 7: raftchat.v1.LoginRequest
+	(*LoginResponse)(nil),               // 8: raftchat.v1.LoginResponse
+	(*CreateGuestRequest)(nil),          // 9: raftchat.v1.CreateGuestRequest
+	(*CreateGuestResponse)(nil),         // 10: raftchat.v1.CreateGuestResponse
+	(*LogoutRequest)(nil),               // 11: raftchat.v1.LogoutRequest
+	(*LogoutResponse)(nil),              // 12: raftchat.v1.LogoutResponse
+	(*ChangePasswordRequest)(nil),       // 13: raftchat.v1.ChangePasswordRequest
+	(*ChangePasswordResponse)(nil),      // 14: raftchat.v1.ChangePasswordResponse
+	(*DeleteAccountRequest)(nil),        // 15: raftchat.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 16: raftchat.v1.DeleteAccountResponse
+	(*ExportAccountRequest)(nil),        // 17: raftchat.v1.ExportAccountRequest
+	(*ExportAccountResponse)(nil),       // 18: raftchat.v1.ExportAccountResponse
+	(*ExportRecord)(nil),                // 19: raftchat.v1.ExportRecord
+	(*ExportedReactions)(nil),           // 20: raftchat.v1.ExportedReactions
+	(*ExportedReport)(nil),              // 21: raftchat.v1.ExportedReport
+	(*ListAccountsRequest)(nil),         // 22: raftchat.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),        // 23: raftchat.v1.ListAccountsResponse
+	(*GetOwnAccountRequest)(nil),        // 24: raftchat.v1.GetOwnAccountRequest
+	(*GetOwnAccountResponse)(nil),       // 25: raftchat.v1.GetOwnAccountResponse
+	(*BatchGetAccountsRequest)(nil),     // 26: raftchat.v1.BatchGetAccountsRequest
+	(*BatchGetAccountsResponse)(nil),    // 27: raftchat.v1.BatchGetAccountsResponse
+	(*UpdateAccountRequest)(nil),        // 28: raftchat.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 29: raftchat.v1.UpdateAccountResponse
+	(*BlockAccountRequest)(nil),         // 30: raftchat.v1.BlockAccountRequest
+	(*BlockAccountResponse)(nil),        // 31: raftchat.v1.BlockAccountResponse
+	(*ListBlockedAccountsRequest)(nil),  // 32: raftchat.v1.ListBlockedAccountsRequest
+	(*ListBlockedAccountsResponse)(nil), // 33: raftchat.v1.ListBlockedAccountsResponse
+	(*ListSessionsRequest)(nil),         // 34: raftchat.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),        // 35: raftchat.v1.ListSessionsResponse
+	(*UpdateSessionRequest)(nil),        // 36: raftchat.v1.UpdateSessionRequest
+	(*UpdateSessionResponse)(nil),       // 37: raftchat.v1.UpdateSessionResponse
+	(*BatchGetPresencesRequest)(nil),    // 38: raftchat.v1.BatchGetPresencesRequest
+	(*BatchGetPresencesResponse)(nil),   // 39: raftchat.v1.BatchGetPresencesResponse
+	(*Presence)(nil),                    // 40: raftchat.v1.Presence
 	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
-	(*Room)(nil),                        // 42: chat.v1.Room
-	(*Message)(nil),                     // 43: chat.v1.Message
-	(*MessageId)(nil),                   // 44: chat.v1.MessageId
+	(*Room)(nil),                        // 42: raftchat.v1.Room
+	(*Message)(nil),                     // 43: raftchat.v1.Message
+	(*MessageId)(nil),                   // 44: raftchat.v1.MessageId
 }
-var file_chat_v1_account_proto_depIdxs = []int32{
-	41, // 0: chat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
-	41, // 1: chat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
-	3,  // 2: chat.v1.Account.privacy:type_name -> chat.v1.Privacy
-	0,  // 3: chat.v1.Account.kind:type_name -> chat.v1.AccountKind
-	41, // 4: chat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 5: chat.v1.RegisterResponse.account:type_name -> chat.v1.Account
-	2,  // 6: chat.v1.LoginResponse.account:type_name -> chat.v1.Account
-	41, // 7: chat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
-	2,  // 8: chat.v1.CreateGuestResponse.account:type_name -> chat.v1.Account
-	41, // 9: chat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
-	19, // 10: chat.v1.ExportAccountResponse.records:type_name -> chat.v1.ExportRecord
-	2,  // 11: chat.v1.ExportRecord.account:type_name -> chat.v1.Account
-	4,  // 12: chat.v1.ExportRecord.session:type_name -> chat.v1.Session
-	42, // 13: chat.v1.ExportRecord.room:type_name -> chat.v1.Room
-	43, // 14: chat.v1.ExportRecord.message:type_name -> chat.v1.Message
-	20, // 15: chat.v1.ExportRecord.reactions:type_name -> chat.v1.ExportedReactions
-	44, // 16: chat.v1.ExportRecord.saved_message:type_name -> chat.v1.MessageId
-	44, // 17: chat.v1.ExportRecord.hidden_message:type_name -> chat.v1.MessageId
-	21, // 18: chat.v1.ExportRecord.report:type_name -> chat.v1.ExportedReport
-	44, // 19: chat.v1.ExportedReactions.message_id:type_name -> chat.v1.MessageId
-	44, // 20: chat.v1.ExportedReport.message_id:type_name -> chat.v1.MessageId
-	41, // 21: chat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 22: chat.v1.ListAccountsResponse.accounts:type_name -> chat.v1.Account
-	2,  // 23: chat.v1.GetOwnAccountResponse.account:type_name -> chat.v1.Account
-	2,  // 24: chat.v1.BatchGetAccountsResponse.accounts:type_name -> chat.v1.Account
-	2,  // 25: chat.v1.UpdateAccountResponse.account:type_name -> chat.v1.Account
-	4,  // 26: chat.v1.ListSessionsResponse.sessions:type_name -> chat.v1.Session
-	40, // 27: chat.v1.BatchGetPresencesResponse.presences:type_name -> chat.v1.Presence
-	1,  // 28: chat.v1.Presence.state:type_name -> chat.v1.PresenceState
-	41, // 29: chat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
-	5,  // 30: chat.v1.AccountService.Register:input_type -> chat.v1.RegisterRequest
-	7,  // 31: chat.v1.AccountService.Login:input_type -> chat.v1.LoginRequest
-	9,  // 32: chat.v1.AccountService.CreateGuest:input_type -> chat.v1.CreateGuestRequest
-	11, // 33: chat.v1.AccountService.Logout:input_type -> chat.v1.LogoutRequest
-	13, // 34: chat.v1.AccountService.ChangePassword:input_type -> chat.v1.ChangePasswordRequest
-	15, // 35: chat.v1.AccountService.DeleteAccount:input_type -> chat.v1.DeleteAccountRequest
-	17, // 36: chat.v1.AccountService.ExportAccount:input_type -> chat.v1.ExportAccountRequest
-	22, // 37: chat.v1.AccountService.ListAccounts:input_type -> chat.v1.ListAccountsRequest
-	24, // 38: chat.v1.AccountService.GetOwnAccount:input_type -> chat.v1.GetOwnAccountRequest
-	26, // 39: chat.v1.AccountService.BatchGetAccounts:input_type -> chat.v1.BatchGetAccountsRequest
-	38, // 40: chat.v1.AccountService.BatchGetPresences:input_type -> chat.v1.BatchGetPresencesRequest
-	28, // 41: chat.v1.AccountService.UpdateAccount:input_type -> chat.v1.UpdateAccountRequest
-	30, // 42: chat.v1.AccountService.BlockAccount:input_type -> chat.v1.BlockAccountRequest
-	32, // 43: chat.v1.AccountService.ListBlockedAccounts:input_type -> chat.v1.ListBlockedAccountsRequest
-	34, // 44: chat.v1.AccountService.ListSessions:input_type -> chat.v1.ListSessionsRequest
-	36, // 45: chat.v1.AccountService.UpdateSession:input_type -> chat.v1.UpdateSessionRequest
-	6,  // 46: chat.v1.AccountService.Register:output_type -> chat.v1.RegisterResponse
-	8,  // 47: chat.v1.AccountService.Login:output_type -> chat.v1.LoginResponse
-	10, // 48: chat.v1.AccountService.CreateGuest:output_type -> chat.v1.CreateGuestResponse
-	12, // 49: chat.v1.AccountService.Logout:output_type -> chat.v1.LogoutResponse
-	14, // 50: chat.v1.AccountService.ChangePassword:output_type -> chat.v1.ChangePasswordResponse
-	16, // 51: chat.v1.AccountService.DeleteAccount:output_type -> chat.v1.DeleteAccountResponse
-	18, // 52: chat.v1.AccountService.ExportAccount:output_type -> chat.v1.ExportAccountResponse
-	23, // 53: chat.v1.AccountService.ListAccounts:output_type -> chat.v1.ListAccountsResponse
-	25, // 54: chat.v1.AccountService.GetOwnAccount:output_type -> chat.v1.GetOwnAccountResponse
-	27, // 55: chat.v1.AccountService.BatchGetAccounts:output_type -> chat.v1.BatchGetAccountsResponse
-	39, // 56: chat.v1.AccountService.BatchGetPresences:output_type -> chat.v1.BatchGetPresencesResponse
-	29, // 57: chat.v1.AccountService.UpdateAccount:output_type -> chat.v1.UpdateAccountResponse
-	31, // 58: chat.v1.AccountService.BlockAccount:output_type -> chat.v1.BlockAccountResponse
-	33, // 59: chat.v1.AccountService.ListBlockedAccounts:output_type -> chat.v1.ListBlockedAccountsResponse
-	35, // 60: chat.v1.AccountService.ListSessions:output_type -> chat.v1.ListSessionsResponse
-	37, // 61: chat.v1.AccountService.UpdateSession:output_type -> chat.v1.UpdateSessionResponse
+var file_raftchat_v1_account_proto_depIdxs = []int32{
+	41, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
+	41, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
+	3,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
+	0,  // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
+	41, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
+	2,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
+	41, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
+	2,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
+	41, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
+	19, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
+	2,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
+	4,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
+	42, // 13: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
+	43, // 14: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
+	20, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
+	44, // 16: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
+	44, // 17: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
+	21, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
+	44, // 19: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
+	44, // 20: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
+	41, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
+	2,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
+	4,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
+	40, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
+	1,  // 28: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
+	41, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
+	5,  // 30: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
+	7,  // 31: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
+	9,  // 32: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
+	11, // 33: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
+	13, // 34: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
+	15, // 35: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
+	17, // 36: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
+	22, // 37: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
+	24, // 38: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
+	26, // 39: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
+	38, // 40: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
+	28, // 41: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
+	30, // 42: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
+	32, // 43: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
+	34, // 44: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
+	36, // 45: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
+	6,  // 46: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
+	8,  // 47: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
+	10, // 48: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
+	12, // 49: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
+	14, // 50: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
+	16, // 51: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
+	18, // 52: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
+	23, // 53: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
+	25, // 54: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
+	27, // 55: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
+	39, // 56: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
+	29, // 57: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
+	31, // 58: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
+	33, // 59: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
+	35, // 60: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
+	37, // 61: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
 	46, // [46:62] is the sub-list for method output_type
 	30, // [30:46] is the sub-list for method input_type
 	30, // [30:30] is the sub-list for extension type_name
@@ -2820,14 +2821,14 @@ var file_chat_v1_account_proto_depIdxs = []int32{
 	0,  // [0:30] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_account_proto_init() }
-func file_chat_v1_account_proto_init() {
-	if File_chat_v1_account_proto != nil {
+func init() { file_raftchat_v1_account_proto_init() }
+func file_raftchat_v1_account_proto_init() {
+	if File_raftchat_v1_account_proto != nil {
 		return
 	}
-	file_chat_v1_message_proto_init()
-	file_chat_v1_room_proto_init()
-	file_chat_v1_account_proto_msgTypes[17].OneofWrappers = []any{
+	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_room_proto_init()
+	file_raftchat_v1_account_proto_msgTypes[17].OneofWrappers = []any{
 		(*ExportRecord_Account)(nil),
 		(*ExportRecord_Session)(nil),
 		(*ExportRecord_Room)(nil),
@@ -2838,24 +2839,24 @@ func file_chat_v1_account_proto_init() {
 		(*ExportRecord_BlockedUser)(nil),
 		(*ExportRecord_Report)(nil),
 	}
-	file_chat_v1_account_proto_msgTypes[26].OneofWrappers = []any{}
-	file_chat_v1_account_proto_msgTypes[34].OneofWrappers = []any{}
+	file_raftchat_v1_account_proto_msgTypes[26].OneofWrappers = []any{}
+	file_raftchat_v1_account_proto_msgTypes[34].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_account_proto_rawDesc), len(file_chat_v1_account_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_account_proto_rawDesc), len(file_raftchat_v1_account_proto_rawDesc)),
 			NumEnums:      2,
 			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_account_proto_goTypes,
-		DependencyIndexes: file_chat_v1_account_proto_depIdxs,
-		EnumInfos:         file_chat_v1_account_proto_enumTypes,
-		MessageInfos:      file_chat_v1_account_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_account_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_account_proto_depIdxs,
+		EnumInfos:         file_raftchat_v1_account_proto_enumTypes,
+		MessageInfos:      file_raftchat_v1_account_proto_msgTypes,
 	}.Build()
-	File_chat_v1_account_proto = out.File
-	file_chat_v1_account_proto_goTypes = nil
-	file_chat_v1_account_proto_depIdxs = nil
+	File_raftchat_v1_account_proto = out.File
+	file_raftchat_v1_account_proto_goTypes = nil
+	file_raftchat_v1_account_proto_depIdxs = nil
 }

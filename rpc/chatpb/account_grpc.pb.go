@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/account.proto
+// source: raftchat/v1/account.proto
 
 package chatpb
 
@@ -19,22 +19,22 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AccountService_Register_FullMethodName            = "/chat.v1.AccountService/Register"
-	AccountService_Login_FullMethodName               = "/chat.v1.AccountService/Login"
-	AccountService_CreateGuest_FullMethodName         = "/chat.v1.AccountService/CreateGuest"
-	AccountService_Logout_FullMethodName              = "/chat.v1.AccountService/Logout"
-	AccountService_ChangePassword_FullMethodName      = "/chat.v1.AccountService/ChangePassword"
-	AccountService_DeleteAccount_FullMethodName       = "/chat.v1.AccountService/DeleteAccount"
-	AccountService_ExportAccount_FullMethodName       = "/chat.v1.AccountService/ExportAccount"
-	AccountService_ListAccounts_FullMethodName        = "/chat.v1.AccountService/ListAccounts"
-	AccountService_GetOwnAccount_FullMethodName       = "/chat.v1.AccountService/GetOwnAccount"
-	AccountService_BatchGetAccounts_FullMethodName    = "/chat.v1.AccountService/BatchGetAccounts"
-	AccountService_BatchGetPresences_FullMethodName   = "/chat.v1.AccountService/BatchGetPresences"
-	AccountService_UpdateAccount_FullMethodName       = "/chat.v1.AccountService/UpdateAccount"
-	AccountService_BlockAccount_FullMethodName        = "/chat.v1.AccountService/BlockAccount"
-	AccountService_ListBlockedAccounts_FullMethodName = "/chat.v1.AccountService/ListBlockedAccounts"
-	AccountService_ListSessions_FullMethodName        = "/chat.v1.AccountService/ListSessions"
-	AccountService_UpdateSession_FullMethodName       = "/chat.v1.AccountService/UpdateSession"
+	AccountService_Register_FullMethodName            = "/raftchat.v1.AccountService/Register"
+	AccountService_Login_FullMethodName               = "/raftchat.v1.AccountService/Login"
+	AccountService_CreateGuest_FullMethodName         = "/raftchat.v1.AccountService/CreateGuest"
+	AccountService_Logout_FullMethodName              = "/raftchat.v1.AccountService/Logout"
+	AccountService_ChangePassword_FullMethodName      = "/raftchat.v1.AccountService/ChangePassword"
+	AccountService_DeleteAccount_FullMethodName       = "/raftchat.v1.AccountService/DeleteAccount"
+	AccountService_ExportAccount_FullMethodName       = "/raftchat.v1.AccountService/ExportAccount"
+	AccountService_ListAccounts_FullMethodName        = "/raftchat.v1.AccountService/ListAccounts"
+	AccountService_GetOwnAccount_FullMethodName       = "/raftchat.v1.AccountService/GetOwnAccount"
+	AccountService_BatchGetAccounts_FullMethodName    = "/raftchat.v1.AccountService/BatchGetAccounts"
+	AccountService_BatchGetPresences_FullMethodName   = "/raftchat.v1.AccountService/BatchGetPresences"
+	AccountService_UpdateAccount_FullMethodName       = "/raftchat.v1.AccountService/UpdateAccount"
+	AccountService_BlockAccount_FullMethodName        = "/raftchat.v1.AccountService/BlockAccount"
+	AccountService_ListBlockedAccounts_FullMethodName = "/raftchat.v1.AccountService/ListBlockedAccounts"
+	AccountService_ListSessions_FullMethodName        = "/raftchat.v1.AccountService/ListSessions"
+	AccountService_UpdateSession_FullMethodName       = "/raftchat.v1.AccountService/UpdateSession"
 )
 
 // AccountServiceClient is the client API for AccountService service.
@@ -43,8 +43,9 @@ const (
 //
 // AccountService manages accounts and sessions.
 //
-// The rest of this comment applies to all services of chat.v1. Clients can send
-// each call to any node. The host program is the program that embeds the nodes.
+// The rest of this comment applies to all services of raftchat.v1. Clients can
+// send each call to any node. The host program is the program that embeds the
+// nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
 // it should have the addresses of several nodes. After Login, GetStatus returns
@@ -611,8 +612,9 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // AccountService manages accounts and sessions.
 //
-// The rest of this comment applies to all services of chat.v1. Clients can send
-// each call to any node. The host program is the program that embeds the nodes.
+// The rest of this comment applies to all services of raftchat.v1. Clients can
+// send each call to any node. The host program is the program that embeds the
+// nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
 // it should have the addresses of several nodes. After Login, GetStatus returns
@@ -1374,7 +1376,7 @@ func _AccountService_UpdateSession_Handler(srv interface{}, ctx context.Context,
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var AccountService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.AccountService",
+	ServiceName: "raftchat.v1.AccountService",
 	HandlerType: (*AccountServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -1443,5 +1445,5 @@ var AccountService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/v1/account.proto",
+	Metadata: "raftchat/v1/account.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/cluster.proto
+// source: raftchat/v1/cluster.proto
 
 package chatpb
 
@@ -70,11 +70,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_cluster_proto_enumTypes[0].Descriptor()
+	return file_raftchat_v1_cluster_proto_enumTypes[0].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_chat_v1_cluster_proto_enumTypes[0]
+	return &file_raftchat_v1_cluster_proto_enumTypes[0]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -83,7 +83,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
 type GetStatusRequest struct {
@@ -94,7 +94,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[0]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -106,7 +106,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[0]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -119,7 +119,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{0}
 }
 
 type GetStatusResponse struct {
@@ -127,7 +127,7 @@ type GetStatusResponse struct {
 	// The node that has answered.
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The role of that node.
-	Role Role `protobuf:"varint,2,opt,name=role,proto3,enum=chat.v1.Role" json:"role,omitempty"`
+	Role Role `protobuf:"varint,2,opt,name=role,proto3,enum=raftchat.v1.Role" json:"role,omitempty"`
 	// The current term of raft.
 	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	// The node ID of the leader. Empty if the node knows no leader.
@@ -150,7 +150,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[1]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -162,7 +162,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[1]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -175,7 +175,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *GetStatusResponse) GetNodeId() string {
@@ -249,7 +249,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[2]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -261,7 +261,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[2]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -274,7 +274,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{2}
 }
 
 type GetSettingsResponse struct {
@@ -302,7 +302,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[3]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +314,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[3]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +327,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *GetSettingsResponse) GetSettings() *Settings {
@@ -433,7 +433,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[4]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -445,7 +445,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[4]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -458,7 +458,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Settings) GetEditWindow() *durationpb.Duration {
@@ -549,7 +549,7 @@ type Server struct {
 
 func (x *Server) Reset() {
 	*x = Server{}
-	mi := &file_chat_v1_cluster_proto_msgTypes[5]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -561,7 +561,7 @@ func (x *Server) String() string {
 func (*Server) ProtoMessage() {}
 
 func (x *Server) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_cluster_proto_msgTypes[5]
+	mi := &file_raftchat_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -574,7 +574,7 @@ func (x *Server) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Server.ProtoReflect.Descriptor instead.
 func (*Server) Descriptor() ([]byte, []int) {
-	return file_chat_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Server) GetId() string {
@@ -605,26 +605,26 @@ func (x *Server) GetAlive() bool {
 	return false
 }
 
-var File_chat_v1_cluster_proto protoreflect.FileDescriptor
+var File_raftchat_v1_cluster_proto protoreflect.FileDescriptor
 
-const file_chat_v1_cluster_proto_rawDesc = "" +
+const file_raftchat_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/cluster.proto\x12\achat.v1\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\x9d\x02\n" +
+	"\x19raftchat/v1/cluster.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
+	"\x10GetStatusRequest\"\xa5\x02\n" +
 	"\x11GetStatusResponse\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12!\n" +
-	"\x04role\x18\x02 \x01(\x0e2\r.chat.v1.RoleR\x04role\x12\x12\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12%\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x11.raftchat.v1.RoleR\x04role\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x1b\n" +
 	"\tleader_id\x18\x04 \x01(\tR\bleaderId\x12#\n" +
 	"\rapplied_index\x18\x05 \x01(\x04R\fappliedIndex\x12\x14\n" +
 	"\x05ready\x18\x06 \x01(\bR\x05ready\x12\x16\n" +
-	"\x06detail\x18\a \x01(\tR\x06detail\x12)\n" +
-	"\aservers\x18\b \x03(\v2\x0f.chat.v1.ServerR\aservers\x12\x1d\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\x12-\n" +
+	"\aservers\x18\b \x03(\v2\x13.raftchat.v1.ServerR\aservers\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\t \x01(\tR\tclusterId\"\x14\n" +
-	"\x12GetSettingsRequest\"\x97\x02\n" +
-	"\x13GetSettingsResponse\x12-\n" +
-	"\bsettings\x18\x01 \x01(\v2\x11.chat.v1.SettingsR\bsettings\x12:\n" +
+	"\x12GetSettingsRequest\"\x9b\x02\n" +
+	"\x13GetSettingsResponse\x121\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\x12:\n" +
 	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\x12$\n" +
 	"\x0emax_text_bytes\x18\x03 \x01(\x05R\fmaxTextBytes\x12'\n" +
 	"\x0fmax_attachments\x18\x04 \x01(\x05R\x0emaxAttachments\x12!\n" +
@@ -655,46 +655,46 @@ const file_chat_v1_cluster_proto_rawDesc = "" +
 	"\rROLE_FOLLOWER\x10\x02\x12\x12\n" +
 	"\x0eROLE_CANDIDATE\x10\x03\x12\x0f\n" +
 	"\vROLE_LEADER\x10\x04\x12\x0f\n" +
-	"\vROLE_FAILED\x10\x052\x9e\x01\n" +
-	"\x0eClusterService\x12B\n" +
-	"\tGetStatus\x12\x19.chat.v1.GetStatusRequest\x1a\x1a.chat.v1.GetStatusResponse\x12H\n" +
-	"\vGetSettings\x12\x1b.chat.v1.GetSettingsRequest\x1a\x1c.chat.v1.GetSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\vROLE_FAILED\x10\x052\xae\x01\n" +
+	"\x0eClusterService\x12J\n" +
+	"\tGetStatus\x12\x1d.raftchat.v1.GetStatusRequest\x1a\x1e.raftchat.v1.GetStatusResponse\x12P\n" +
+	"\vGetSettings\x12\x1f.raftchat.v1.GetSettingsRequest\x1a .raftchat.v1.GetSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_cluster_proto_rawDescOnce sync.Once
-	file_chat_v1_cluster_proto_rawDescData []byte
+	file_raftchat_v1_cluster_proto_rawDescOnce sync.Once
+	file_raftchat_v1_cluster_proto_rawDescData []byte
 )
 
-func file_chat_v1_cluster_proto_rawDescGZIP() []byte {
-	file_chat_v1_cluster_proto_rawDescOnce.Do(func() {
-		file_chat_v1_cluster_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_cluster_proto_rawDesc), len(file_chat_v1_cluster_proto_rawDesc)))
+func file_raftchat_v1_cluster_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_cluster_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_cluster_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_cluster_proto_rawDesc), len(file_raftchat_v1_cluster_proto_rawDesc)))
 	})
-	return file_chat_v1_cluster_proto_rawDescData
+	return file_raftchat_v1_cluster_proto_rawDescData
 }
 
-var file_chat_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_chat_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
-var file_chat_v1_cluster_proto_goTypes = []any{
-	(Role)(0),                   // 0: chat.v1.Role
-	(*GetStatusRequest)(nil),    // 1: chat.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),   // 2: chat.v1.GetStatusResponse
-	(*GetSettingsRequest)(nil),  // 3: chat.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil), // 4: chat.v1.GetSettingsResponse
-	(*Settings)(nil),            // 5: chat.v1.Settings
-	(*Server)(nil),              // 6: chat.v1.Server
+var file_raftchat_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_raftchat_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_raftchat_v1_cluster_proto_goTypes = []any{
+	(Role)(0),                   // 0: raftchat.v1.Role
+	(*GetStatusRequest)(nil),    // 1: raftchat.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),   // 2: raftchat.v1.GetStatusResponse
+	(*GetSettingsRequest)(nil),  // 3: raftchat.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil), // 4: raftchat.v1.GetSettingsResponse
+	(*Settings)(nil),            // 5: raftchat.v1.Settings
+	(*Server)(nil),              // 6: raftchat.v1.Server
 	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
 }
-var file_chat_v1_cluster_proto_depIdxs = []int32{
-	0, // 0: chat.v1.GetStatusResponse.role:type_name -> chat.v1.Role
-	6, // 1: chat.v1.GetStatusResponse.servers:type_name -> chat.v1.Server
-	5, // 2: chat.v1.GetSettingsResponse.settings:type_name -> chat.v1.Settings
-	7, // 3: chat.v1.Settings.edit_window:type_name -> google.protobuf.Duration
-	7, // 4: chat.v1.Settings.delete_window:type_name -> google.protobuf.Duration
-	7, // 5: chat.v1.Settings.retention:type_name -> google.protobuf.Duration
-	1, // 6: chat.v1.ClusterService.GetStatus:input_type -> chat.v1.GetStatusRequest
-	3, // 7: chat.v1.ClusterService.GetSettings:input_type -> chat.v1.GetSettingsRequest
-	2, // 8: chat.v1.ClusterService.GetStatus:output_type -> chat.v1.GetStatusResponse
-	4, // 9: chat.v1.ClusterService.GetSettings:output_type -> chat.v1.GetSettingsResponse
+var file_raftchat_v1_cluster_proto_depIdxs = []int32{
+	0, // 0: raftchat.v1.GetStatusResponse.role:type_name -> raftchat.v1.Role
+	6, // 1: raftchat.v1.GetStatusResponse.servers:type_name -> raftchat.v1.Server
+	5, // 2: raftchat.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	7, // 3: raftchat.v1.Settings.edit_window:type_name -> google.protobuf.Duration
+	7, // 4: raftchat.v1.Settings.delete_window:type_name -> google.protobuf.Duration
+	7, // 5: raftchat.v1.Settings.retention:type_name -> google.protobuf.Duration
+	1, // 6: raftchat.v1.ClusterService.GetStatus:input_type -> raftchat.v1.GetStatusRequest
+	3, // 7: raftchat.v1.ClusterService.GetSettings:input_type -> raftchat.v1.GetSettingsRequest
+	2, // 8: raftchat.v1.ClusterService.GetStatus:output_type -> raftchat.v1.GetStatusResponse
+	4, // 9: raftchat.v1.ClusterService.GetSettings:output_type -> raftchat.v1.GetSettingsResponse
 	8, // [8:10] is the sub-list for method output_type
 	6, // [6:8] is the sub-list for method input_type
 	6, // [6:6] is the sub-list for extension type_name
@@ -702,27 +702,27 @@ var file_chat_v1_cluster_proto_depIdxs = []int32{
 	0, // [0:6] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_cluster_proto_init() }
-func file_chat_v1_cluster_proto_init() {
-	if File_chat_v1_cluster_proto != nil {
+func init() { file_raftchat_v1_cluster_proto_init() }
+func file_raftchat_v1_cluster_proto_init() {
+	if File_raftchat_v1_cluster_proto != nil {
 		return
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_cluster_proto_rawDesc), len(file_chat_v1_cluster_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_cluster_proto_rawDesc), len(file_raftchat_v1_cluster_proto_rawDesc)),
 			NumEnums:      1,
 			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_cluster_proto_goTypes,
-		DependencyIndexes: file_chat_v1_cluster_proto_depIdxs,
-		EnumInfos:         file_chat_v1_cluster_proto_enumTypes,
-		MessageInfos:      file_chat_v1_cluster_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_cluster_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_cluster_proto_depIdxs,
+		EnumInfos:         file_raftchat_v1_cluster_proto_enumTypes,
+		MessageInfos:      file_raftchat_v1_cluster_proto_msgTypes,
 	}.Build()
-	File_chat_v1_cluster_proto = out.File
-	file_chat_v1_cluster_proto_goTypes = nil
-	file_chat_v1_cluster_proto_depIdxs = nil
+	File_raftchat_v1_cluster_proto = out.File
+	file_raftchat_v1_cluster_proto_goTypes = nil
+	file_raftchat_v1_cluster_proto_depIdxs = nil
 }

@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/cluster.proto
+// source: raftchat/v1/cluster.proto
 
 package chatpb
 
@@ -19,8 +19,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ClusterService_GetStatus_FullMethodName   = "/chat.v1.ClusterService/GetStatus"
-	ClusterService_GetSettings_FullMethodName = "/chat.v1.ClusterService/GetSettings"
+	ClusterService_GetStatus_FullMethodName   = "/raftchat.v1.ClusterService/GetStatus"
+	ClusterService_GetSettings_FullMethodName = "/raftchat.v1.ClusterService/GetSettings"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -164,7 +164,7 @@ func _ClusterService_GetSettings_Handler(srv interface{}, ctx context.Context, d
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var ClusterService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.ClusterService",
+	ServiceName: "raftchat.v1.ClusterService",
 	HandlerType: (*ClusterServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -177,5 +177,5 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/v1/cluster.proto",
+	Metadata: "raftchat/v1/cluster.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/event.proto
+// source: raftchat/v1/event.proto
 
 package chatpb
 
@@ -35,7 +35,7 @@ type ConnectRequest struct {
 
 func (x *ConnectRequest) Reset() {
 	*x = ConnectRequest{}
-	mi := &file_chat_v1_event_proto_msgTypes[0]
+	mi := &file_raftchat_v1_event_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +47,7 @@ func (x *ConnectRequest) String() string {
 func (*ConnectRequest) ProtoMessage() {}
 
 func (x *ConnectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[0]
+	mi := &file_raftchat_v1_event_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +60,7 @@ func (x *ConnectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectRequest.ProtoReflect.Descriptor instead.
 func (*ConnectRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *ConnectRequest) GetSends() []*SendRequest {
@@ -87,7 +87,7 @@ type ConnectResponse struct {
 
 func (x *ConnectResponse) Reset() {
 	*x = ConnectResponse{}
-	mi := &file_chat_v1_event_proto_msgTypes[1]
+	mi := &file_raftchat_v1_event_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -99,7 +99,7 @@ func (x *ConnectResponse) String() string {
 func (*ConnectResponse) ProtoMessage() {}
 
 func (x *ConnectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[1]
+	mi := &file_raftchat_v1_event_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -112,7 +112,7 @@ func (x *ConnectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectResponse.ProtoReflect.Descriptor instead.
 func (*ConnectResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *ConnectResponse) GetOutcomes() []*SendOutcome {
@@ -152,7 +152,7 @@ type SendOutcome struct {
 
 func (x *SendOutcome) Reset() {
 	*x = SendOutcome{}
-	mi := &file_chat_v1_event_proto_msgTypes[2]
+	mi := &file_raftchat_v1_event_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -164,7 +164,7 @@ func (x *SendOutcome) String() string {
 func (*SendOutcome) ProtoMessage() {}
 
 func (x *SendOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[2]
+	mi := &file_raftchat_v1_event_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -177,7 +177,7 @@ func (x *SendOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendOutcome.ProtoReflect.Descriptor instead.
 func (*SendOutcome) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *SendOutcome) GetNumber() uint64 {
@@ -248,7 +248,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_chat_v1_event_proto_msgTypes[3]
+	mi := &file_raftchat_v1_event_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -260,7 +260,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[3]
+	mi := &file_raftchat_v1_event_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -273,7 +273,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -332,7 +332,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_chat_v1_event_proto_msgTypes[4]
+	mi := &file_raftchat_v1_event_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -344,7 +344,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[4]
+	mi := &file_raftchat_v1_event_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -357,7 +357,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SubscribeRequest) GetCursor() string {
@@ -405,7 +405,7 @@ type SubscribeResponse struct {
 
 func (x *SubscribeResponse) Reset() {
 	*x = SubscribeResponse{}
-	mi := &file_chat_v1_event_proto_msgTypes[5]
+	mi := &file_raftchat_v1_event_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -417,7 +417,7 @@ func (x *SubscribeResponse) String() string {
 func (*SubscribeResponse) ProtoMessage() {}
 
 func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[5]
+	mi := &file_raftchat_v1_event_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -430,7 +430,7 @@ func (x *SubscribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeResponse.ProtoReflect.Descriptor instead.
 func (*SubscribeResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SubscribeResponse) GetEvents() []*Event {
@@ -479,7 +479,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_chat_v1_event_proto_msgTypes[6]
+	mi := &file_raftchat_v1_event_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -491,7 +491,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[6]
+	mi := &file_raftchat_v1_event_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -504,7 +504,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Signal) GetKind() isSignal_Kind {
@@ -588,7 +588,7 @@ type UserSignal struct {
 
 func (x *UserSignal) Reset() {
 	*x = UserSignal{}
-	mi := &file_chat_v1_event_proto_msgTypes[7]
+	mi := &file_raftchat_v1_event_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -600,7 +600,7 @@ func (x *UserSignal) String() string {
 func (*UserSignal) ProtoMessage() {}
 
 func (x *UserSignal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[7]
+	mi := &file_raftchat_v1_event_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -613,7 +613,7 @@ func (x *UserSignal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserSignal.ProtoReflect.Descriptor instead.
 func (*UserSignal) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UserSignal) GetRoomId() string {
@@ -660,7 +660,7 @@ type ReadMarker struct {
 
 func (x *ReadMarker) Reset() {
 	*x = ReadMarker{}
-	mi := &file_chat_v1_event_proto_msgTypes[8]
+	mi := &file_raftchat_v1_event_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +672,7 @@ func (x *ReadMarker) String() string {
 func (*ReadMarker) ProtoMessage() {}
 
 func (x *ReadMarker) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[8]
+	mi := &file_raftchat_v1_event_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +685,7 @@ func (x *ReadMarker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMarker.ProtoReflect.Descriptor instead.
 func (*ReadMarker) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReadMarker) GetRoomId() string {
@@ -726,7 +726,7 @@ type SendSignalRequest struct {
 
 func (x *SendSignalRequest) Reset() {
 	*x = SendSignalRequest{}
-	mi := &file_chat_v1_event_proto_msgTypes[9]
+	mi := &file_raftchat_v1_event_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +738,7 @@ func (x *SendSignalRequest) String() string {
 func (*SendSignalRequest) ProtoMessage() {}
 
 func (x *SendSignalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[9]
+	mi := &file_raftchat_v1_event_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +751,7 @@ func (x *SendSignalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalRequest.ProtoReflect.Descriptor instead.
 func (*SendSignalRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SendSignalRequest) GetTarget() *Target {
@@ -783,7 +783,7 @@ type SendSignalResponse struct {
 
 func (x *SendSignalResponse) Reset() {
 	*x = SendSignalResponse{}
-	mi := &file_chat_v1_event_proto_msgTypes[10]
+	mi := &file_raftchat_v1_event_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -795,7 +795,7 @@ func (x *SendSignalResponse) String() string {
 func (*SendSignalResponse) ProtoMessage() {}
 
 func (x *SendSignalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[10]
+	mi := &file_raftchat_v1_event_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -808,7 +808,7 @@ func (x *SendSignalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalResponse.ProtoReflect.Descriptor instead.
 func (*SendSignalResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{10}
 }
 
 // Event is a change that concerns the caller. An event of a kind that the
@@ -847,7 +847,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_chat_v1_event_proto_msgTypes[11]
+	mi := &file_raftchat_v1_event_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -859,7 +859,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[11]
+	mi := &file_raftchat_v1_event_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -872,7 +872,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Event) GetCursor() string {
@@ -1175,7 +1175,7 @@ type MessageChanged struct {
 
 func (x *MessageChanged) Reset() {
 	*x = MessageChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[12]
+	mi := &file_raftchat_v1_event_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1187,7 @@ func (x *MessageChanged) String() string {
 func (*MessageChanged) ProtoMessage() {}
 
 func (x *MessageChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[12]
+	mi := &file_raftchat_v1_event_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1200,7 @@ func (x *MessageChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageChanged.ProtoReflect.Descriptor instead.
 func (*MessageChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MessageChanged) GetMessage() *Message {
@@ -1241,7 +1241,7 @@ type MessageAppended struct {
 
 func (x *MessageAppended) Reset() {
 	*x = MessageAppended{}
-	mi := &file_chat_v1_event_proto_msgTypes[13]
+	mi := &file_raftchat_v1_event_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1253,7 @@ func (x *MessageAppended) String() string {
 func (*MessageAppended) ProtoMessage() {}
 
 func (x *MessageAppended) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[13]
+	mi := &file_raftchat_v1_event_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1266,7 @@ func (x *MessageAppended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageAppended.ProtoReflect.Descriptor instead.
 func (*MessageAppended) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MessageAppended) GetRoomId() string {
@@ -1325,7 +1325,7 @@ type RoomChanged struct {
 
 func (x *RoomChanged) Reset() {
 	*x = RoomChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[14]
+	mi := &file_raftchat_v1_event_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1337,7 +1337,7 @@ func (x *RoomChanged) String() string {
 func (*RoomChanged) ProtoMessage() {}
 
 func (x *RoomChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[14]
+	mi := &file_raftchat_v1_event_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1350,7 +1350,7 @@ func (x *RoomChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomChanged.ProtoReflect.Descriptor instead.
 func (*RoomChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoomChanged) GetRoom() *Room {
@@ -1380,7 +1380,7 @@ type MemberChanged struct {
 
 func (x *MemberChanged) Reset() {
 	*x = MemberChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_raftchat_v1_event_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1392,7 +1392,7 @@ func (x *MemberChanged) String() string {
 func (*MemberChanged) ProtoMessage() {}
 
 func (x *MemberChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[15]
+	mi := &file_raftchat_v1_event_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1405,7 +1405,7 @@ func (x *MemberChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChanged.ProtoReflect.Descriptor instead.
 func (*MemberChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MemberChanged) GetRoomId() string {
@@ -1434,7 +1434,7 @@ type ArchiveChanged struct {
 
 func (x *ArchiveChanged) Reset() {
 	*x = ArchiveChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_raftchat_v1_event_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1446,7 @@ func (x *ArchiveChanged) String() string {
 func (*ArchiveChanged) ProtoMessage() {}
 
 func (x *ArchiveChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[16]
+	mi := &file_raftchat_v1_event_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1459,7 @@ func (x *ArchiveChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveChanged.ProtoReflect.Descriptor instead.
 func (*ArchiveChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ArchiveChanged) GetRoomId() string {
@@ -1488,7 +1488,7 @@ type SettingsChanged struct {
 
 func (x *SettingsChanged) Reset() {
 	*x = SettingsChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_raftchat_v1_event_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1500,7 @@ func (x *SettingsChanged) String() string {
 func (*SettingsChanged) ProtoMessage() {}
 
 func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[17]
+	mi := &file_raftchat_v1_event_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1513,7 @@ func (x *SettingsChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsChanged.ProtoReflect.Descriptor instead.
 func (*SettingsChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SettingsChanged) GetRoomId() string {
@@ -1539,7 +1539,7 @@ type BlocksChanged struct {
 
 func (x *BlocksChanged) Reset() {
 	*x = BlocksChanged{}
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_raftchat_v1_event_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1551,7 +1551,7 @@ func (x *BlocksChanged) String() string {
 func (*BlocksChanged) ProtoMessage() {}
 
 func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[18]
+	mi := &file_raftchat_v1_event_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1564,7 +1564,7 @@ func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksChanged.ProtoReflect.Descriptor instead.
 func (*BlocksChanged) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{18}
 }
 
 // EventsSkipped reports that a sink has missed changes.
@@ -1576,7 +1576,7 @@ type EventsSkipped struct {
 
 func (x *EventsSkipped) Reset() {
 	*x = EventsSkipped{}
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1588,7 +1588,7 @@ func (x *EventsSkipped) String() string {
 func (*EventsSkipped) ProtoMessage() {}
 
 func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1601,7 +1601,7 @@ func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsSkipped.ProtoReflect.Descriptor instead.
 func (*EventsSkipped) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{19}
 }
 
 // MarkerMoved reports that the caller has read a room up to seq.
@@ -1615,7 +1615,7 @@ type MarkerMoved struct {
 
 func (x *MarkerMoved) Reset() {
 	*x = MarkerMoved{}
-	mi := &file_chat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1627,7 +1627,7 @@ func (x *MarkerMoved) String() string {
 func (*MarkerMoved) ProtoMessage() {}
 
 func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1640,7 +1640,7 @@ func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkerMoved.ProtoReflect.Descriptor instead.
 func (*MarkerMoved) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MarkerMoved) GetRoomId() string {
@@ -1669,7 +1669,7 @@ type MessagesHidden struct {
 
 func (x *MessagesHidden) Reset() {
 	*x = MessagesHidden{}
-	mi := &file_chat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1681,7 +1681,7 @@ func (x *MessagesHidden) String() string {
 func (*MessagesHidden) ProtoMessage() {}
 
 func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1694,7 +1694,7 @@ func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessagesHidden.ProtoReflect.Descriptor instead.
 func (*MessagesHidden) Descriptor() ([]byte, []int) {
-	return file_chat_v1_event_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MessagesHidden) GetRoomId() string {
@@ -1711,21 +1711,21 @@ func (x *MessagesHidden) GetSeqs() []uint64 {
 	return nil
 }
 
-var File_chat_v1_event_proto protoreflect.FileDescriptor
+var File_raftchat_v1_event_proto protoreflect.FileDescriptor
 
-const file_chat_v1_event_proto_rawDesc = "" +
+const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x13chat/v1/event.proto\x12\achat.v1\x1a\x15chat/v1/account.proto\x1a\x15chat/v1/message.proto\x1a\x12chat/v1/room.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"<\n" +
-	"\x0eConnectRequest\x12*\n" +
-	"\x05sends\x18\x01 \x03(\v2\x14.chat.v1.SendRequestR\x05sends\"}\n" +
-	"\x0fConnectResponse\x120\n" +
-	"\boutcomes\x18\x01 \x03(\v2\x14.chat.v1.SendOutcomeR\boutcomes\x12\x14\n" +
+	"\x17raftchat/v1/event.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"@\n" +
+	"\x0eConnectRequest\x12.\n" +
+	"\x05sends\x18\x01 \x03(\v2\x18.raftchat.v1.SendRequestR\x05sends\"\x81\x01\n" +
+	"\x0fConnectResponse\x124\n" +
+	"\boutcomes\x18\x01 \x03(\v2\x18.raftchat.v1.SendOutcomeR\boutcomes\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\"\n" +
-	"\rmax_in_flight\x18\x03 \x01(\rR\vmaxInFlight\"\x8c\x01\n" +
+	"\rmax_in_flight\x18\x03 \x01(\rR\vmaxInFlight\"\x94\x01\n" +
 	"\vSendOutcome\x12\x16\n" +
-	"\x06number\x18\x01 \x01(\x04R\x06number\x12,\n" +
-	"\areceipt\x18\x02 \x01(\v2\x10.chat.v1.ReceiptH\x00R\areceipt\x12,\n" +
-	"\afailure\x18\x03 \x01(\v2\x10.chat.v1.FailureH\x00R\afailureB\t\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
+	"\areceipt\x18\x02 \x01(\v2\x14.raftchat.v1.ReceiptH\x00R\areceipt\x120\n" +
+	"\afailure\x18\x03 \x01(\v2\x14.raftchat.v1.FailureH\x00R\afailureB\t\n" +
 	"\aoutcome\"\x8b\x01\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x16\n" +
@@ -1737,18 +1737,18 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12%\n" +
 	"\x0epresence_users\x18\x03 \x03(\tR\rpresenceUsers\x12\x12\n" +
 	"\x04away\x18\x04 \x01(\bR\x04away\x12!\n" +
-	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xbb\x01\n" +
-	"\x11SubscribeResponse\x12&\n" +
-	"\x06events\x18\x01 \x03(\v2\x0e.chat.v1.EventR\x06events\x12\x16\n" +
+	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xc3\x01\n" +
+	"\x11SubscribeResponse\x12*\n" +
+	"\x06events\x18\x01 \x03(\v2\x12.raftchat.v1.EventR\x06events\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12;\n" +
 	"\vserver_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"serverTime\x12)\n" +
-	"\asignals\x18\x05 \x03(\v2\x0f.chat.v1.SignalR\asignals\"\xb1\x01\n" +
-	"\x06Signal\x12/\n" +
-	"\bpresence\x18\x01 \x01(\v2\x11.chat.v1.PresenceH\x00R\bpresence\x126\n" +
-	"\vuser_signal\x18\x02 \x01(\v2\x13.chat.v1.UserSignalH\x00R\n" +
-	"userSignal\x126\n" +
-	"\vread_marker\x18\x03 \x01(\v2\x13.chat.v1.ReadMarkerH\x00R\n" +
+	"serverTime\x12-\n" +
+	"\asignals\x18\x05 \x03(\v2\x13.raftchat.v1.SignalR\asignals\"\xbd\x01\n" +
+	"\x06Signal\x123\n" +
+	"\bpresence\x18\x01 \x01(\v2\x15.raftchat.v1.PresenceH\x00R\bpresence\x12:\n" +
+	"\vuser_signal\x18\x02 \x01(\v2\x17.raftchat.v1.UserSignalH\x00R\n" +
+	"userSignal\x12:\n" +
+	"\vread_marker\x18\x03 \x01(\v2\x17.raftchat.v1.ReadMarkerH\x00R\n" +
 	"readMarkerB\x06\n" +
 	"\x04kind\"a\n" +
 	"\n" +
@@ -1761,53 +1761,53 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"ReadMarker\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"d\n" +
-	"\x11SendSignalRequest\x12'\n" +
-	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"h\n" +
+	"\x11SendSignalRequest\x12+\n" +
+	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\x87\b\n" +
+	"\x12SendSignalResponse\"\xc3\b\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
-	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12,\n" +
-	"\amessage\x18\x03 \x01(\v2\x10.chat.v1.MessageH\x00R\amessage\x129\n" +
-	"\fmarker_moved\x18\x06 \x01(\v2\x14.chat.v1.MarkerMovedH\x00R\vmarkerMoved\x12B\n" +
-	"\x0fmessages_hidden\x18\a \x01(\v2\x17.chat.v1.MessagesHiddenH\x00R\x0emessagesHidden\x12B\n" +
-	"\x0fmessage_changed\x18\b \x01(\v2\x17.chat.v1.MessageChangedH\x00R\x0emessageChanged\x129\n" +
+	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x120\n" +
+	"\amessage\x18\x03 \x01(\v2\x14.raftchat.v1.MessageH\x00R\amessage\x12=\n" +
+	"\fmarker_moved\x18\x06 \x01(\v2\x18.raftchat.v1.MarkerMovedH\x00R\vmarkerMoved\x12F\n" +
+	"\x0fmessages_hidden\x18\a \x01(\v2\x1b.raftchat.v1.MessagesHiddenH\x00R\x0emessagesHidden\x12F\n" +
+	"\x0fmessage_changed\x18\b \x01(\v2\x1b.raftchat.v1.MessageChangedH\x00R\x0emessageChanged\x12=\n" +
 	"\froom_changed\x18\n" +
-	" \x01(\v2\x14.chat.v1.RoomChangedH\x00R\vroomChanged\x12?\n" +
-	"\x0emember_changed\x18\v \x01(\v2\x16.chat.v1.MemberChangedH\x00R\rmemberChanged\x12E\n" +
-	"\x10settings_changed\x18\f \x01(\v2\x18.chat.v1.SettingsChangedH\x00R\x0fsettingsChanged\x12;\n" +
-	"\x0faccount_changed\x18\r \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountChanged\x12?\n" +
-	"\x0eblocks_changed\x18\x0e \x01(\v2\x16.chat.v1.BlocksChangedH\x00R\rblocksChanged\x12B\n" +
-	"\x0farchive_changed\x18\x0f \x01(\v2\x17.chat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12E\n" +
-	"\x10message_appended\x18\x10 \x01(\v2\x18.chat.v1.MessageAppendedH\x00R\x0fmessageAppended\x12<\n" +
-	"\x10message_reported\x18\x1e \x01(\v2\x0f.chat.v1.ReportH\x00R\x0fmessageReported\x12;\n" +
-	"\x0faccount_deleted\x18\x1f \x01(\v2\x10.chat.v1.AccountH\x00R\x0eaccountDeleted\x12?\n" +
-	"\x0eevents_skipped\x18  \x01(\v2\x16.chat.v1.EventsSkippedH\x00R\reventsSkipped\x12!\n" +
-	"\x04room\x18! \x01(\v2\r.chat.v1.RoomR\x04room\x12\x12\n" +
+	" \x01(\v2\x18.raftchat.v1.RoomChangedH\x00R\vroomChanged\x12C\n" +
+	"\x0emember_changed\x18\v \x01(\v2\x1a.raftchat.v1.MemberChangedH\x00R\rmemberChanged\x12I\n" +
+	"\x10settings_changed\x18\f \x01(\v2\x1c.raftchat.v1.SettingsChangedH\x00R\x0fsettingsChanged\x12?\n" +
+	"\x0faccount_changed\x18\r \x01(\v2\x14.raftchat.v1.AccountH\x00R\x0eaccountChanged\x12C\n" +
+	"\x0eblocks_changed\x18\x0e \x01(\v2\x1a.raftchat.v1.BlocksChangedH\x00R\rblocksChanged\x12F\n" +
+	"\x0farchive_changed\x18\x0f \x01(\v2\x1b.raftchat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12I\n" +
+	"\x10message_appended\x18\x10 \x01(\v2\x1c.raftchat.v1.MessageAppendedH\x00R\x0fmessageAppended\x12@\n" +
+	"\x10message_reported\x18\x1e \x01(\v2\x13.raftchat.v1.ReportH\x00R\x0fmessageReported\x12?\n" +
+	"\x0faccount_deleted\x18\x1f \x01(\v2\x14.raftchat.v1.AccountH\x00R\x0eaccountDeleted\x12C\n" +
+	"\x0eevents_skipped\x18  \x01(\v2\x1a.raftchat.v1.EventsSkippedH\x00R\reventsSkipped\x12%\n" +
+	"\x04room\x18! \x01(\v2\x11.raftchat.v1.RoomR\x04room\x12\x12\n" +
 	"\x04user\x18\" \x01(\tR\x04userB\x06\n" +
-	"\x04kind\"{\n" +
-	"\x0eMessageChanged\x12*\n" +
-	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\x12=\n" +
-	"\x0euser_reactions\x18\x02 \x01(\v2\x16.chat.v1.UserReactionsR\ruserReactions\"h\n" +
+	"\x04kind\"\x83\x01\n" +
+	"\x0eMessageChanged\x12.\n" +
+	"\amessage\x18\x01 \x01(\v2\x14.raftchat.v1.MessageR\amessage\x12A\n" +
+	"\x0euser_reactions\x18\x02 \x01(\v2\x1a.raftchat.v1.UserReactionsR\ruserReactions\"h\n" +
 	"\x0fMessageAppended\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
-	"\x04text\x18\x04 \x01(\tR\x04text\"L\n" +
-	"\vRoomChanged\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\x12\x1a\n" +
-	"\bimported\x18\x02 \x01(\bR\bimported\"Q\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"P\n" +
+	"\vRoomChanged\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\x12\x1a\n" +
+	"\bimported\x18\x02 \x01(\bR\bimported\"U\n" +
 	"\rMemberChanged\x12\x17\n" +
-	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12'\n" +
-	"\x06member\x18\x02 \x01(\v2\x0f.chat.v1.MemberR\x06member\"E\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12+\n" +
+	"\x06member\x18\x02 \x01(\v2\x13.raftchat.v1.MemberR\x06member\"E\n" +
 	"\x0eArchiveChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1a\n" +
-	"\barchived\x18\x02 \x01(\bR\barchived\"~\n" +
+	"\barchived\x18\x02 \x01(\bR\barchived\"\x82\x01\n" +
 	"\x0fSettingsChanged\x12\x17\n" +
-	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12R\n" +
-	"\x15notification_settings\x18\x02 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\"\x0f\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12V\n" +
+	"\x15notification_settings\x18\x02 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\"\x0f\n" +
 	"\rBlocksChanged\"\x0f\n" +
 	"\rEventsSkipped\"8\n" +
 	"\vMarkerMoved\x12\x17\n" +
@@ -1815,103 +1815,103 @@ const file_chat_v1_event_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"=\n" +
 	"\x0eMessagesHidden\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs2\xdd\x01\n" +
-	"\fEventService\x12D\n" +
-	"\tSubscribe\x12\x19.chat.v1.SubscribeRequest\x1a\x1a.chat.v1.SubscribeResponse0\x01\x12@\n" +
-	"\aConnect\x12\x17.chat.v1.ConnectRequest\x1a\x18.chat.v1.ConnectResponse(\x010\x01\x12E\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs2\xf5\x01\n" +
+	"\fEventService\x12L\n" +
+	"\tSubscribe\x12\x1d.raftchat.v1.SubscribeRequest\x1a\x1e.raftchat.v1.SubscribeResponse0\x01\x12H\n" +
+	"\aConnect\x12\x1b.raftchat.v1.ConnectRequest\x1a\x1c.raftchat.v1.ConnectResponse(\x010\x01\x12M\n" +
 	"\n" +
-	"SendSignal\x12\x1a.chat.v1.SendSignalRequest\x1a\x1b.chat.v1.SendSignalResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"SendSignal\x12\x1e.raftchat.v1.SendSignalRequest\x1a\x1f.raftchat.v1.SendSignalResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_event_proto_rawDescOnce sync.Once
-	file_chat_v1_event_proto_rawDescData []byte
+	file_raftchat_v1_event_proto_rawDescOnce sync.Once
+	file_raftchat_v1_event_proto_rawDescData []byte
 )
 
-func file_chat_v1_event_proto_rawDescGZIP() []byte {
-	file_chat_v1_event_proto_rawDescOnce.Do(func() {
-		file_chat_v1_event_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_event_proto_rawDesc), len(file_chat_v1_event_proto_rawDesc)))
+func file_raftchat_v1_event_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_event_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_event_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_event_proto_rawDesc), len(file_raftchat_v1_event_proto_rawDesc)))
 	})
-	return file_chat_v1_event_proto_rawDescData
+	return file_raftchat_v1_event_proto_rawDescData
 }
 
-var file_chat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
-var file_chat_v1_event_proto_goTypes = []any{
-	(*ConnectRequest)(nil),        // 0: chat.v1.ConnectRequest
-	(*ConnectResponse)(nil),       // 1: chat.v1.ConnectResponse
-	(*SendOutcome)(nil),           // 2: chat.v1.SendOutcome
-	(*Failure)(nil),               // 3: chat.v1.Failure
-	(*SubscribeRequest)(nil),      // 4: chat.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),     // 5: chat.v1.SubscribeResponse
-	(*Signal)(nil),                // 6: chat.v1.Signal
-	(*UserSignal)(nil),            // 7: chat.v1.UserSignal
-	(*ReadMarker)(nil),            // 8: chat.v1.ReadMarker
-	(*SendSignalRequest)(nil),     // 9: chat.v1.SendSignalRequest
-	(*SendSignalResponse)(nil),    // 10: chat.v1.SendSignalResponse
-	(*Event)(nil),                 // 11: chat.v1.Event
-	(*MessageChanged)(nil),        // 12: chat.v1.MessageChanged
-	(*MessageAppended)(nil),       // 13: chat.v1.MessageAppended
-	(*RoomChanged)(nil),           // 14: chat.v1.RoomChanged
-	(*MemberChanged)(nil),         // 15: chat.v1.MemberChanged
-	(*ArchiveChanged)(nil),        // 16: chat.v1.ArchiveChanged
-	(*SettingsChanged)(nil),       // 17: chat.v1.SettingsChanged
-	(*BlocksChanged)(nil),         // 18: chat.v1.BlocksChanged
-	(*EventsSkipped)(nil),         // 19: chat.v1.EventsSkipped
-	(*MarkerMoved)(nil),           // 20: chat.v1.MarkerMoved
-	(*MessagesHidden)(nil),        // 21: chat.v1.MessagesHidden
-	(*SendRequest)(nil),           // 22: chat.v1.SendRequest
-	(*Receipt)(nil),               // 23: chat.v1.Receipt
+var file_raftchat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_raftchat_v1_event_proto_goTypes = []any{
+	(*ConnectRequest)(nil),        // 0: raftchat.v1.ConnectRequest
+	(*ConnectResponse)(nil),       // 1: raftchat.v1.ConnectResponse
+	(*SendOutcome)(nil),           // 2: raftchat.v1.SendOutcome
+	(*Failure)(nil),               // 3: raftchat.v1.Failure
+	(*SubscribeRequest)(nil),      // 4: raftchat.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),     // 5: raftchat.v1.SubscribeResponse
+	(*Signal)(nil),                // 6: raftchat.v1.Signal
+	(*UserSignal)(nil),            // 7: raftchat.v1.UserSignal
+	(*ReadMarker)(nil),            // 8: raftchat.v1.ReadMarker
+	(*SendSignalRequest)(nil),     // 9: raftchat.v1.SendSignalRequest
+	(*SendSignalResponse)(nil),    // 10: raftchat.v1.SendSignalResponse
+	(*Event)(nil),                 // 11: raftchat.v1.Event
+	(*MessageChanged)(nil),        // 12: raftchat.v1.MessageChanged
+	(*MessageAppended)(nil),       // 13: raftchat.v1.MessageAppended
+	(*RoomChanged)(nil),           // 14: raftchat.v1.RoomChanged
+	(*MemberChanged)(nil),         // 15: raftchat.v1.MemberChanged
+	(*ArchiveChanged)(nil),        // 16: raftchat.v1.ArchiveChanged
+	(*SettingsChanged)(nil),       // 17: raftchat.v1.SettingsChanged
+	(*BlocksChanged)(nil),         // 18: raftchat.v1.BlocksChanged
+	(*EventsSkipped)(nil),         // 19: raftchat.v1.EventsSkipped
+	(*MarkerMoved)(nil),           // 20: raftchat.v1.MarkerMoved
+	(*MessagesHidden)(nil),        // 21: raftchat.v1.MessagesHidden
+	(*SendRequest)(nil),           // 22: raftchat.v1.SendRequest
+	(*Receipt)(nil),               // 23: raftchat.v1.Receipt
 	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
-	(*Presence)(nil),              // 26: chat.v1.Presence
-	(*Target)(nil),                // 27: chat.v1.Target
-	(*Message)(nil),               // 28: chat.v1.Message
-	(*Account)(nil),               // 29: chat.v1.Account
-	(*Report)(nil),                // 30: chat.v1.Report
-	(*Room)(nil),                  // 31: chat.v1.Room
-	(*UserReactions)(nil),         // 32: chat.v1.UserReactions
-	(*Member)(nil),                // 33: chat.v1.Member
-	(*NotificationSettings)(nil),  // 34: chat.v1.NotificationSettings
+	(*Presence)(nil),              // 26: raftchat.v1.Presence
+	(*Target)(nil),                // 27: raftchat.v1.Target
+	(*Message)(nil),               // 28: raftchat.v1.Message
+	(*Account)(nil),               // 29: raftchat.v1.Account
+	(*Report)(nil),                // 30: raftchat.v1.Report
+	(*Room)(nil),                  // 31: raftchat.v1.Room
+	(*UserReactions)(nil),         // 32: raftchat.v1.UserReactions
+	(*Member)(nil),                // 33: raftchat.v1.Member
+	(*NotificationSettings)(nil),  // 34: raftchat.v1.NotificationSettings
 }
-var file_chat_v1_event_proto_depIdxs = []int32{
-	22, // 0: chat.v1.ConnectRequest.sends:type_name -> chat.v1.SendRequest
-	2,  // 1: chat.v1.ConnectResponse.outcomes:type_name -> chat.v1.SendOutcome
-	23, // 2: chat.v1.SendOutcome.receipt:type_name -> chat.v1.Receipt
-	3,  // 3: chat.v1.SendOutcome.failure:type_name -> chat.v1.Failure
-	24, // 4: chat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
-	11, // 5: chat.v1.SubscribeResponse.events:type_name -> chat.v1.Event
-	25, // 6: chat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
-	6,  // 7: chat.v1.SubscribeResponse.signals:type_name -> chat.v1.Signal
-	26, // 8: chat.v1.Signal.presence:type_name -> chat.v1.Presence
-	7,  // 9: chat.v1.Signal.user_signal:type_name -> chat.v1.UserSignal
-	8,  // 10: chat.v1.Signal.read_marker:type_name -> chat.v1.ReadMarker
-	27, // 11: chat.v1.SendSignalRequest.target:type_name -> chat.v1.Target
-	25, // 12: chat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	28, // 13: chat.v1.Event.message:type_name -> chat.v1.Message
-	20, // 14: chat.v1.Event.marker_moved:type_name -> chat.v1.MarkerMoved
-	21, // 15: chat.v1.Event.messages_hidden:type_name -> chat.v1.MessagesHidden
-	12, // 16: chat.v1.Event.message_changed:type_name -> chat.v1.MessageChanged
-	14, // 17: chat.v1.Event.room_changed:type_name -> chat.v1.RoomChanged
-	15, // 18: chat.v1.Event.member_changed:type_name -> chat.v1.MemberChanged
-	17, // 19: chat.v1.Event.settings_changed:type_name -> chat.v1.SettingsChanged
-	29, // 20: chat.v1.Event.account_changed:type_name -> chat.v1.Account
-	18, // 21: chat.v1.Event.blocks_changed:type_name -> chat.v1.BlocksChanged
-	16, // 22: chat.v1.Event.archive_changed:type_name -> chat.v1.ArchiveChanged
-	13, // 23: chat.v1.Event.message_appended:type_name -> chat.v1.MessageAppended
-	30, // 24: chat.v1.Event.message_reported:type_name -> chat.v1.Report
-	29, // 25: chat.v1.Event.account_deleted:type_name -> chat.v1.Account
-	19, // 26: chat.v1.Event.events_skipped:type_name -> chat.v1.EventsSkipped
-	31, // 27: chat.v1.Event.room:type_name -> chat.v1.Room
-	28, // 28: chat.v1.MessageChanged.message:type_name -> chat.v1.Message
-	32, // 29: chat.v1.MessageChanged.user_reactions:type_name -> chat.v1.UserReactions
-	31, // 30: chat.v1.RoomChanged.room:type_name -> chat.v1.Room
-	33, // 31: chat.v1.MemberChanged.member:type_name -> chat.v1.Member
-	34, // 32: chat.v1.SettingsChanged.notification_settings:type_name -> chat.v1.NotificationSettings
-	4,  // 33: chat.v1.EventService.Subscribe:input_type -> chat.v1.SubscribeRequest
-	0,  // 34: chat.v1.EventService.Connect:input_type -> chat.v1.ConnectRequest
-	9,  // 35: chat.v1.EventService.SendSignal:input_type -> chat.v1.SendSignalRequest
-	5,  // 36: chat.v1.EventService.Subscribe:output_type -> chat.v1.SubscribeResponse
-	1,  // 37: chat.v1.EventService.Connect:output_type -> chat.v1.ConnectResponse
-	10, // 38: chat.v1.EventService.SendSignal:output_type -> chat.v1.SendSignalResponse
+var file_raftchat_v1_event_proto_depIdxs = []int32{
+	22, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
+	2,  // 1: raftchat.v1.ConnectResponse.outcomes:type_name -> raftchat.v1.SendOutcome
+	23, // 2: raftchat.v1.SendOutcome.receipt:type_name -> raftchat.v1.Receipt
+	3,  // 3: raftchat.v1.SendOutcome.failure:type_name -> raftchat.v1.Failure
+	24, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	11, // 5: raftchat.v1.SubscribeResponse.events:type_name -> raftchat.v1.Event
+	25, // 6: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	6,  // 7: raftchat.v1.SubscribeResponse.signals:type_name -> raftchat.v1.Signal
+	26, // 8: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
+	7,  // 9: raftchat.v1.Signal.user_signal:type_name -> raftchat.v1.UserSignal
+	8,  // 10: raftchat.v1.Signal.read_marker:type_name -> raftchat.v1.ReadMarker
+	27, // 11: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
+	25, // 12: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	28, // 13: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
+	20, // 14: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
+	21, // 15: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
+	12, // 16: raftchat.v1.Event.message_changed:type_name -> raftchat.v1.MessageChanged
+	14, // 17: raftchat.v1.Event.room_changed:type_name -> raftchat.v1.RoomChanged
+	15, // 18: raftchat.v1.Event.member_changed:type_name -> raftchat.v1.MemberChanged
+	17, // 19: raftchat.v1.Event.settings_changed:type_name -> raftchat.v1.SettingsChanged
+	29, // 20: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
+	18, // 21: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
+	16, // 22: raftchat.v1.Event.archive_changed:type_name -> raftchat.v1.ArchiveChanged
+	13, // 23: raftchat.v1.Event.message_appended:type_name -> raftchat.v1.MessageAppended
+	30, // 24: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
+	29, // 25: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
+	19, // 26: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
+	31, // 27: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
+	28, // 28: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
+	32, // 29: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
+	31, // 30: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
+	33, // 31: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
+	34, // 32: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	4,  // 33: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
+	0,  // 34: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
+	9,  // 35: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
+	5,  // 36: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
+	1,  // 37: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
+	10, // 38: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
 	36, // [36:39] is the sub-list for method output_type
 	33, // [33:36] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
@@ -1919,24 +1919,24 @@ var file_chat_v1_event_proto_depIdxs = []int32{
 	0,  // [0:33] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_event_proto_init() }
-func file_chat_v1_event_proto_init() {
-	if File_chat_v1_event_proto != nil {
+func init() { file_raftchat_v1_event_proto_init() }
+func file_raftchat_v1_event_proto_init() {
+	if File_raftchat_v1_event_proto != nil {
 		return
 	}
-	file_chat_v1_account_proto_init()
-	file_chat_v1_message_proto_init()
-	file_chat_v1_room_proto_init()
-	file_chat_v1_event_proto_msgTypes[2].OneofWrappers = []any{
+	file_raftchat_v1_account_proto_init()
+	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_room_proto_init()
+	file_raftchat_v1_event_proto_msgTypes[2].OneofWrappers = []any{
 		(*SendOutcome_Receipt)(nil),
 		(*SendOutcome_Failure)(nil),
 	}
-	file_chat_v1_event_proto_msgTypes[6].OneofWrappers = []any{
+	file_raftchat_v1_event_proto_msgTypes[6].OneofWrappers = []any{
 		(*Signal_Presence)(nil),
 		(*Signal_UserSignal)(nil),
 		(*Signal_ReadMarker)(nil),
 	}
-	file_chat_v1_event_proto_msgTypes[11].OneofWrappers = []any{
+	file_raftchat_v1_event_proto_msgTypes[11].OneofWrappers = []any{
 		(*Event_Message)(nil),
 		(*Event_MarkerMoved)(nil),
 		(*Event_MessagesHidden)(nil),
@@ -1956,17 +1956,17 @@ func file_chat_v1_event_proto_init() {
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_event_proto_rawDesc), len(file_chat_v1_event_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_event_proto_rawDesc), len(file_raftchat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_event_proto_goTypes,
-		DependencyIndexes: file_chat_v1_event_proto_depIdxs,
-		MessageInfos:      file_chat_v1_event_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_event_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_event_proto_depIdxs,
+		MessageInfos:      file_raftchat_v1_event_proto_msgTypes,
 	}.Build()
-	File_chat_v1_event_proto = out.File
-	file_chat_v1_event_proto_goTypes = nil
-	file_chat_v1_event_proto_depIdxs = nil
+	File_raftchat_v1_event_proto = out.File
+	file_raftchat_v1_event_proto_goTypes = nil
+	file_raftchat_v1_event_proto_depIdxs = nil
 }

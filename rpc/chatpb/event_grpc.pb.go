@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/event.proto
+// source: raftchat/v1/event.proto
 
 package chatpb
 
@@ -19,9 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	EventService_Subscribe_FullMethodName  = "/chat.v1.EventService/Subscribe"
-	EventService_Connect_FullMethodName    = "/chat.v1.EventService/Connect"
-	EventService_SendSignal_FullMethodName = "/chat.v1.EventService/SendSignal"
+	EventService_Subscribe_FullMethodName  = "/raftchat.v1.EventService/Subscribe"
+	EventService_Connect_FullMethodName    = "/raftchat.v1.EventService/Connect"
+	EventService_SendSignal_FullMethodName = "/raftchat.v1.EventService/SendSignal"
 )
 
 // EventServiceClient is the client API for EventService service.
@@ -456,7 +456,7 @@ func _EventService_SendSignal_Handler(srv interface{}, ctx context.Context, dec 
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var EventService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.EventService",
+	ServiceName: "raftchat.v1.EventService",
 	HandlerType: (*EventServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -477,5 +477,5 @@ var EventService_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
-	Metadata: "chat/v1/event.proto",
+	Metadata: "raftchat/v1/event.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/file.proto
+// source: raftchat/v1/file.proto
 
 package chatpb
 
@@ -50,7 +50,7 @@ type UploadFileRequest struct {
 
 func (x *UploadFileRequest) Reset() {
 	*x = UploadFileRequest{}
-	mi := &file_chat_v1_file_proto_msgTypes[0]
+	mi := &file_raftchat_v1_file_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -62,7 +62,7 @@ func (x *UploadFileRequest) String() string {
 func (*UploadFileRequest) ProtoMessage() {}
 
 func (x *UploadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[0]
+	mi := &file_raftchat_v1_file_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -75,7 +75,7 @@ func (x *UploadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadFileRequest.ProtoReflect.Descriptor instead.
 func (*UploadFileRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *UploadFileRequest) GetName() string {
@@ -124,7 +124,7 @@ type UploadFileResponse struct {
 
 func (x *UploadFileResponse) Reset() {
 	*x = UploadFileResponse{}
-	mi := &file_chat_v1_file_proto_msgTypes[1]
+	mi := &file_raftchat_v1_file_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -136,7 +136,7 @@ func (x *UploadFileResponse) String() string {
 func (*UploadFileResponse) ProtoMessage() {}
 
 func (x *UploadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[1]
+	mi := &file_raftchat_v1_file_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -149,7 +149,7 @@ func (x *UploadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadFileResponse.ProtoReflect.Descriptor instead.
 func (*UploadFileResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *UploadFileResponse) GetAttachment() *Attachment {
@@ -171,7 +171,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_chat_v1_file_proto_msgTypes[2]
+	mi := &file_raftchat_v1_file_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -183,7 +183,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[2]
+	mi := &file_raftchat_v1_file_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -196,7 +196,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *DownloadFileRequest) GetUri() string {
@@ -226,7 +226,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_chat_v1_file_proto_msgTypes[3]
+	mi := &file_raftchat_v1_file_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -238,7 +238,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[3]
+	mi := &file_raftchat_v1_file_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -251,7 +251,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *DownloadFileResponse) GetAttachment() *Attachment {
@@ -278,7 +278,7 @@ type BatchGetFileURLsRequest struct {
 
 func (x *BatchGetFileURLsRequest) Reset() {
 	*x = BatchGetFileURLsRequest{}
-	mi := &file_chat_v1_file_proto_msgTypes[4]
+	mi := &file_raftchat_v1_file_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -290,7 +290,7 @@ func (x *BatchGetFileURLsRequest) String() string {
 func (*BatchGetFileURLsRequest) ProtoMessage() {}
 
 func (x *BatchGetFileURLsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[4]
+	mi := &file_raftchat_v1_file_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -303,7 +303,7 @@ func (x *BatchGetFileURLsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetFileURLsRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetFileURLsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *BatchGetFileURLsRequest) GetUris() []string {
@@ -323,7 +323,7 @@ type BatchGetFileURLsResponse struct {
 
 func (x *BatchGetFileURLsResponse) Reset() {
 	*x = BatchGetFileURLsResponse{}
-	mi := &file_chat_v1_file_proto_msgTypes[5]
+	mi := &file_raftchat_v1_file_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -335,7 +335,7 @@ func (x *BatchGetFileURLsResponse) String() string {
 func (*BatchGetFileURLsResponse) ProtoMessage() {}
 
 func (x *BatchGetFileURLsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[5]
+	mi := &file_raftchat_v1_file_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -348,7 +348,7 @@ func (x *BatchGetFileURLsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetFileURLsResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetFileURLsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BatchGetFileURLsResponse) GetUrls() []*FileURL {
@@ -375,7 +375,7 @@ type FileURL struct {
 
 func (x *FileURL) Reset() {
 	*x = FileURL{}
-	mi := &file_chat_v1_file_proto_msgTypes[6]
+	mi := &file_raftchat_v1_file_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -387,7 +387,7 @@ func (x *FileURL) String() string {
 func (*FileURL) ProtoMessage() {}
 
 func (x *FileURL) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_file_proto_msgTypes[6]
+	mi := &file_raftchat_v1_file_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -400,7 +400,7 @@ func (x *FileURL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileURL.ProtoReflect.Descriptor instead.
 func (*FileURL) Descriptor() ([]byte, []int) {
-	return file_chat_v1_file_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_file_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FileURL) GetUri() string {
@@ -424,11 +424,11 @@ func (x *FileURL) GetExpireTime() *timestamppb.Timestamp {
 	return nil
 }
 
-var File_chat_v1_file_proto protoreflect.FileDescriptor
+var File_raftchat_v1_file_proto protoreflect.FileDescriptor
 
-const file_chat_v1_file_proto_rawDesc = "" +
+const file_raftchat_v1_file_proto_rawDesc = "" +
 	"\n" +
-	"\x12chat/v1/file.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\x01\n" +
+	"\x16raftchat/v1/file.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\x92\x01\n" +
 	"\x11UploadFileRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -436,69 +436,69 @@ const file_chat_v1_file_proto_rawDesc = "" +
 	"\n" +
 	"media_type\x18\x03 \x01(\tR\tmediaType\x12\x17\n" +
 	"\aroom_id\x18\x04 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04data\x18\x05 \x01(\fR\x04data\"I\n" +
-	"\x12UploadFileResponse\x123\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\"M\n" +
+	"\x12UploadFileResponse\x127\n" +
 	"\n" +
-	"attachment\x18\x01 \x01(\v2\x13.chat.v1.AttachmentR\n" +
+	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\"?\n" +
 	"\x13DownloadFileRequest\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x04R\x06offset\"_\n" +
-	"\x14DownloadFileResponse\x123\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\"c\n" +
+	"\x14DownloadFileResponse\x127\n" +
 	"\n" +
-	"attachment\x18\x01 \x01(\v2\x13.chat.v1.AttachmentR\n" +
+	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\"-\n" +
 	"\x17BatchGetFileURLsRequest\x12\x12\n" +
-	"\x04uris\x18\x01 \x03(\tR\x04uris\"@\n" +
-	"\x18BatchGetFileURLsResponse\x12$\n" +
-	"\x04urls\x18\x01 \x03(\v2\x10.chat.v1.FileURLR\x04urls\"j\n" +
+	"\x04uris\x18\x01 \x03(\tR\x04uris\"D\n" +
+	"\x18BatchGetFileURLsResponse\x12(\n" +
+	"\x04urls\x18\x01 \x03(\v2\x14.raftchat.v1.FileURLR\x04urls\"j\n" +
 	"\aFileURL\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12;\n" +
 	"\vexpire_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"expireTime2\xfe\x01\n" +
-	"\vFileService\x12G\n" +
+	"expireTime2\x96\x02\n" +
+	"\vFileService\x12O\n" +
 	"\n" +
-	"UploadFile\x12\x1a.chat.v1.UploadFileRequest\x1a\x1b.chat.v1.UploadFileResponse(\x01\x12M\n" +
-	"\fDownloadFile\x12\x1c.chat.v1.DownloadFileRequest\x1a\x1d.chat.v1.DownloadFileResponse0\x01\x12W\n" +
-	"\x10BatchGetFileURLs\x12 .chat.v1.BatchGetFileURLsRequest\x1a!.chat.v1.BatchGetFileURLsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"UploadFile\x12\x1e.raftchat.v1.UploadFileRequest\x1a\x1f.raftchat.v1.UploadFileResponse(\x01\x12U\n" +
+	"\fDownloadFile\x12 .raftchat.v1.DownloadFileRequest\x1a!.raftchat.v1.DownloadFileResponse0\x01\x12_\n" +
+	"\x10BatchGetFileURLs\x12$.raftchat.v1.BatchGetFileURLsRequest\x1a%.raftchat.v1.BatchGetFileURLsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_file_proto_rawDescOnce sync.Once
-	file_chat_v1_file_proto_rawDescData []byte
+	file_raftchat_v1_file_proto_rawDescOnce sync.Once
+	file_raftchat_v1_file_proto_rawDescData []byte
 )
 
-func file_chat_v1_file_proto_rawDescGZIP() []byte {
-	file_chat_v1_file_proto_rawDescOnce.Do(func() {
-		file_chat_v1_file_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_file_proto_rawDesc), len(file_chat_v1_file_proto_rawDesc)))
+func file_raftchat_v1_file_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_file_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_file_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_file_proto_rawDesc), len(file_raftchat_v1_file_proto_rawDesc)))
 	})
-	return file_chat_v1_file_proto_rawDescData
+	return file_raftchat_v1_file_proto_rawDescData
 }
 
-var file_chat_v1_file_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
-var file_chat_v1_file_proto_goTypes = []any{
-	(*UploadFileRequest)(nil),        // 0: chat.v1.UploadFileRequest
-	(*UploadFileResponse)(nil),       // 1: chat.v1.UploadFileResponse
-	(*DownloadFileRequest)(nil),      // 2: chat.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),     // 3: chat.v1.DownloadFileResponse
-	(*BatchGetFileURLsRequest)(nil),  // 4: chat.v1.BatchGetFileURLsRequest
-	(*BatchGetFileURLsResponse)(nil), // 5: chat.v1.BatchGetFileURLsResponse
-	(*FileURL)(nil),                  // 6: chat.v1.FileURL
-	(*Attachment)(nil),               // 7: chat.v1.Attachment
+var file_raftchat_v1_file_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_raftchat_v1_file_proto_goTypes = []any{
+	(*UploadFileRequest)(nil),        // 0: raftchat.v1.UploadFileRequest
+	(*UploadFileResponse)(nil),       // 1: raftchat.v1.UploadFileResponse
+	(*DownloadFileRequest)(nil),      // 2: raftchat.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),     // 3: raftchat.v1.DownloadFileResponse
+	(*BatchGetFileURLsRequest)(nil),  // 4: raftchat.v1.BatchGetFileURLsRequest
+	(*BatchGetFileURLsResponse)(nil), // 5: raftchat.v1.BatchGetFileURLsResponse
+	(*FileURL)(nil),                  // 6: raftchat.v1.FileURL
+	(*Attachment)(nil),               // 7: raftchat.v1.Attachment
 	(*timestamppb.Timestamp)(nil),    // 8: google.protobuf.Timestamp
 }
-var file_chat_v1_file_proto_depIdxs = []int32{
-	7, // 0: chat.v1.UploadFileResponse.attachment:type_name -> chat.v1.Attachment
-	7, // 1: chat.v1.DownloadFileResponse.attachment:type_name -> chat.v1.Attachment
-	6, // 2: chat.v1.BatchGetFileURLsResponse.urls:type_name -> chat.v1.FileURL
-	8, // 3: chat.v1.FileURL.expire_time:type_name -> google.protobuf.Timestamp
-	0, // 4: chat.v1.FileService.UploadFile:input_type -> chat.v1.UploadFileRequest
-	2, // 5: chat.v1.FileService.DownloadFile:input_type -> chat.v1.DownloadFileRequest
-	4, // 6: chat.v1.FileService.BatchGetFileURLs:input_type -> chat.v1.BatchGetFileURLsRequest
-	1, // 7: chat.v1.FileService.UploadFile:output_type -> chat.v1.UploadFileResponse
-	3, // 8: chat.v1.FileService.DownloadFile:output_type -> chat.v1.DownloadFileResponse
-	5, // 9: chat.v1.FileService.BatchGetFileURLs:output_type -> chat.v1.BatchGetFileURLsResponse
+var file_raftchat_v1_file_proto_depIdxs = []int32{
+	7, // 0: raftchat.v1.UploadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	7, // 1: raftchat.v1.DownloadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	6, // 2: raftchat.v1.BatchGetFileURLsResponse.urls:type_name -> raftchat.v1.FileURL
+	8, // 3: raftchat.v1.FileURL.expire_time:type_name -> google.protobuf.Timestamp
+	0, // 4: raftchat.v1.FileService.UploadFile:input_type -> raftchat.v1.UploadFileRequest
+	2, // 5: raftchat.v1.FileService.DownloadFile:input_type -> raftchat.v1.DownloadFileRequest
+	4, // 6: raftchat.v1.FileService.BatchGetFileURLs:input_type -> raftchat.v1.BatchGetFileURLsRequest
+	1, // 7: raftchat.v1.FileService.UploadFile:output_type -> raftchat.v1.UploadFileResponse
+	3, // 8: raftchat.v1.FileService.DownloadFile:output_type -> raftchat.v1.DownloadFileResponse
+	5, // 9: raftchat.v1.FileService.BatchGetFileURLs:output_type -> raftchat.v1.BatchGetFileURLsResponse
 	7, // [7:10] is the sub-list for method output_type
 	4, // [4:7] is the sub-list for method input_type
 	4, // [4:4] is the sub-list for extension type_name
@@ -506,27 +506,27 @@ var file_chat_v1_file_proto_depIdxs = []int32{
 	0, // [0:4] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_file_proto_init() }
-func file_chat_v1_file_proto_init() {
-	if File_chat_v1_file_proto != nil {
+func init() { file_raftchat_v1_file_proto_init() }
+func file_raftchat_v1_file_proto_init() {
+	if File_raftchat_v1_file_proto != nil {
 		return
 	}
-	file_chat_v1_message_proto_init()
+	file_raftchat_v1_message_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_file_proto_rawDesc), len(file_chat_v1_file_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_file_proto_rawDesc), len(file_raftchat_v1_file_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_file_proto_goTypes,
-		DependencyIndexes: file_chat_v1_file_proto_depIdxs,
-		MessageInfos:      file_chat_v1_file_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_file_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_file_proto_depIdxs,
+		MessageInfos:      file_raftchat_v1_file_proto_msgTypes,
 	}.Build()
-	File_chat_v1_file_proto = out.File
-	file_chat_v1_file_proto_goTypes = nil
-	file_chat_v1_file_proto_depIdxs = nil
+	File_raftchat_v1_file_proto = out.File
+	file_raftchat_v1_file_proto_goTypes = nil
+	file_raftchat_v1_file_proto_depIdxs = nil
 }

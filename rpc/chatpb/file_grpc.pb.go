@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/file.proto
+// source: raftchat/v1/file.proto
 
 package chatpb
 
@@ -19,9 +19,9 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	FileService_UploadFile_FullMethodName       = "/chat.v1.FileService/UploadFile"
-	FileService_DownloadFile_FullMethodName     = "/chat.v1.FileService/DownloadFile"
-	FileService_BatchGetFileURLs_FullMethodName = "/chat.v1.FileService/BatchGetFileURLs"
+	FileService_UploadFile_FullMethodName       = "/raftchat.v1.FileService/UploadFile"
+	FileService_DownloadFile_FullMethodName     = "/raftchat.v1.FileService/DownloadFile"
+	FileService_BatchGetFileURLs_FullMethodName = "/raftchat.v1.FileService/BatchGetFileURLs"
 )
 
 // FileServiceClient is the client API for FileService service.
@@ -378,7 +378,7 @@ func _FileService_BatchGetFileURLs_Handler(srv interface{}, ctx context.Context,
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var FileService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.FileService",
+	ServiceName: "raftchat.v1.FileService",
 	HandlerType: (*FileServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -398,5 +398,5 @@ var FileService_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
-	Metadata: "chat/v1/file.proto",
+	Metadata: "raftchat/v1/file.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/message.proto
+// source: raftchat/v1/message.proto
 
 package chatpb
 
@@ -64,11 +64,11 @@ func (x StreamState) String() string {
 }
 
 func (StreamState) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_message_proto_enumTypes[0].Descriptor()
+	return file_raftchat_v1_message_proto_enumTypes[0].Descriptor()
 }
 
 func (StreamState) Type() protoreflect.EnumType {
-	return &file_chat_v1_message_proto_enumTypes[0]
+	return &file_raftchat_v1_message_proto_enumTypes[0]
 }
 
 func (x StreamState) Number() protoreflect.EnumNumber {
@@ -77,7 +77,7 @@ func (x StreamState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamState.Descriptor instead.
 func (StreamState) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{0}
 }
 
 // MessageFilter selects the messages of a room that ListMessages returns.
@@ -122,11 +122,11 @@ func (x MessageFilter) String() string {
 }
 
 func (MessageFilter) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_message_proto_enumTypes[1].Descriptor()
+	return file_raftchat_v1_message_proto_enumTypes[1].Descriptor()
 }
 
 func (MessageFilter) Type() protoreflect.EnumType {
-	return &file_chat_v1_message_proto_enumTypes[1]
+	return &file_raftchat_v1_message_proto_enumTypes[1]
 }
 
 func (x MessageFilter) Number() protoreflect.EnumNumber {
@@ -135,7 +135,7 @@ func (x MessageFilter) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MessageFilter.Descriptor instead.
 func (MessageFilter) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{1}
 }
 
 // Order is the order of listed messages.
@@ -175,11 +175,11 @@ func (x Order) String() string {
 }
 
 func (Order) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_message_proto_enumTypes[2].Descriptor()
+	return file_raftchat_v1_message_proto_enumTypes[2].Descriptor()
 }
 
 func (Order) Type() protoreflect.EnumType {
-	return &file_chat_v1_message_proto_enumTypes[2]
+	return &file_raftchat_v1_message_proto_enumTypes[2]
 }
 
 func (x Order) Number() protoreflect.EnumNumber {
@@ -188,7 +188,7 @@ func (x Order) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Order.Descriptor instead.
 func (Order) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{2}
 }
 
 // Message is a message in a room.
@@ -246,7 +246,7 @@ type Message struct {
 	// Whether the host program has posted the message without a sender.
 	System bool `protobuf:"varint,46,opt,name=system,proto3" json:"system,omitempty"`
 	// Whether the text is still growing, or why it has ended early.
-	StreamState StreamState `protobuf:"varint,47,opt,name=stream_state,json=streamState,proto3,enum=chat.v1.StreamState" json:"stream_state,omitempty"`
+	StreamState StreamState `protobuf:"varint,47,opt,name=stream_state,json=streamState,proto3,enum=raftchat.v1.StreamState" json:"stream_state,omitempty"`
 	// Labels that clients offer as buttons. A click sends the label as an
 	// ordinary message whose reply_to is this message.
 	Choices []string `protobuf:"bytes,48,rep,name=choices,proto3" json:"choices,omitempty"`
@@ -262,7 +262,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_chat_v1_message_proto_msgTypes[0]
+	mi := &file_raftchat_v1_message_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -274,7 +274,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[0]
+	mi := &file_raftchat_v1_message_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -287,7 +287,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Message) GetRoomId() string {
@@ -476,7 +476,7 @@ type MessageId struct {
 
 func (x *MessageId) Reset() {
 	*x = MessageId{}
-	mi := &file_chat_v1_message_proto_msgTypes[1]
+	mi := &file_raftchat_v1_message_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +488,7 @@ func (x *MessageId) String() string {
 func (*MessageId) ProtoMessage() {}
 
 func (x *MessageId) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[1]
+	mi := &file_raftchat_v1_message_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +501,7 @@ func (x *MessageId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageId.ProtoReflect.Descriptor instead.
 func (*MessageId) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *MessageId) GetRoomId() string {
@@ -558,7 +558,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_chat_v1_message_proto_msgTypes[2]
+	mi := &file_raftchat_v1_message_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -570,7 +570,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[2]
+	mi := &file_raftchat_v1_message_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -583,7 +583,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Attachment) GetUri() string {
@@ -662,7 +662,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_chat_v1_message_proto_msgTypes[3]
+	mi := &file_raftchat_v1_message_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +674,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[3]
+	mi := &file_raftchat_v1_message_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +687,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Reaction) GetKey() string {
@@ -717,7 +717,7 @@ type UserReactions struct {
 
 func (x *UserReactions) Reset() {
 	*x = UserReactions{}
-	mi := &file_chat_v1_message_proto_msgTypes[4]
+	mi := &file_raftchat_v1_message_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +729,7 @@ func (x *UserReactions) String() string {
 func (*UserReactions) ProtoMessage() {}
 
 func (x *UserReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[4]
+	mi := &file_raftchat_v1_message_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +742,7 @@ func (x *UserReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserReactions.ProtoReflect.Descriptor instead.
 func (*UserReactions) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *UserReactions) GetUser() string {
@@ -776,7 +776,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_chat_v1_message_proto_msgTypes[5]
+	mi := &file_raftchat_v1_message_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +788,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[5]
+	mi := &file_raftchat_v1_message_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +801,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Target) GetTo() isTarget_To {
@@ -936,7 +936,7 @@ type SendRequest struct {
 
 func (x *SendRequest) Reset() {
 	*x = SendRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[6]
+	mi := &file_raftchat_v1_message_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +948,7 @@ func (x *SendRequest) String() string {
 func (*SendRequest) ProtoMessage() {}
 
 func (x *SendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[6]
+	mi := &file_raftchat_v1_message_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +961,7 @@ func (x *SendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendRequest.ProtoReflect.Descriptor instead.
 func (*SendRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SendRequest) GetOperationId() string {
@@ -1058,7 +1058,7 @@ type SendResponse struct {
 
 func (x *SendResponse) Reset() {
 	*x = SendResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[7]
+	mi := &file_raftchat_v1_message_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1070,7 @@ func (x *SendResponse) String() string {
 func (*SendResponse) ProtoMessage() {}
 
 func (x *SendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[7]
+	mi := &file_raftchat_v1_message_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1083,7 @@ func (x *SendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResponse.ProtoReflect.Descriptor instead.
 func (*SendResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SendResponse) GetReceipt() *Receipt {
@@ -1121,7 +1121,7 @@ type AppendMessageRequest struct {
 
 func (x *AppendMessageRequest) Reset() {
 	*x = AppendMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[8]
+	mi := &file_raftchat_v1_message_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1133,7 +1133,7 @@ func (x *AppendMessageRequest) String() string {
 func (*AppendMessageRequest) ProtoMessage() {}
 
 func (x *AppendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[8]
+	mi := &file_raftchat_v1_message_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1146,7 +1146,7 @@ func (x *AppendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessageRequest.ProtoReflect.Descriptor instead.
 func (*AppendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AppendMessageRequest) GetRoomId() string {
@@ -1213,7 +1213,7 @@ type AppendMessageResponse struct {
 
 func (x *AppendMessageResponse) Reset() {
 	*x = AppendMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[9]
+	mi := &file_raftchat_v1_message_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1225,7 @@ func (x *AppendMessageResponse) String() string {
 func (*AppendMessageResponse) ProtoMessage() {}
 
 func (x *AppendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[9]
+	mi := &file_raftchat_v1_message_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1238,7 @@ func (x *AppendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessageResponse.ProtoReflect.Descriptor instead.
 func (*AppendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{9}
 }
 
 type StopMessageRequest struct {
@@ -1252,7 +1252,7 @@ type StopMessageRequest struct {
 
 func (x *StopMessageRequest) Reset() {
 	*x = StopMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[10]
+	mi := &file_raftchat_v1_message_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1264,7 +1264,7 @@ func (x *StopMessageRequest) String() string {
 func (*StopMessageRequest) ProtoMessage() {}
 
 func (x *StopMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[10]
+	mi := &file_raftchat_v1_message_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1277,7 +1277,7 @@ func (x *StopMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopMessageRequest.ProtoReflect.Descriptor instead.
 func (*StopMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *StopMessageRequest) GetRoomId() string {
@@ -1309,7 +1309,7 @@ type StopMessageResponse struct {
 
 func (x *StopMessageResponse) Reset() {
 	*x = StopMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[11]
+	mi := &file_raftchat_v1_message_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1321,7 @@ func (x *StopMessageResponse) String() string {
 func (*StopMessageResponse) ProtoMessage() {}
 
 func (x *StopMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[11]
+	mi := &file_raftchat_v1_message_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1334,7 @@ func (x *StopMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopMessageResponse.ProtoReflect.Descriptor instead.
 func (*StopMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{11}
 }
 
 // Receipt describes a message that was sent.
@@ -1353,7 +1353,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_chat_v1_message_proto_msgTypes[12]
+	mi := &file_raftchat_v1_message_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1365,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[12]
+	mi := &file_raftchat_v1_message_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1378,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Receipt) GetRoomId() string {
@@ -1418,21 +1418,21 @@ type ListMessagesRequest struct {
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// The default is newest first.
-	Order Order `protobuf:"varint,4,opt,name=order,proto3,enum=chat.v1.Order" json:"order,omitempty"`
+	Order Order `protobuf:"varint,4,opt,name=order,proto3,enum=raftchat.v1.Order" json:"order,omitempty"`
 	// Only messages with sequence numbers above after_seq and below before_seq. 0
 	// means no limit.
 	AfterSeq uint64 `protobuf:"varint,5,opt,name=after_seq,json=afterSeq,proto3" json:"after_seq,omitempty"`
 	// See after_seq.
 	BeforeSeq uint64 `protobuf:"varint,6,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`
 	// The default is all messages.
-	Filter        MessageFilter `protobuf:"varint,7,opt,name=filter,proto3,enum=chat.v1.MessageFilter" json:"filter,omitempty"`
+	Filter        MessageFilter `protobuf:"varint,7,opt,name=filter,proto3,enum=raftchat.v1.MessageFilter" json:"filter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListMessagesRequest) Reset() {
 	*x = ListMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[13]
+	mi := &file_raftchat_v1_message_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1444,7 @@ func (x *ListMessagesRequest) String() string {
 func (*ListMessagesRequest) ProtoMessage() {}
 
 func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[13]
+	mi := &file_raftchat_v1_message_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1457,7 @@ func (x *ListMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListMessagesRequest) GetTarget() *Target {
@@ -1526,7 +1526,7 @@ type ListMessagesResponse struct {
 
 func (x *ListMessagesResponse) Reset() {
 	*x = ListMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[14]
+	mi := &file_raftchat_v1_message_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1538,7 @@ func (x *ListMessagesResponse) String() string {
 func (*ListMessagesResponse) ProtoMessage() {}
 
 func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[14]
+	mi := &file_raftchat_v1_message_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1551,7 @@ func (x *ListMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListMessagesResponse) GetMessages() []*Message {
@@ -1586,7 +1586,7 @@ type BatchGetMessagesRequest struct {
 
 func (x *BatchGetMessagesRequest) Reset() {
 	*x = BatchGetMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_raftchat_v1_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1598,7 @@ func (x *BatchGetMessagesRequest) String() string {
 func (*BatchGetMessagesRequest) ProtoMessage() {}
 
 func (x *BatchGetMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[15]
+	mi := &file_raftchat_v1_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1611,7 @@ func (x *BatchGetMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetMessagesRequest.ProtoReflect.Descriptor instead.
 func (*BatchGetMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BatchGetMessagesRequest) GetRoomId() string {
@@ -1638,7 +1638,7 @@ type BatchGetMessagesResponse struct {
 
 func (x *BatchGetMessagesResponse) Reset() {
 	*x = BatchGetMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_raftchat_v1_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1650,7 @@ func (x *BatchGetMessagesResponse) String() string {
 func (*BatchGetMessagesResponse) ProtoMessage() {}
 
 func (x *BatchGetMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[16]
+	mi := &file_raftchat_v1_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1663,7 @@ func (x *BatchGetMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchGetMessagesResponse.ProtoReflect.Descriptor instead.
 func (*BatchGetMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BatchGetMessagesResponse) GetMessages() []*Message {
@@ -1715,7 +1715,7 @@ type SearchMessagesRequest struct {
 
 func (x *SearchMessagesRequest) Reset() {
 	*x = SearchMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_raftchat_v1_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1727,7 @@ func (x *SearchMessagesRequest) String() string {
 func (*SearchMessagesRequest) ProtoMessage() {}
 
 func (x *SearchMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[17]
+	mi := &file_raftchat_v1_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1740,7 @@ func (x *SearchMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMessagesRequest.ProtoReflect.Descriptor instead.
 func (*SearchMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SearchMessagesRequest) GetTarget() *Target {
@@ -1808,7 +1808,7 @@ type SearchMessagesResponse struct {
 
 func (x *SearchMessagesResponse) Reset() {
 	*x = SearchMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_raftchat_v1_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1820,7 @@ func (x *SearchMessagesResponse) String() string {
 func (*SearchMessagesResponse) ProtoMessage() {}
 
 func (x *SearchMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[18]
+	mi := &file_raftchat_v1_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1833,7 @@ func (x *SearchMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMessagesResponse.ProtoReflect.Descriptor instead.
 func (*SearchMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SearchMessagesResponse) GetMessages() []*Message {
@@ -1870,7 +1870,7 @@ type Highlights struct {
 
 func (x *Highlights) Reset() {
 	*x = Highlights{}
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_raftchat_v1_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +1882,7 @@ func (x *Highlights) String() string {
 func (*Highlights) ProtoMessage() {}
 
 func (x *Highlights) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[19]
+	mi := &file_raftchat_v1_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +1895,7 @@ func (x *Highlights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Highlights.ProtoReflect.Descriptor instead.
 func (*Highlights) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Highlights) GetRanges() []*TextRange {
@@ -1919,7 +1919,7 @@ type TextRange struct {
 
 func (x *TextRange) Reset() {
 	*x = TextRange{}
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_raftchat_v1_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +1931,7 @@ func (x *TextRange) String() string {
 func (*TextRange) ProtoMessage() {}
 
 func (x *TextRange) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[20]
+	mi := &file_raftchat_v1_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +1944,7 @@ func (x *TextRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TextRange.ProtoReflect.Descriptor instead.
 func (*TextRange) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TextRange) GetStart() uint32 {
@@ -1987,7 +1987,7 @@ type UpdateMessageRequest struct {
 
 func (x *UpdateMessageRequest) Reset() {
 	*x = UpdateMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_raftchat_v1_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1999,7 +1999,7 @@ func (x *UpdateMessageRequest) String() string {
 func (*UpdateMessageRequest) ProtoMessage() {}
 
 func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[21]
+	mi := &file_raftchat_v1_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2012,7 +2012,7 @@ func (x *UpdateMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageRequest.ProtoReflect.Descriptor instead.
 func (*UpdateMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateMessageRequest) GetOperationId() string {
@@ -2088,7 +2088,7 @@ type UpdateMessageResponse struct {
 
 func (x *UpdateMessageResponse) Reset() {
 	*x = UpdateMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_raftchat_v1_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2100,7 @@ func (x *UpdateMessageResponse) String() string {
 func (*UpdateMessageResponse) ProtoMessage() {}
 
 func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[22]
+	mi := &file_raftchat_v1_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2113,7 @@ func (x *UpdateMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessageResponse.ProtoReflect.Descriptor instead.
 func (*UpdateMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpdateMessageResponse) GetMessage() *Message {
@@ -2135,7 +2135,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_raftchat_v1_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2147,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[23]
+	mi := &file_raftchat_v1_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2160,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -2192,7 +2192,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_raftchat_v1_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2204,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[24]
+	mi := &file_raftchat_v1_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2217,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{24}
 }
 
 type ReactRequest struct {
@@ -2242,7 +2242,7 @@ type ReactRequest struct {
 
 func (x *ReactRequest) Reset() {
 	*x = ReactRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_raftchat_v1_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2254,7 @@ func (x *ReactRequest) String() string {
 func (*ReactRequest) ProtoMessage() {}
 
 func (x *ReactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[25]
+	mi := &file_raftchat_v1_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2267,7 @@ func (x *ReactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactRequest.ProtoReflect.Descriptor instead.
 func (*ReactRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReactRequest) GetOperationId() string {
@@ -2322,7 +2322,7 @@ type ReactResponse struct {
 
 func (x *ReactResponse) Reset() {
 	*x = ReactResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_raftchat_v1_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2334,7 @@ func (x *ReactResponse) String() string {
 func (*ReactResponse) ProtoMessage() {}
 
 func (x *ReactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[26]
+	mi := &file_raftchat_v1_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2347,7 @@ func (x *ReactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReactResponse.ProtoReflect.Descriptor instead.
 func (*ReactResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReactResponse) GetMessage() *Message {
@@ -2369,7 +2369,7 @@ type ListReactionsRequest struct {
 
 func (x *ListReactionsRequest) Reset() {
 	*x = ListReactionsRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_raftchat_v1_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2381,7 @@ func (x *ListReactionsRequest) String() string {
 func (*ListReactionsRequest) ProtoMessage() {}
 
 func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[27]
+	mi := &file_raftchat_v1_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2394,7 @@ func (x *ListReactionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsRequest.ProtoReflect.Descriptor instead.
 func (*ListReactionsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListReactionsRequest) GetRoomId() string {
@@ -2436,7 +2436,7 @@ type ListReactionsResponse struct {
 
 func (x *ListReactionsResponse) Reset() {
 	*x = ListReactionsResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_raftchat_v1_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2448,7 +2448,7 @@ func (x *ListReactionsResponse) String() string {
 func (*ListReactionsResponse) ProtoMessage() {}
 
 func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[28]
+	mi := &file_raftchat_v1_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2461,7 +2461,7 @@ func (x *ListReactionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReactionsResponse.ProtoReflect.Descriptor instead.
 func (*ListReactionsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListReactionsResponse) GetUsers() []*UserReactions {
@@ -2491,7 +2491,7 @@ type PinMessageRequest struct {
 
 func (x *PinMessageRequest) Reset() {
 	*x = PinMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_raftchat_v1_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2503,7 +2503,7 @@ func (x *PinMessageRequest) String() string {
 func (*PinMessageRequest) ProtoMessage() {}
 
 func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[29]
+	mi := &file_raftchat_v1_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2516,7 +2516,7 @@ func (x *PinMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageRequest.ProtoReflect.Descriptor instead.
 func (*PinMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PinMessageRequest) GetOperationId() string {
@@ -2555,7 +2555,7 @@ type PinMessageResponse struct {
 
 func (x *PinMessageResponse) Reset() {
 	*x = PinMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_raftchat_v1_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2567,7 @@ func (x *PinMessageResponse) String() string {
 func (*PinMessageResponse) ProtoMessage() {}
 
 func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[30]
+	mi := &file_raftchat_v1_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2580,7 @@ func (x *PinMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessageResponse.ProtoReflect.Descriptor instead.
 func (*PinMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{30}
 }
 
 type SaveMessageRequest struct {
@@ -2596,7 +2596,7 @@ type SaveMessageRequest struct {
 
 func (x *SaveMessageRequest) Reset() {
 	*x = SaveMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_raftchat_v1_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2608,7 @@ func (x *SaveMessageRequest) String() string {
 func (*SaveMessageRequest) ProtoMessage() {}
 
 func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[31]
+	mi := &file_raftchat_v1_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2621,7 @@ func (x *SaveMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageRequest.ProtoReflect.Descriptor instead.
 func (*SaveMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SaveMessageRequest) GetOperationId() string {
@@ -2660,7 +2660,7 @@ type SaveMessageResponse struct {
 
 func (x *SaveMessageResponse) Reset() {
 	*x = SaveMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_raftchat_v1_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2672,7 +2672,7 @@ func (x *SaveMessageResponse) String() string {
 func (*SaveMessageResponse) ProtoMessage() {}
 
 func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[32]
+	mi := &file_raftchat_v1_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2685,7 +2685,7 @@ func (x *SaveMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessageResponse.ProtoReflect.Descriptor instead.
 func (*SaveMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{32}
 }
 
 type ReportMessageRequest struct {
@@ -2701,7 +2701,7 @@ type ReportMessageRequest struct {
 
 func (x *ReportMessageRequest) Reset() {
 	*x = ReportMessageRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_raftchat_v1_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +2713,7 @@ func (x *ReportMessageRequest) String() string {
 func (*ReportMessageRequest) ProtoMessage() {}
 
 func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[33]
+	mi := &file_raftchat_v1_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2726,7 +2726,7 @@ func (x *ReportMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageRequest.ProtoReflect.Descriptor instead.
 func (*ReportMessageRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReportMessageRequest) GetOperationId() string {
@@ -2765,7 +2765,7 @@ type ReportMessageResponse struct {
 
 func (x *ReportMessageResponse) Reset() {
 	*x = ReportMessageResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_raftchat_v1_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2777,7 +2777,7 @@ func (x *ReportMessageResponse) String() string {
 func (*ReportMessageResponse) ProtoMessage() {}
 
 func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[34]
+	mi := &file_raftchat_v1_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2790,7 +2790,7 @@ func (x *ReportMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessageResponse.ProtoReflect.Descriptor instead.
 func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{34}
 }
 
 // Report is a complaint about a message. The cluster keeps it for 30 days.
@@ -2802,7 +2802,7 @@ func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
 // message's sender, until the report is resolved or expires.
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies the report in chat.admin.v1.
+	// Identifies the report in raftchat.admin.v1.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Empty if the account was deleted.
 	Reporter string `protobuf:"bytes,2,opt,name=reporter,proto3" json:"reporter,omitempty"`
@@ -2821,7 +2821,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_raftchat_v1_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2833,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[35]
+	mi := &file_raftchat_v1_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2846,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Report) GetId() string {
@@ -2894,7 +2894,7 @@ type ListSavedMessagesRequest struct {
 
 func (x *ListSavedMessagesRequest) Reset() {
 	*x = ListSavedMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[36]
+	mi := &file_raftchat_v1_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +2906,7 @@ func (x *ListSavedMessagesRequest) String() string {
 func (*ListSavedMessagesRequest) ProtoMessage() {}
 
 func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[36]
+	mi := &file_raftchat_v1_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +2919,7 @@ func (x *ListSavedMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListSavedMessagesRequest) GetPageSize() int32 {
@@ -2949,7 +2949,7 @@ type ListSavedMessagesResponse struct {
 
 func (x *ListSavedMessagesResponse) Reset() {
 	*x = ListSavedMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[37]
+	mi := &file_raftchat_v1_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2961,7 +2961,7 @@ func (x *ListSavedMessagesResponse) String() string {
 func (*ListSavedMessagesResponse) ProtoMessage() {}
 
 func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[37]
+	mi := &file_raftchat_v1_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2974,7 +2974,7 @@ func (x *ListSavedMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSavedMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ListSavedMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListSavedMessagesResponse) GetMessages() []*Message {
@@ -3003,7 +3003,7 @@ type HideMessagesRequest struct {
 
 func (x *HideMessagesRequest) Reset() {
 	*x = HideMessagesRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[38]
+	mi := &file_raftchat_v1_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3015,7 +3015,7 @@ func (x *HideMessagesRequest) String() string {
 func (*HideMessagesRequest) ProtoMessage() {}
 
 func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[38]
+	mi := &file_raftchat_v1_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3028,7 @@ func (x *HideMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesRequest.ProtoReflect.Descriptor instead.
 func (*HideMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HideMessagesRequest) GetOperationId() string {
@@ -3060,7 +3060,7 @@ type HideMessagesResponse struct {
 
 func (x *HideMessagesResponse) Reset() {
 	*x = HideMessagesResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[39]
+	mi := &file_raftchat_v1_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3072,7 @@ func (x *HideMessagesResponse) String() string {
 func (*HideMessagesResponse) ProtoMessage() {}
 
 func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[39]
+	mi := &file_raftchat_v1_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3085,7 @@ func (x *HideMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessagesResponse.ProtoReflect.Descriptor instead.
 func (*HideMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{39}
 }
 
 type MarkReadRequest struct {
@@ -3101,7 +3101,7 @@ type MarkReadRequest struct {
 
 func (x *MarkReadRequest) Reset() {
 	*x = MarkReadRequest{}
-	mi := &file_chat_v1_message_proto_msgTypes[40]
+	mi := &file_raftchat_v1_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3113,7 @@ func (x *MarkReadRequest) String() string {
 func (*MarkReadRequest) ProtoMessage() {}
 
 func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[40]
+	mi := &file_raftchat_v1_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3126,7 @@ func (x *MarkReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadRequest.ProtoReflect.Descriptor instead.
 func (*MarkReadRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{40}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MarkReadRequest) GetOperationId() string {
@@ -3158,7 +3158,7 @@ type MarkReadResponse struct {
 
 func (x *MarkReadResponse) Reset() {
 	*x = MarkReadResponse{}
-	mi := &file_chat_v1_message_proto_msgTypes[41]
+	mi := &file_raftchat_v1_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3170,7 +3170,7 @@ func (x *MarkReadResponse) String() string {
 func (*MarkReadResponse) ProtoMessage() {}
 
 func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_message_proto_msgTypes[41]
+	mi := &file_raftchat_v1_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3183,14 +3183,14 @@ func (x *MarkReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkReadResponse.ProtoReflect.Descriptor instead.
 func (*MarkReadResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_message_proto_rawDescGZIP(), []int{41}
+	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{41}
 }
 
-var File_chat_v1_message_proto protoreflect.FileDescriptor
+var File_raftchat_v1_message_proto protoreflect.FileDescriptor
 
-const file_chat_v1_message_proto_rawDesc = "" +
+const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x15chat/v1/message.proto\x12\achat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb0\a\n" +
+	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\a\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3207,18 +3207,18 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\bmentions\x18\n" +
 	" \x03(\tR\bmentions\x12+\n" +
 	"\x11mentions_everyone\x18\v \x01(\bR\x10mentionsEveryone\x12\x16\n" +
-	"\x06silent\x18\f \x01(\bR\x06silent\x125\n" +
-	"\vattachments\x18\r \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
-	"\x04data\x18\x0e \x01(\tR\x04data\x12/\n" +
-	"\treactions\x18\x0f \x03(\v2\x11.chat.v1.ReactionR\treactions\x125\n" +
+	"\x06silent\x18\f \x01(\bR\x06silent\x129\n" +
+	"\vattachments\x18\r \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\x0e \x01(\tR\x04data\x123\n" +
+	"\treactions\x18\x0f \x03(\v2\x15.raftchat.v1.ReactionR\treactions\x125\n" +
 	"\bpin_time\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\apinTime\x12#\n" +
 	"\rown_reactions\x18\x11 \x03(\tR\fownReactions\x12\x1b\n" +
 	"\tthread_id\x18\x12 \x01(\tR\bthreadId\x12%\n" +
 	"\x0ethread_replies\x18\x13 \x01(\x04R\rthreadReplies\x12F\n" +
 	"\x11thread_reply_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x0fthreadReplyTime\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
-	"\x06system\x18. \x01(\bR\x06system\x127\n" +
-	"\fstream_state\x18/ \x01(\x0e2\x14.chat.v1.StreamStateR\vstreamState\x12\x18\n" +
+	"\x06system\x18. \x01(\bR\x06system\x12;\n" +
+	"\fstream_state\x18/ \x01(\x0e2\x18.raftchat.v1.StreamStateR\vstreamState\x12\x18\n" +
 	"\achoices\x180 \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x181 \x01(\tR\trequester\"6\n" +
 	"\tMessageId\x12\x17\n" +
@@ -3242,29 +3242,29 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"7\n" +
 	"\rUserReactions\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
-	"\x04keys\x18\x02 \x03(\tR\x04keys\"\x93\x01\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\"\x97\x01\n" +
 	"\x06Target\x12\x19\n" +
 	"\aroom_id\x18\x01 \x01(\tH\x00R\x06roomId\x12\x14\n" +
-	"\x04user\x18\x02 \x01(\tH\x00R\x04user\x125\n" +
-	"\vthread_root\x18\x03 \x01(\v2\x12.chat.v1.MessageIdH\x00R\n" +
+	"\x04user\x18\x02 \x01(\tH\x00R\x04user\x129\n" +
+	"\vthread_root\x18\x03 \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\n" +
 	"threadRoot\x12\x1b\n" +
 	"\broom_key\x18- \x01(\tH\x00R\aroomKeyB\x04\n" +
-	"\x02to\"\xfa\x02\n" +
+	"\x02to\"\x82\x03\n" +
 	"\vSendRequest\x12!\n" +
-	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12'\n" +
-	"\x06target\x18\x02 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x12\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12+\n" +
+	"\x06target\x18\x02 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x19\n" +
 	"\breply_to\x18\x04 \x01(\x04R\areplyTo\x12\x1a\n" +
 	"\bmentions\x18\x05 \x03(\tR\bmentions\x12+\n" +
 	"\x11mentions_everyone\x18\x06 \x01(\bR\x10mentionsEveryone\x12\x16\n" +
-	"\x06silent\x18\a \x01(\bR\x06silent\x125\n" +
-	"\vattachments\x18\b \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x06silent\x18\a \x01(\bR\x06silent\x129\n" +
+	"\vattachments\x18\b \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\t \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
 	"\x06stream\x18. \x01(\bR\x06stream\x12\x18\n" +
-	"\achoices\x18/ \x03(\tR\achoices\":\n" +
-	"\fSendResponse\x12*\n" +
-	"\areceipt\x18\x01 \x01(\v2\x10.chat.v1.ReceiptR\areceipt\"\xe0\x01\n" +
+	"\achoices\x18/ \x03(\tR\achoices\">\n" +
+	"\fSendResponse\x12.\n" +
+	"\areceipt\x18\x01 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"\xe0\x01\n" +
 	"\x14AppendMessageRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3285,28 +3285,28 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12;\n" +
 	"\vcreate_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12\x1c\n" +
-	"\tduplicate\x18\x04 \x01(\bR\tduplicate\"\x8c\x02\n" +
-	"\x13ListMessagesRequest\x12'\n" +
-	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x1b\n" +
+	"\tduplicate\x18\x04 \x01(\bR\tduplicate\"\x98\x02\n" +
+	"\x13ListMessagesRequest\x12+\n" +
+	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\x12$\n" +
-	"\x05order\x18\x04 \x01(\x0e2\x0e.chat.v1.OrderR\x05order\x12\x1b\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12(\n" +
+	"\x05order\x18\x04 \x01(\x0e2\x12.raftchat.v1.OrderR\x05order\x12\x1b\n" +
 	"\tafter_seq\x18\x05 \x01(\x04R\bafterSeq\x12\x1d\n" +
 	"\n" +
-	"before_seq\x18\x06 \x01(\x04R\tbeforeSeq\x12.\n" +
-	"\x06filter\x18\a \x01(\x0e2\x16.chat.v1.MessageFilterR\x06filter\"\xa7\x01\n" +
-	"\x14ListMessagesResponse\x12,\n" +
-	"\bmessages\x18\x01 \x03(\v2\x10.chat.v1.MessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x129\n" +
-	"\x0fquoted_messages\x18\x03 \x03(\v2\x10.chat.v1.MessageR\x0equotedMessages\"F\n" +
+	"before_seq\x18\x06 \x01(\x04R\tbeforeSeq\x122\n" +
+	"\x06filter\x18\a \x01(\x0e2\x1a.raftchat.v1.MessageFilterR\x06filter\"\xaf\x01\n" +
+	"\x14ListMessagesResponse\x120\n" +
+	"\bmessages\x18\x01 \x03(\v2\x14.raftchat.v1.MessageR\bmessages\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12=\n" +
+	"\x0fquoted_messages\x18\x03 \x03(\v2\x14.raftchat.v1.MessageR\x0equotedMessages\"F\n" +
 	"\x17BatchGetMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"H\n" +
-	"\x18BatchGetMessagesResponse\x12,\n" +
-	"\bmessages\x18\x01 \x03(\v2\x10.chat.v1.MessageR\bmessages\"\x9c\x02\n" +
-	"\x15SearchMessagesRequest\x12'\n" +
-	"\x06target\x18\x01 \x01(\v2\x0f.chat.v1.TargetR\x06target\x12\x14\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"L\n" +
+	"\x18BatchGetMessagesResponse\x120\n" +
+	"\bmessages\x18\x01 \x03(\v2\x14.raftchat.v1.MessageR\bmessages\"\xa0\x02\n" +
+	"\x15SearchMessagesRequest\x12+\n" +
+	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x14\n" +
 	"\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n" +
 	"\x06sender\x18\x03 \x01(\tR\x06sender\x129\n" +
 	"\n" +
@@ -3314,32 +3314,32 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\bend_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x1b\n" +
 	"\tpage_size\x18\x06 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\a \x01(\tR\tpageToken\"\xa3\x01\n" +
-	"\x16SearchMessagesResponse\x12,\n" +
-	"\bmessages\x18\x01 \x03(\v2\x10.chat.v1.MessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x123\n" +
+	"page_token\x18\a \x01(\tR\tpageToken\"\xab\x01\n" +
+	"\x16SearchMessagesResponse\x120\n" +
+	"\bmessages\x18\x01 \x03(\v2\x14.raftchat.v1.MessageR\bmessages\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x127\n" +
 	"\n" +
-	"highlights\x18\x03 \x03(\v2\x13.chat.v1.HighlightsR\n" +
-	"highlights\"8\n" +
+	"highlights\x18\x03 \x03(\v2\x17.raftchat.v1.HighlightsR\n" +
+	"highlights\"<\n" +
 	"\n" +
-	"Highlights\x12*\n" +
-	"\x06ranges\x18\x01 \x03(\v2\x12.chat.v1.TextRangeR\x06ranges\"3\n" +
+	"Highlights\x12.\n" +
+	"\x06ranges\x18\x01 \x03(\v2\x16.raftchat.v1.TextRangeR\x06ranges\"3\n" +
 	"\tTextRange\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\rR\x05start\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\rR\x03end\"\xba\x02\n" +
+	"\x03end\x18\x02 \x01(\rR\x03end\"\xbe\x02\n" +
 	"\x14UpdateMessageRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x1a\n" +
 	"\bmentions\x18\x05 \x03(\tR\bmentions\x12+\n" +
-	"\x11mentions_everyone\x18\x06 \x01(\bR\x10mentionsEveryone\x125\n" +
-	"\vattachments\x18\a \x03(\v2\x13.chat.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x11mentions_everyone\x18\x06 \x01(\bR\x10mentionsEveryone\x129\n" +
+	"\vattachments\x18\a \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\b \x01(\tR\x04data\x12\x1f\n" +
 	"\brevision\x18\t \x01(\rH\x00R\brevision\x88\x01\x01B\v\n" +
-	"\t_revision\"C\n" +
-	"\x15UpdateMessageResponse\x12*\n" +
-	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\"g\n" +
+	"\t_revision\"G\n" +
+	"\x15UpdateMessageResponse\x12.\n" +
+	"\amessage\x18\x01 \x01(\v2\x14.raftchat.v1.MessageR\amessage\"g\n" +
 	"\x15DeleteMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
@@ -3351,17 +3351,17 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x16\n" +
 	"\x06remove\x18\x05 \x01(\bR\x06remove\x12\x1c\n" +
-	"\teverybody\x18\x06 \x01(\bR\teverybody\";\n" +
-	"\rReactResponse\x12*\n" +
-	"\amessage\x18\x01 \x01(\v2\x10.chat.v1.MessageR\amessage\"}\n" +
+	"\teverybody\x18\x06 \x01(\bR\teverybody\"?\n" +
+	"\rReactResponse\x12.\n" +
+	"\amessage\x18\x01 \x01(\v2\x14.raftchat.v1.MessageR\amessage\"}\n" +
 	"\x14ListReactionsRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1b\n" +
 	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x04 \x01(\tR\tpageToken\"m\n" +
-	"\x15ListReactionsResponse\x12,\n" +
-	"\x05users\x18\x01 \x03(\v2\x16.chat.v1.UserReactionsR\x05users\x12&\n" +
+	"page_token\x18\x04 \x01(\tR\tpageToken\"q\n" +
+	"\x15ListReactionsResponse\x120\n" +
+	"\x05users\x18\x01 \x03(\v2\x1a.raftchat.v1.UserReactionsR\x05users\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"y\n" +
 	"\x11PinMessageRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
@@ -3380,19 +3380,19 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x17\n" +
-	"\x15ReportMessageResponse\"\xa4\x01\n" +
+	"\x15ReportMessageResponse\"\xac\x01\n" +
 	"\x06Report\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\tR\breporter\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\x12*\n" +
-	"\amessage\x18\x04 \x01(\v2\x10.chat.v1.MessageR\amessage\x12*\n" +
-	"\acontext\x18\x05 \x03(\v2\x10.chat.v1.MessageR\acontext\"V\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12.\n" +
+	"\amessage\x18\x04 \x01(\v2\x14.raftchat.v1.MessageR\amessage\x12.\n" +
+	"\acontext\x18\x05 \x03(\v2\x14.raftchat.v1.MessageR\acontext\"V\n" +
 	"\x18ListSavedMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"q\n" +
-	"\x19ListSavedMessagesResponse\x12,\n" +
-	"\bmessages\x18\x01 \x03(\v2\x10.chat.v1.MessageR\bmessages\x12&\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"u\n" +
+	"\x19ListSavedMessagesResponse\x120\n" +
+	"\bmessages\x18\x01 \x03(\v2\x14.raftchat.v1.MessageR\bmessages\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"e\n" +
 	"\x13HideMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
@@ -3417,153 +3417,154 @@ const file_chat_v1_message_proto_rawDesc = "" +
 	"\x05Order\x12\x15\n" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ORDER_NEWEST_FIRST\x10\x01\x12\x16\n" +
-	"\x12ORDER_OLDEST_FIRST\x10\x022\xce\t\n" +
-	"\x0eMessageService\x123\n" +
-	"\x04Send\x12\x14.chat.v1.SendRequest\x1a\x15.chat.v1.SendResponse\x12N\n" +
-	"\rAppendMessage\x12\x1d.chat.v1.AppendMessageRequest\x1a\x1e.chat.v1.AppendMessageResponse\x12H\n" +
-	"\vStopMessage\x12\x1b.chat.v1.StopMessageRequest\x1a\x1c.chat.v1.StopMessageResponse\x12K\n" +
-	"\fListMessages\x12\x1c.chat.v1.ListMessagesRequest\x1a\x1d.chat.v1.ListMessagesResponse\x12W\n" +
-	"\x10BatchGetMessages\x12 .chat.v1.BatchGetMessagesRequest\x1a!.chat.v1.BatchGetMessagesResponse\x12Q\n" +
-	"\x0eSearchMessages\x12\x1e.chat.v1.SearchMessagesRequest\x1a\x1f.chat.v1.SearchMessagesResponse\x12N\n" +
-	"\rUpdateMessage\x12\x1d.chat.v1.UpdateMessageRequest\x1a\x1e.chat.v1.UpdateMessageResponse\x12Q\n" +
-	"\x0eDeleteMessages\x12\x1e.chat.v1.DeleteMessagesRequest\x1a\x1f.chat.v1.DeleteMessagesResponse\x126\n" +
-	"\x05React\x12\x15.chat.v1.ReactRequest\x1a\x16.chat.v1.ReactResponse\x12N\n" +
-	"\rListReactions\x12\x1d.chat.v1.ListReactionsRequest\x1a\x1e.chat.v1.ListReactionsResponse\x12E\n" +
+	"\x12ORDER_OLDEST_FIRST\x10\x022\xce\n" +
 	"\n" +
-	"PinMessage\x12\x1a.chat.v1.PinMessageRequest\x1a\x1b.chat.v1.PinMessageResponse\x12H\n" +
-	"\vSaveMessage\x12\x1b.chat.v1.SaveMessageRequest\x1a\x1c.chat.v1.SaveMessageResponse\x12Z\n" +
-	"\x11ListSavedMessages\x12!.chat.v1.ListSavedMessagesRequest\x1a\".chat.v1.ListSavedMessagesResponse\x12N\n" +
-	"\rReportMessage\x12\x1d.chat.v1.ReportMessageRequest\x1a\x1e.chat.v1.ReportMessageResponse\x12K\n" +
-	"\fHideMessages\x12\x1c.chat.v1.HideMessagesRequest\x1a\x1d.chat.v1.HideMessagesResponse\x12?\n" +
-	"\bMarkRead\x12\x18.chat.v1.MarkReadRequest\x1a\x19.chat.v1.MarkReadResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\x0eMessageService\x12;\n" +
+	"\x04Send\x12\x18.raftchat.v1.SendRequest\x1a\x19.raftchat.v1.SendResponse\x12V\n" +
+	"\rAppendMessage\x12!.raftchat.v1.AppendMessageRequest\x1a\".raftchat.v1.AppendMessageResponse\x12P\n" +
+	"\vStopMessage\x12\x1f.raftchat.v1.StopMessageRequest\x1a .raftchat.v1.StopMessageResponse\x12S\n" +
+	"\fListMessages\x12 .raftchat.v1.ListMessagesRequest\x1a!.raftchat.v1.ListMessagesResponse\x12_\n" +
+	"\x10BatchGetMessages\x12$.raftchat.v1.BatchGetMessagesRequest\x1a%.raftchat.v1.BatchGetMessagesResponse\x12Y\n" +
+	"\x0eSearchMessages\x12\".raftchat.v1.SearchMessagesRequest\x1a#.raftchat.v1.SearchMessagesResponse\x12V\n" +
+	"\rUpdateMessage\x12!.raftchat.v1.UpdateMessageRequest\x1a\".raftchat.v1.UpdateMessageResponse\x12Y\n" +
+	"\x0eDeleteMessages\x12\".raftchat.v1.DeleteMessagesRequest\x1a#.raftchat.v1.DeleteMessagesResponse\x12>\n" +
+	"\x05React\x12\x19.raftchat.v1.ReactRequest\x1a\x1a.raftchat.v1.ReactResponse\x12V\n" +
+	"\rListReactions\x12!.raftchat.v1.ListReactionsRequest\x1a\".raftchat.v1.ListReactionsResponse\x12M\n" +
+	"\n" +
+	"PinMessage\x12\x1e.raftchat.v1.PinMessageRequest\x1a\x1f.raftchat.v1.PinMessageResponse\x12P\n" +
+	"\vSaveMessage\x12\x1f.raftchat.v1.SaveMessageRequest\x1a .raftchat.v1.SaveMessageResponse\x12b\n" +
+	"\x11ListSavedMessages\x12%.raftchat.v1.ListSavedMessagesRequest\x1a&.raftchat.v1.ListSavedMessagesResponse\x12V\n" +
+	"\rReportMessage\x12!.raftchat.v1.ReportMessageRequest\x1a\".raftchat.v1.ReportMessageResponse\x12S\n" +
+	"\fHideMessages\x12 .raftchat.v1.HideMessagesRequest\x1a!.raftchat.v1.HideMessagesResponse\x12G\n" +
+	"\bMarkRead\x12\x1c.raftchat.v1.MarkReadRequest\x1a\x1d.raftchat.v1.MarkReadResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_message_proto_rawDescOnce sync.Once
-	file_chat_v1_message_proto_rawDescData []byte
+	file_raftchat_v1_message_proto_rawDescOnce sync.Once
+	file_raftchat_v1_message_proto_rawDescData []byte
 )
 
-func file_chat_v1_message_proto_rawDescGZIP() []byte {
-	file_chat_v1_message_proto_rawDescOnce.Do(func() {
-		file_chat_v1_message_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_message_proto_rawDesc), len(file_chat_v1_message_proto_rawDesc)))
+func file_raftchat_v1_message_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_message_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_message_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_message_proto_rawDesc), len(file_raftchat_v1_message_proto_rawDesc)))
 	})
-	return file_chat_v1_message_proto_rawDescData
+	return file_raftchat_v1_message_proto_rawDescData
 }
 
-var file_chat_v1_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_chat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
-var file_chat_v1_message_proto_goTypes = []any{
-	(StreamState)(0),                  // 0: chat.v1.StreamState
-	(MessageFilter)(0),                // 1: chat.v1.MessageFilter
-	(Order)(0),                        // 2: chat.v1.Order
-	(*Message)(nil),                   // 3: chat.v1.Message
-	(*MessageId)(nil),                 // 4: chat.v1.MessageId
-	(*Attachment)(nil),                // 5: chat.v1.Attachment
-	(*Reaction)(nil),                  // 6: chat.v1.Reaction
-	(*UserReactions)(nil),             // 7: chat.v1.UserReactions
-	(*Target)(nil),                    // 8: chat.v1.Target
-	(*SendRequest)(nil),               // 9: chat.v1.SendRequest
-	(*SendResponse)(nil),              // 10: chat.v1.SendResponse
-	(*AppendMessageRequest)(nil),      // 11: chat.v1.AppendMessageRequest
-	(*AppendMessageResponse)(nil),     // 12: chat.v1.AppendMessageResponse
-	(*StopMessageRequest)(nil),        // 13: chat.v1.StopMessageRequest
-	(*StopMessageResponse)(nil),       // 14: chat.v1.StopMessageResponse
-	(*Receipt)(nil),                   // 15: chat.v1.Receipt
-	(*ListMessagesRequest)(nil),       // 16: chat.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),      // 17: chat.v1.ListMessagesResponse
-	(*BatchGetMessagesRequest)(nil),   // 18: chat.v1.BatchGetMessagesRequest
-	(*BatchGetMessagesResponse)(nil),  // 19: chat.v1.BatchGetMessagesResponse
-	(*SearchMessagesRequest)(nil),     // 20: chat.v1.SearchMessagesRequest
-	(*SearchMessagesResponse)(nil),    // 21: chat.v1.SearchMessagesResponse
-	(*Highlights)(nil),                // 22: chat.v1.Highlights
-	(*TextRange)(nil),                 // 23: chat.v1.TextRange
-	(*UpdateMessageRequest)(nil),      // 24: chat.v1.UpdateMessageRequest
-	(*UpdateMessageResponse)(nil),     // 25: chat.v1.UpdateMessageResponse
-	(*DeleteMessagesRequest)(nil),     // 26: chat.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),    // 27: chat.v1.DeleteMessagesResponse
-	(*ReactRequest)(nil),              // 28: chat.v1.ReactRequest
-	(*ReactResponse)(nil),             // 29: chat.v1.ReactResponse
-	(*ListReactionsRequest)(nil),      // 30: chat.v1.ListReactionsRequest
-	(*ListReactionsResponse)(nil),     // 31: chat.v1.ListReactionsResponse
-	(*PinMessageRequest)(nil),         // 32: chat.v1.PinMessageRequest
-	(*PinMessageResponse)(nil),        // 33: chat.v1.PinMessageResponse
-	(*SaveMessageRequest)(nil),        // 34: chat.v1.SaveMessageRequest
-	(*SaveMessageResponse)(nil),       // 35: chat.v1.SaveMessageResponse
-	(*ReportMessageRequest)(nil),      // 36: chat.v1.ReportMessageRequest
-	(*ReportMessageResponse)(nil),     // 37: chat.v1.ReportMessageResponse
-	(*Report)(nil),                    // 38: chat.v1.Report
-	(*ListSavedMessagesRequest)(nil),  // 39: chat.v1.ListSavedMessagesRequest
-	(*ListSavedMessagesResponse)(nil), // 40: chat.v1.ListSavedMessagesResponse
-	(*HideMessagesRequest)(nil),       // 41: chat.v1.HideMessagesRequest
-	(*HideMessagesResponse)(nil),      // 42: chat.v1.HideMessagesResponse
-	(*MarkReadRequest)(nil),           // 43: chat.v1.MarkReadRequest
-	(*MarkReadResponse)(nil),          // 44: chat.v1.MarkReadResponse
+var file_raftchat_v1_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_raftchat_v1_message_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_raftchat_v1_message_proto_goTypes = []any{
+	(StreamState)(0),                  // 0: raftchat.v1.StreamState
+	(MessageFilter)(0),                // 1: raftchat.v1.MessageFilter
+	(Order)(0),                        // 2: raftchat.v1.Order
+	(*Message)(nil),                   // 3: raftchat.v1.Message
+	(*MessageId)(nil),                 // 4: raftchat.v1.MessageId
+	(*Attachment)(nil),                // 5: raftchat.v1.Attachment
+	(*Reaction)(nil),                  // 6: raftchat.v1.Reaction
+	(*UserReactions)(nil),             // 7: raftchat.v1.UserReactions
+	(*Target)(nil),                    // 8: raftchat.v1.Target
+	(*SendRequest)(nil),               // 9: raftchat.v1.SendRequest
+	(*SendResponse)(nil),              // 10: raftchat.v1.SendResponse
+	(*AppendMessageRequest)(nil),      // 11: raftchat.v1.AppendMessageRequest
+	(*AppendMessageResponse)(nil),     // 12: raftchat.v1.AppendMessageResponse
+	(*StopMessageRequest)(nil),        // 13: raftchat.v1.StopMessageRequest
+	(*StopMessageResponse)(nil),       // 14: raftchat.v1.StopMessageResponse
+	(*Receipt)(nil),                   // 15: raftchat.v1.Receipt
+	(*ListMessagesRequest)(nil),       // 16: raftchat.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),      // 17: raftchat.v1.ListMessagesResponse
+	(*BatchGetMessagesRequest)(nil),   // 18: raftchat.v1.BatchGetMessagesRequest
+	(*BatchGetMessagesResponse)(nil),  // 19: raftchat.v1.BatchGetMessagesResponse
+	(*SearchMessagesRequest)(nil),     // 20: raftchat.v1.SearchMessagesRequest
+	(*SearchMessagesResponse)(nil),    // 21: raftchat.v1.SearchMessagesResponse
+	(*Highlights)(nil),                // 22: raftchat.v1.Highlights
+	(*TextRange)(nil),                 // 23: raftchat.v1.TextRange
+	(*UpdateMessageRequest)(nil),      // 24: raftchat.v1.UpdateMessageRequest
+	(*UpdateMessageResponse)(nil),     // 25: raftchat.v1.UpdateMessageResponse
+	(*DeleteMessagesRequest)(nil),     // 26: raftchat.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),    // 27: raftchat.v1.DeleteMessagesResponse
+	(*ReactRequest)(nil),              // 28: raftchat.v1.ReactRequest
+	(*ReactResponse)(nil),             // 29: raftchat.v1.ReactResponse
+	(*ListReactionsRequest)(nil),      // 30: raftchat.v1.ListReactionsRequest
+	(*ListReactionsResponse)(nil),     // 31: raftchat.v1.ListReactionsResponse
+	(*PinMessageRequest)(nil),         // 32: raftchat.v1.PinMessageRequest
+	(*PinMessageResponse)(nil),        // 33: raftchat.v1.PinMessageResponse
+	(*SaveMessageRequest)(nil),        // 34: raftchat.v1.SaveMessageRequest
+	(*SaveMessageResponse)(nil),       // 35: raftchat.v1.SaveMessageResponse
+	(*ReportMessageRequest)(nil),      // 36: raftchat.v1.ReportMessageRequest
+	(*ReportMessageResponse)(nil),     // 37: raftchat.v1.ReportMessageResponse
+	(*Report)(nil),                    // 38: raftchat.v1.Report
+	(*ListSavedMessagesRequest)(nil),  // 39: raftchat.v1.ListSavedMessagesRequest
+	(*ListSavedMessagesResponse)(nil), // 40: raftchat.v1.ListSavedMessagesResponse
+	(*HideMessagesRequest)(nil),       // 41: raftchat.v1.HideMessagesRequest
+	(*HideMessagesResponse)(nil),      // 42: raftchat.v1.HideMessagesResponse
+	(*MarkReadRequest)(nil),           // 43: raftchat.v1.MarkReadRequest
+	(*MarkReadResponse)(nil),          // 44: raftchat.v1.MarkReadResponse
 	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
 }
-var file_chat_v1_message_proto_depIdxs = []int32{
-	45, // 0: chat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
-	45, // 1: chat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
-	45, // 2: chat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
-	5,  // 3: chat.v1.Message.attachments:type_name -> chat.v1.Attachment
-	6,  // 4: chat.v1.Message.reactions:type_name -> chat.v1.Reaction
-	45, // 5: chat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
-	45, // 6: chat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
-	0,  // 7: chat.v1.Message.stream_state:type_name -> chat.v1.StreamState
-	4,  // 8: chat.v1.Target.thread_root:type_name -> chat.v1.MessageId
-	8,  // 9: chat.v1.SendRequest.target:type_name -> chat.v1.Target
-	5,  // 10: chat.v1.SendRequest.attachments:type_name -> chat.v1.Attachment
-	15, // 11: chat.v1.SendResponse.receipt:type_name -> chat.v1.Receipt
-	45, // 12: chat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
-	8,  // 13: chat.v1.ListMessagesRequest.target:type_name -> chat.v1.Target
-	2,  // 14: chat.v1.ListMessagesRequest.order:type_name -> chat.v1.Order
-	1,  // 15: chat.v1.ListMessagesRequest.filter:type_name -> chat.v1.MessageFilter
-	3,  // 16: chat.v1.ListMessagesResponse.messages:type_name -> chat.v1.Message
-	3,  // 17: chat.v1.ListMessagesResponse.quoted_messages:type_name -> chat.v1.Message
-	3,  // 18: chat.v1.BatchGetMessagesResponse.messages:type_name -> chat.v1.Message
-	8,  // 19: chat.v1.SearchMessagesRequest.target:type_name -> chat.v1.Target
-	45, // 20: chat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
-	45, // 21: chat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
-	3,  // 22: chat.v1.SearchMessagesResponse.messages:type_name -> chat.v1.Message
-	22, // 23: chat.v1.SearchMessagesResponse.highlights:type_name -> chat.v1.Highlights
-	23, // 24: chat.v1.Highlights.ranges:type_name -> chat.v1.TextRange
-	5,  // 25: chat.v1.UpdateMessageRequest.attachments:type_name -> chat.v1.Attachment
-	3,  // 26: chat.v1.UpdateMessageResponse.message:type_name -> chat.v1.Message
-	3,  // 27: chat.v1.ReactResponse.message:type_name -> chat.v1.Message
-	7,  // 28: chat.v1.ListReactionsResponse.users:type_name -> chat.v1.UserReactions
-	3,  // 29: chat.v1.Report.message:type_name -> chat.v1.Message
-	3,  // 30: chat.v1.Report.context:type_name -> chat.v1.Message
-	3,  // 31: chat.v1.ListSavedMessagesResponse.messages:type_name -> chat.v1.Message
-	9,  // 32: chat.v1.MessageService.Send:input_type -> chat.v1.SendRequest
-	11, // 33: chat.v1.MessageService.AppendMessage:input_type -> chat.v1.AppendMessageRequest
-	13, // 34: chat.v1.MessageService.StopMessage:input_type -> chat.v1.StopMessageRequest
-	16, // 35: chat.v1.MessageService.ListMessages:input_type -> chat.v1.ListMessagesRequest
-	18, // 36: chat.v1.MessageService.BatchGetMessages:input_type -> chat.v1.BatchGetMessagesRequest
-	20, // 37: chat.v1.MessageService.SearchMessages:input_type -> chat.v1.SearchMessagesRequest
-	24, // 38: chat.v1.MessageService.UpdateMessage:input_type -> chat.v1.UpdateMessageRequest
-	26, // 39: chat.v1.MessageService.DeleteMessages:input_type -> chat.v1.DeleteMessagesRequest
-	28, // 40: chat.v1.MessageService.React:input_type -> chat.v1.ReactRequest
-	30, // 41: chat.v1.MessageService.ListReactions:input_type -> chat.v1.ListReactionsRequest
-	32, // 42: chat.v1.MessageService.PinMessage:input_type -> chat.v1.PinMessageRequest
-	34, // 43: chat.v1.MessageService.SaveMessage:input_type -> chat.v1.SaveMessageRequest
-	39, // 44: chat.v1.MessageService.ListSavedMessages:input_type -> chat.v1.ListSavedMessagesRequest
-	36, // 45: chat.v1.MessageService.ReportMessage:input_type -> chat.v1.ReportMessageRequest
-	41, // 46: chat.v1.MessageService.HideMessages:input_type -> chat.v1.HideMessagesRequest
-	43, // 47: chat.v1.MessageService.MarkRead:input_type -> chat.v1.MarkReadRequest
-	10, // 48: chat.v1.MessageService.Send:output_type -> chat.v1.SendResponse
-	12, // 49: chat.v1.MessageService.AppendMessage:output_type -> chat.v1.AppendMessageResponse
-	14, // 50: chat.v1.MessageService.StopMessage:output_type -> chat.v1.StopMessageResponse
-	17, // 51: chat.v1.MessageService.ListMessages:output_type -> chat.v1.ListMessagesResponse
-	19, // 52: chat.v1.MessageService.BatchGetMessages:output_type -> chat.v1.BatchGetMessagesResponse
-	21, // 53: chat.v1.MessageService.SearchMessages:output_type -> chat.v1.SearchMessagesResponse
-	25, // 54: chat.v1.MessageService.UpdateMessage:output_type -> chat.v1.UpdateMessageResponse
-	27, // 55: chat.v1.MessageService.DeleteMessages:output_type -> chat.v1.DeleteMessagesResponse
-	29, // 56: chat.v1.MessageService.React:output_type -> chat.v1.ReactResponse
-	31, // 57: chat.v1.MessageService.ListReactions:output_type -> chat.v1.ListReactionsResponse
-	33, // 58: chat.v1.MessageService.PinMessage:output_type -> chat.v1.PinMessageResponse
-	35, // 59: chat.v1.MessageService.SaveMessage:output_type -> chat.v1.SaveMessageResponse
-	40, // 60: chat.v1.MessageService.ListSavedMessages:output_type -> chat.v1.ListSavedMessagesResponse
-	37, // 61: chat.v1.MessageService.ReportMessage:output_type -> chat.v1.ReportMessageResponse
-	42, // 62: chat.v1.MessageService.HideMessages:output_type -> chat.v1.HideMessagesResponse
-	44, // 63: chat.v1.MessageService.MarkRead:output_type -> chat.v1.MarkReadResponse
+var file_raftchat_v1_message_proto_depIdxs = []int32{
+	45, // 0: raftchat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
+	45, // 1: raftchat.v1.Message.update_time:type_name -> google.protobuf.Timestamp
+	45, // 2: raftchat.v1.Message.delete_time:type_name -> google.protobuf.Timestamp
+	5,  // 3: raftchat.v1.Message.attachments:type_name -> raftchat.v1.Attachment
+	6,  // 4: raftchat.v1.Message.reactions:type_name -> raftchat.v1.Reaction
+	45, // 5: raftchat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
+	45, // 6: raftchat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
+	0,  // 7: raftchat.v1.Message.stream_state:type_name -> raftchat.v1.StreamState
+	4,  // 8: raftchat.v1.Target.thread_root:type_name -> raftchat.v1.MessageId
+	8,  // 9: raftchat.v1.SendRequest.target:type_name -> raftchat.v1.Target
+	5,  // 10: raftchat.v1.SendRequest.attachments:type_name -> raftchat.v1.Attachment
+	15, // 11: raftchat.v1.SendResponse.receipt:type_name -> raftchat.v1.Receipt
+	45, // 12: raftchat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
+	8,  // 13: raftchat.v1.ListMessagesRequest.target:type_name -> raftchat.v1.Target
+	2,  // 14: raftchat.v1.ListMessagesRequest.order:type_name -> raftchat.v1.Order
+	1,  // 15: raftchat.v1.ListMessagesRequest.filter:type_name -> raftchat.v1.MessageFilter
+	3,  // 16: raftchat.v1.ListMessagesResponse.messages:type_name -> raftchat.v1.Message
+	3,  // 17: raftchat.v1.ListMessagesResponse.quoted_messages:type_name -> raftchat.v1.Message
+	3,  // 18: raftchat.v1.BatchGetMessagesResponse.messages:type_name -> raftchat.v1.Message
+	8,  // 19: raftchat.v1.SearchMessagesRequest.target:type_name -> raftchat.v1.Target
+	45, // 20: raftchat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
+	45, // 21: raftchat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
+	3,  // 22: raftchat.v1.SearchMessagesResponse.messages:type_name -> raftchat.v1.Message
+	22, // 23: raftchat.v1.SearchMessagesResponse.highlights:type_name -> raftchat.v1.Highlights
+	23, // 24: raftchat.v1.Highlights.ranges:type_name -> raftchat.v1.TextRange
+	5,  // 25: raftchat.v1.UpdateMessageRequest.attachments:type_name -> raftchat.v1.Attachment
+	3,  // 26: raftchat.v1.UpdateMessageResponse.message:type_name -> raftchat.v1.Message
+	3,  // 27: raftchat.v1.ReactResponse.message:type_name -> raftchat.v1.Message
+	7,  // 28: raftchat.v1.ListReactionsResponse.users:type_name -> raftchat.v1.UserReactions
+	3,  // 29: raftchat.v1.Report.message:type_name -> raftchat.v1.Message
+	3,  // 30: raftchat.v1.Report.context:type_name -> raftchat.v1.Message
+	3,  // 31: raftchat.v1.ListSavedMessagesResponse.messages:type_name -> raftchat.v1.Message
+	9,  // 32: raftchat.v1.MessageService.Send:input_type -> raftchat.v1.SendRequest
+	11, // 33: raftchat.v1.MessageService.AppendMessage:input_type -> raftchat.v1.AppendMessageRequest
+	13, // 34: raftchat.v1.MessageService.StopMessage:input_type -> raftchat.v1.StopMessageRequest
+	16, // 35: raftchat.v1.MessageService.ListMessages:input_type -> raftchat.v1.ListMessagesRequest
+	18, // 36: raftchat.v1.MessageService.BatchGetMessages:input_type -> raftchat.v1.BatchGetMessagesRequest
+	20, // 37: raftchat.v1.MessageService.SearchMessages:input_type -> raftchat.v1.SearchMessagesRequest
+	24, // 38: raftchat.v1.MessageService.UpdateMessage:input_type -> raftchat.v1.UpdateMessageRequest
+	26, // 39: raftchat.v1.MessageService.DeleteMessages:input_type -> raftchat.v1.DeleteMessagesRequest
+	28, // 40: raftchat.v1.MessageService.React:input_type -> raftchat.v1.ReactRequest
+	30, // 41: raftchat.v1.MessageService.ListReactions:input_type -> raftchat.v1.ListReactionsRequest
+	32, // 42: raftchat.v1.MessageService.PinMessage:input_type -> raftchat.v1.PinMessageRequest
+	34, // 43: raftchat.v1.MessageService.SaveMessage:input_type -> raftchat.v1.SaveMessageRequest
+	39, // 44: raftchat.v1.MessageService.ListSavedMessages:input_type -> raftchat.v1.ListSavedMessagesRequest
+	36, // 45: raftchat.v1.MessageService.ReportMessage:input_type -> raftchat.v1.ReportMessageRequest
+	41, // 46: raftchat.v1.MessageService.HideMessages:input_type -> raftchat.v1.HideMessagesRequest
+	43, // 47: raftchat.v1.MessageService.MarkRead:input_type -> raftchat.v1.MarkReadRequest
+	10, // 48: raftchat.v1.MessageService.Send:output_type -> raftchat.v1.SendResponse
+	12, // 49: raftchat.v1.MessageService.AppendMessage:output_type -> raftchat.v1.AppendMessageResponse
+	14, // 50: raftchat.v1.MessageService.StopMessage:output_type -> raftchat.v1.StopMessageResponse
+	17, // 51: raftchat.v1.MessageService.ListMessages:output_type -> raftchat.v1.ListMessagesResponse
+	19, // 52: raftchat.v1.MessageService.BatchGetMessages:output_type -> raftchat.v1.BatchGetMessagesResponse
+	21, // 53: raftchat.v1.MessageService.SearchMessages:output_type -> raftchat.v1.SearchMessagesResponse
+	25, // 54: raftchat.v1.MessageService.UpdateMessage:output_type -> raftchat.v1.UpdateMessageResponse
+	27, // 55: raftchat.v1.MessageService.DeleteMessages:output_type -> raftchat.v1.DeleteMessagesResponse
+	29, // 56: raftchat.v1.MessageService.React:output_type -> raftchat.v1.ReactResponse
+	31, // 57: raftchat.v1.MessageService.ListReactions:output_type -> raftchat.v1.ListReactionsResponse
+	33, // 58: raftchat.v1.MessageService.PinMessage:output_type -> raftchat.v1.PinMessageResponse
+	35, // 59: raftchat.v1.MessageService.SaveMessage:output_type -> raftchat.v1.SaveMessageResponse
+	40, // 60: raftchat.v1.MessageService.ListSavedMessages:output_type -> raftchat.v1.ListSavedMessagesResponse
+	37, // 61: raftchat.v1.MessageService.ReportMessage:output_type -> raftchat.v1.ReportMessageResponse
+	42, // 62: raftchat.v1.MessageService.HideMessages:output_type -> raftchat.v1.HideMessagesResponse
+	44, // 63: raftchat.v1.MessageService.MarkRead:output_type -> raftchat.v1.MarkReadResponse
 	48, // [48:64] is the sub-list for method output_type
 	32, // [32:48] is the sub-list for method input_type
 	32, // [32:32] is the sub-list for extension type_name
@@ -3571,34 +3572,34 @@ var file_chat_v1_message_proto_depIdxs = []int32{
 	0,  // [0:32] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_message_proto_init() }
-func file_chat_v1_message_proto_init() {
-	if File_chat_v1_message_proto != nil {
+func init() { file_raftchat_v1_message_proto_init() }
+func file_raftchat_v1_message_proto_init() {
+	if File_raftchat_v1_message_proto != nil {
 		return
 	}
-	file_chat_v1_message_proto_msgTypes[5].OneofWrappers = []any{
+	file_raftchat_v1_message_proto_msgTypes[5].OneofWrappers = []any{
 		(*Target_RoomId)(nil),
 		(*Target_User)(nil),
 		(*Target_ThreadRoot)(nil),
 		(*Target_RoomKey)(nil),
 	}
-	file_chat_v1_message_proto_msgTypes[21].OneofWrappers = []any{}
+	file_raftchat_v1_message_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_message_proto_rawDesc), len(file_chat_v1_message_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_message_proto_rawDesc), len(file_raftchat_v1_message_proto_rawDesc)),
 			NumEnums:      3,
 			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_message_proto_goTypes,
-		DependencyIndexes: file_chat_v1_message_proto_depIdxs,
-		EnumInfos:         file_chat_v1_message_proto_enumTypes,
-		MessageInfos:      file_chat_v1_message_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_message_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_message_proto_depIdxs,
+		EnumInfos:         file_raftchat_v1_message_proto_enumTypes,
+		MessageInfos:      file_raftchat_v1_message_proto_msgTypes,
 	}.Build()
-	File_chat_v1_message_proto = out.File
-	file_chat_v1_message_proto_goTypes = nil
-	file_chat_v1_message_proto_depIdxs = nil
+	File_raftchat_v1_message_proto = out.File
+	file_raftchat_v1_message_proto_goTypes = nil
+	file_raftchat_v1_message_proto_depIdxs = nil
 }

@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/message.proto
+// source: raftchat/v1/message.proto
 
 package chatpb
 
@@ -19,22 +19,22 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	MessageService_Send_FullMethodName              = "/chat.v1.MessageService/Send"
-	MessageService_AppendMessage_FullMethodName     = "/chat.v1.MessageService/AppendMessage"
-	MessageService_StopMessage_FullMethodName       = "/chat.v1.MessageService/StopMessage"
-	MessageService_ListMessages_FullMethodName      = "/chat.v1.MessageService/ListMessages"
-	MessageService_BatchGetMessages_FullMethodName  = "/chat.v1.MessageService/BatchGetMessages"
-	MessageService_SearchMessages_FullMethodName    = "/chat.v1.MessageService/SearchMessages"
-	MessageService_UpdateMessage_FullMethodName     = "/chat.v1.MessageService/UpdateMessage"
-	MessageService_DeleteMessages_FullMethodName    = "/chat.v1.MessageService/DeleteMessages"
-	MessageService_React_FullMethodName             = "/chat.v1.MessageService/React"
-	MessageService_ListReactions_FullMethodName     = "/chat.v1.MessageService/ListReactions"
-	MessageService_PinMessage_FullMethodName        = "/chat.v1.MessageService/PinMessage"
-	MessageService_SaveMessage_FullMethodName       = "/chat.v1.MessageService/SaveMessage"
-	MessageService_ListSavedMessages_FullMethodName = "/chat.v1.MessageService/ListSavedMessages"
-	MessageService_ReportMessage_FullMethodName     = "/chat.v1.MessageService/ReportMessage"
-	MessageService_HideMessages_FullMethodName      = "/chat.v1.MessageService/HideMessages"
-	MessageService_MarkRead_FullMethodName          = "/chat.v1.MessageService/MarkRead"
+	MessageService_Send_FullMethodName              = "/raftchat.v1.MessageService/Send"
+	MessageService_AppendMessage_FullMethodName     = "/raftchat.v1.MessageService/AppendMessage"
+	MessageService_StopMessage_FullMethodName       = "/raftchat.v1.MessageService/StopMessage"
+	MessageService_ListMessages_FullMethodName      = "/raftchat.v1.MessageService/ListMessages"
+	MessageService_BatchGetMessages_FullMethodName  = "/raftchat.v1.MessageService/BatchGetMessages"
+	MessageService_SearchMessages_FullMethodName    = "/raftchat.v1.MessageService/SearchMessages"
+	MessageService_UpdateMessage_FullMethodName     = "/raftchat.v1.MessageService/UpdateMessage"
+	MessageService_DeleteMessages_FullMethodName    = "/raftchat.v1.MessageService/DeleteMessages"
+	MessageService_React_FullMethodName             = "/raftchat.v1.MessageService/React"
+	MessageService_ListReactions_FullMethodName     = "/raftchat.v1.MessageService/ListReactions"
+	MessageService_PinMessage_FullMethodName        = "/raftchat.v1.MessageService/PinMessage"
+	MessageService_SaveMessage_FullMethodName       = "/raftchat.v1.MessageService/SaveMessage"
+	MessageService_ListSavedMessages_FullMethodName = "/raftchat.v1.MessageService/ListSavedMessages"
+	MessageService_ReportMessage_FullMethodName     = "/raftchat.v1.MessageService/ReportMessage"
+	MessageService_HideMessages_FullMethodName      = "/raftchat.v1.MessageService/HideMessages"
+	MessageService_MarkRead_FullMethodName          = "/raftchat.v1.MessageService/MarkRead"
 )
 
 // MessageServiceClient is the client API for MessageService service.
@@ -1078,7 +1078,7 @@ func _MessageService_MarkRead_Handler(srv interface{}, ctx context.Context, dec 
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var MessageService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.MessageService",
+	ServiceName: "raftchat.v1.MessageService",
 	HandlerType: (*MessageServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -1147,5 +1147,5 @@ var MessageService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/v1/message.proto",
+	Metadata: "raftchat/v1/message.proto",
 }

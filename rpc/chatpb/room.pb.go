@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/room.proto
+// source: raftchat/v1/room.proto
 
 package chatpb
 
@@ -67,11 +67,11 @@ func (x NotificationLevel) String() string {
 }
 
 func (NotificationLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_room_proto_enumTypes[0].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[0].Descriptor()
 }
 
 func (NotificationLevel) Type() protoreflect.EnumType {
-	return &file_chat_v1_room_proto_enumTypes[0]
+	return &file_raftchat_v1_room_proto_enumTypes[0]
 }
 
 func (x NotificationLevel) Number() protoreflect.EnumNumber {
@@ -80,7 +80,7 @@ func (x NotificationLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotificationLevel.Descriptor instead.
 func (NotificationLevel) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{0}
 }
 
 // RoomKind says who can be a member of a room.
@@ -147,11 +147,11 @@ func (x RoomKind) String() string {
 }
 
 func (RoomKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_room_proto_enumTypes[1].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[1].Descriptor()
 }
 
 func (RoomKind) Type() protoreflect.EnumType {
-	return &file_chat_v1_room_proto_enumTypes[1]
+	return &file_raftchat_v1_room_proto_enumTypes[1]
 }
 
 func (x RoomKind) Number() protoreflect.EnumNumber {
@@ -160,7 +160,7 @@ func (x RoomKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomKind.Descriptor instead.
 func (RoomKind) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
 }
 
 // MemberRole is the role of a user in a room. Each role includes the
@@ -227,11 +227,11 @@ func (x MemberRole) String() string {
 }
 
 func (MemberRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_chat_v1_room_proto_enumTypes[2].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[2].Descriptor()
 }
 
 func (MemberRole) Type() protoreflect.EnumType {
-	return &file_chat_v1_room_proto_enumTypes[2]
+	return &file_raftchat_v1_room_proto_enumTypes[2]
 }
 
 func (x MemberRole) Number() protoreflect.EnumNumber {
@@ -240,7 +240,7 @@ func (x MemberRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberRole.Descriptor instead.
 func (MemberRole) EnumDescriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
 }
 
 // Room is a conversation.
@@ -249,7 +249,7 @@ type Room struct {
 	// Unique in the cluster and never reused. Clients must not interpret it.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// It never changes.
-	Kind RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=chat.v1.RoomKind" json:"kind,omitempty"`
+	Kind RoomKind `protobuf:"varint,2,opt,name=kind,proto3,enum=raftchat.v1.RoomKind" json:"kind,omitempty"`
 	// The name of a public or private room. Two private rooms can have the same
 	// name.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
@@ -298,7 +298,7 @@ type Room struct {
 	// message has expired.
 	DeleteTime *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=delete_time,json=deleteTime,proto3" json:"delete_time,omitempty"`
 	// The role of the caller.
-	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role MemberRole `protobuf:"varint,18,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// The number of unread messages that mention the caller or everyone. It stops
 	// at 100.
 	UnreadMentions uint64 `protobuf:"varint,19,opt,name=unread_mentions,json=unreadMentions,proto3" json:"unread_mentions,omitempty"`
@@ -329,7 +329,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_chat_v1_room_proto_msgTypes[0]
+	mi := &file_raftchat_v1_room_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +341,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[0]
+	mi := &file_raftchat_v1_room_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +354,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *Room) GetId() string {
@@ -531,7 +531,7 @@ func (x *Room) GetArchived() bool {
 type NotificationSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Selects the messages that notify the user.
-	Level NotificationLevel `protobuf:"varint,1,opt,name=level,proto3,enum=chat.v1.NotificationLevel" json:"level,omitempty"`
+	Level NotificationLevel `protobuf:"varint,1,opt,name=level,proto3,enum=raftchat.v1.NotificationLevel" json:"level,omitempty"`
 	// Until this time, no message notifies the user.
 	MuteEndTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=mute_end_time,json=muteEndTime,proto3" json:"mute_end_time,omitempty"`
 	// The user has marked the room as unread. MarkRead and a message of the user
@@ -545,7 +545,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_chat_v1_room_proto_msgTypes[1]
+	mi := &file_raftchat_v1_room_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -557,7 +557,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[1]
+	mi := &file_raftchat_v1_room_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -570,7 +570,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -607,18 +607,18 @@ func (x *NotificationSettings) GetFavorite() bool {
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Send messages. The default is MEMBER.
-	Send MemberRole `protobuf:"varint,1,opt,name=send,proto3,enum=chat.v1.MemberRole" json:"send,omitempty"`
+	Send MemberRole `protobuf:"varint,1,opt,name=send,proto3,enum=raftchat.v1.MemberRole" json:"send,omitempty"`
 	// Invite users. The default is MEMBER.
-	Invite MemberRole `protobuf:"varint,2,opt,name=invite,proto3,enum=chat.v1.MemberRole" json:"invite,omitempty"`
+	Invite MemberRole `protobuf:"varint,2,opt,name=invite,proto3,enum=raftchat.v1.MemberRole" json:"invite,omitempty"`
 	// Change the name, display name, topic, avatar and data of the room. The
 	// default is MODERATOR.
-	Update MemberRole `protobuf:"varint,3,opt,name=update,proto3,enum=chat.v1.MemberRole" json:"update,omitempty"`
+	Update MemberRole `protobuf:"varint,3,opt,name=update,proto3,enum=raftchat.v1.MemberRole" json:"update,omitempty"`
 	// React to messages. The default is READER.
-	React MemberRole `protobuf:"varint,4,opt,name=react,proto3,enum=chat.v1.MemberRole" json:"react,omitempty"`
+	React MemberRole `protobuf:"varint,4,opt,name=react,proto3,enum=raftchat.v1.MemberRole" json:"react,omitempty"`
 	// Mention all members at once. The default is MODERATOR.
-	MentionEveryone MemberRole `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=chat.v1.MemberRole" json:"mention_everyone,omitempty"`
+	MentionEveryone MemberRole `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=raftchat.v1.MemberRole" json:"mention_everyone,omitempty"`
 	// Pin messages. The default is MODERATOR.
-	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=chat.v1.MemberRole" json:"pin,omitempty"`
+	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=raftchat.v1.MemberRole" json:"pin,omitempty"`
 	// The minimum time between two messages of a member below MODERATOR, in the
 	// room and its threads together. At most 6 hours. It does not apply to the
 	// bots of the host program.
@@ -641,7 +641,7 @@ type Rules struct {
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Send messages to the threads of the room. The default is the same role as
 	// for send.
-	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=chat.v1.MemberRole" json:"thread_reply,omitempty"`
+	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=raftchat.v1.MemberRole" json:"thread_reply,omitempty"`
 	// Guests can join this public room without an invitation.
 	GuestsAllowed bool `protobuf:"varint,11,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -650,7 +650,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_chat_v1_room_proto_msgTypes[2]
+	mi := &file_raftchat_v1_room_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +662,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[2]
+	mi := &file_raftchat_v1_room_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +675,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Rules) GetSend() MemberRole {
@@ -766,7 +766,7 @@ type OpenDirectRoomRequest struct {
 
 func (x *OpenDirectRoomRequest) Reset() {
 	*x = OpenDirectRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +778,7 @@ func (x *OpenDirectRoomRequest) String() string {
 func (*OpenDirectRoomRequest) ProtoMessage() {}
 
 func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +791,7 @@ func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomRequest.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *OpenDirectRoomRequest) GetOperationId() string {
@@ -818,7 +818,7 @@ type OpenDirectRoomResponse struct {
 
 func (x *OpenDirectRoomResponse) Reset() {
 	*x = OpenDirectRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +830,7 @@ func (x *OpenDirectRoomResponse) String() string {
 func (*OpenDirectRoomResponse) ProtoMessage() {}
 
 func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +843,7 @@ func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomResponse.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *OpenDirectRoomResponse) GetRoom() *Room {
@@ -859,7 +859,7 @@ type CreateRoomRequest struct {
 	// 1 to 64 bytes; see CreateRoom.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC.
-	Kind RoomKind `protobuf:"varint,3,opt,name=kind,proto3,enum=chat.v1.RoomKind" json:"kind,omitempty"`
+	Kind RoomKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.v1.RoomKind" json:"kind,omitempty"`
 	// At most 1,024 bytes.
 	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
 	// At most 1,024 bytes.
@@ -876,7 +876,7 @@ type CreateRoomRequest struct {
 
 func (x *CreateRoomRequest) Reset() {
 	*x = CreateRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +888,7 @@ func (x *CreateRoomRequest) String() string {
 func (*CreateRoomRequest) ProtoMessage() {}
 
 func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +901,7 @@ func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomRequest.ProtoReflect.Descriptor instead.
 func (*CreateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateRoomRequest) GetOperationId() string {
@@ -970,7 +970,7 @@ type CreateRoomResponse struct {
 
 func (x *CreateRoomResponse) Reset() {
 	*x = CreateRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +982,7 @@ func (x *CreateRoomResponse) String() string {
 func (*CreateRoomResponse) ProtoMessage() {}
 
 func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +995,7 @@ func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomResponse.ProtoReflect.Descriptor instead.
 func (*CreateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateRoomResponse) GetRoom() *Room {
@@ -1017,7 +1017,7 @@ type GetRoomRequest struct {
 
 func (x *GetRoomRequest) Reset() {
 	*x = GetRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1029,7 +1029,7 @@ func (x *GetRoomRequest) String() string {
 func (*GetRoomRequest) ProtoMessage() {}
 
 func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1042,7 +1042,7 @@ func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomRequest.ProtoReflect.Descriptor instead.
 func (*GetRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRoomRequest) GetRoomId() string {
@@ -1069,7 +1069,7 @@ type GetRoomResponse struct {
 
 func (x *GetRoomResponse) Reset() {
 	*x = GetRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1081,7 @@ func (x *GetRoomResponse) String() string {
 func (*GetRoomResponse) ProtoMessage() {}
 
 func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1094,7 @@ func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomResponse.ProtoReflect.Descriptor instead.
 func (*GetRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRoomResponse) GetRoom() *Room {
@@ -1129,7 +1129,7 @@ type UpdateRoomRequest struct {
 
 func (x *UpdateRoomRequest) Reset() {
 	*x = UpdateRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1141,7 @@ func (x *UpdateRoomRequest) String() string {
 func (*UpdateRoomRequest) ProtoMessage() {}
 
 func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1154,7 @@ func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UpdateRoomRequest) GetOperationId() string {
@@ -1223,7 +1223,7 @@ type UpdateRoomResponse struct {
 
 func (x *UpdateRoomResponse) Reset() {
 	*x = UpdateRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1235,7 @@ func (x *UpdateRoomResponse) String() string {
 func (*UpdateRoomResponse) ProtoMessage() {}
 
 func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1248,7 @@ func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateRoomResponse) GetRoom() *Room {
@@ -1265,7 +1265,7 @@ type SetRoleRequest struct {
 	// The name of the user.
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// The new role; see SetRole.
-	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// End a ban, and have no effect on a user who is not banned. role must be
 	// NONE. The caller's list of members may be outdated, so a removal never ends
 	// a ban, and the end of a ban never removes a member.
@@ -1276,7 +1276,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1288,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1301,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1347,7 +1347,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1359,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1372,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{12}
 }
 
 type DeleteRoomRequest struct {
@@ -1385,7 +1385,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1397,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1410,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1435,7 +1435,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1447,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1460,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{14}
 }
 
 type JoinRoomRequest struct {
@@ -1477,7 +1477,7 @@ type JoinRoomRequest struct {
 
 func (x *JoinRoomRequest) Reset() {
 	*x = JoinRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1489,7 @@ func (x *JoinRoomRequest) String() string {
 func (*JoinRoomRequest) ProtoMessage() {}
 
 func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1502,7 @@ func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomRequest.ProtoReflect.Descriptor instead.
 func (*JoinRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JoinRoomRequest) GetOperationId() string {
@@ -1564,7 +1564,7 @@ type JoinRoomResponse struct {
 
 func (x *JoinRoomResponse) Reset() {
 	*x = JoinRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1576,7 @@ func (x *JoinRoomResponse) String() string {
 func (*JoinRoomResponse) ProtoMessage() {}
 
 func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1589,7 @@ func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomResponse.ProtoReflect.Descriptor instead.
 func (*JoinRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JoinRoomResponse) GetRoom() *Room {
@@ -1609,7 +1609,7 @@ type LeaveRoomRequest struct {
 
 func (x *LeaveRoomRequest) Reset() {
 	*x = LeaveRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1621,7 @@ func (x *LeaveRoomRequest) String() string {
 func (*LeaveRoomRequest) ProtoMessage() {}
 
 func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1634,7 @@ func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *LeaveRoomRequest) GetOperationId() string {
@@ -1659,7 +1659,7 @@ type LeaveRoomResponse struct {
 
 func (x *LeaveRoomResponse) Reset() {
 	*x = LeaveRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1671,7 +1671,7 @@ func (x *LeaveRoomResponse) String() string {
 func (*LeaveRoomResponse) ProtoMessage() {}
 
 func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1684,7 +1684,7 @@ func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomResponse.ProtoReflect.Descriptor instead.
 func (*LeaveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{18}
 }
 
 type ArchiveRoomRequest struct {
@@ -1699,7 +1699,7 @@ type ArchiveRoomRequest struct {
 
 func (x *ArchiveRoomRequest) Reset() {
 	*x = ArchiveRoomRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1711,7 @@ func (x *ArchiveRoomRequest) String() string {
 func (*ArchiveRoomRequest) ProtoMessage() {}
 
 func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1724,7 @@ func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomRequest.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ArchiveRoomRequest) GetOperationId() string {
@@ -1756,7 +1756,7 @@ type ArchiveRoomResponse struct {
 
 func (x *ArchiveRoomResponse) Reset() {
 	*x = ArchiveRoomResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1768,7 @@ func (x *ArchiveRoomResponse) String() string {
 func (*ArchiveRoomResponse) ProtoMessage() {}
 
 func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1781,7 @@ func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomResponse.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{20}
 }
 
 type GetUnreadCountRequest struct {
@@ -1792,7 +1792,7 @@ type GetUnreadCountRequest struct {
 
 func (x *GetUnreadCountRequest) Reset() {
 	*x = GetUnreadCountRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1804,7 +1804,7 @@ func (x *GetUnreadCountRequest) String() string {
 func (*GetUnreadCountRequest) ProtoMessage() {}
 
 func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1817,7 +1817,7 @@ func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountRequest.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{21}
 }
 
 type GetUnreadCountResponse struct {
@@ -1830,7 +1830,7 @@ type GetUnreadCountResponse struct {
 
 func (x *GetUnreadCountResponse) Reset() {
 	*x = GetUnreadCountResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +1842,7 @@ func (x *GetUnreadCountResponse) String() string {
 func (*GetUnreadCountResponse) ProtoMessage() {}
 
 func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +1855,7 @@ func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountResponse.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetUnreadCountResponse) GetUnread() uint32 {
@@ -1879,7 +1879,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1891,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1904,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListRoomsRequest) GetPageSize() int32 {
@@ -1941,7 +1941,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +1953,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +1966,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*Room {
@@ -1995,7 +1995,7 @@ type SearchRoomsRequest struct {
 
 func (x *SearchRoomsRequest) Reset() {
 	*x = SearchRoomsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2007,7 @@ func (x *SearchRoomsRequest) String() string {
 func (*SearchRoomsRequest) ProtoMessage() {}
 
 func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2020,7 @@ func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsRequest.ProtoReflect.Descriptor instead.
 func (*SearchRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SearchRoomsRequest) GetPattern() string {
@@ -2057,7 +2057,7 @@ type SearchRoomsResponse struct {
 
 func (x *SearchRoomsResponse) Reset() {
 	*x = SearchRoomsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2069,7 @@ func (x *SearchRoomsResponse) String() string {
 func (*SearchRoomsResponse) ProtoMessage() {}
 
 func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2082,7 @@ func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsResponse.ProtoReflect.Descriptor instead.
 func (*SearchRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SearchRoomsResponse) GetRooms() []*Room {
@@ -2106,7 +2106,7 @@ type ListMembersRequest struct {
 	PageToken string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
 	// for all members.
-	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// Only users who match; see ListAccountsRequest. It needs no public
 	// directory. A pattern finds no user whose account the host program hides
 	// from the caller.
@@ -2117,7 +2117,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2129,7 +2129,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2142,7 +2142,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -2193,7 +2193,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2205,7 +2205,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2218,7 +2218,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2250,7 +2250,7 @@ type ListThreadsRequest struct {
 
 func (x *ListThreadsRequest) Reset() {
 	*x = ListThreadsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2262,7 +2262,7 @@ func (x *ListThreadsRequest) String() string {
 func (*ListThreadsRequest) ProtoMessage() {}
 
 func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2275,7 +2275,7 @@ func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsRequest.ProtoReflect.Descriptor instead.
 func (*ListThreadsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListThreadsRequest) GetRoomId() string {
@@ -2319,7 +2319,7 @@ type ListThreadsResponse struct {
 
 func (x *ListThreadsResponse) Reset() {
 	*x = ListThreadsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2331,7 @@ func (x *ListThreadsResponse) String() string {
 func (*ListThreadsResponse) ProtoMessage() {}
 
 func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2344,7 @@ func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsResponse.ProtoReflect.Descriptor instead.
 func (*ListThreadsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListThreadsResponse) GetThreads() []*Room {
@@ -2373,7 +2373,7 @@ type UpdateNotificationSettingsRequest struct {
 
 func (x *UpdateNotificationSettingsRequest) Reset() {
 	*x = UpdateNotificationSettingsRequest{}
-	mi := &file_chat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +2385,7 @@ func (x *UpdateNotificationSettingsRequest) String() string {
 func (*UpdateNotificationSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +2398,7 @@ func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use UpdateNotificationSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UpdateNotificationSettingsRequest) GetOperationId() string {
@@ -2432,7 +2432,7 @@ type UpdateNotificationSettingsResponse struct {
 
 func (x *UpdateNotificationSettingsResponse) Reset() {
 	*x = UpdateNotificationSettingsResponse{}
-	mi := &file_chat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2444,7 +2444,7 @@ func (x *UpdateNotificationSettingsResponse) String() string {
 func (*UpdateNotificationSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2457,7 @@ func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use UpdateNotificationSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UpdateNotificationSettingsResponse) GetRoom() *Room {
@@ -2478,14 +2478,14 @@ type Member struct {
 	// finds that marker in Room.read_seq.
 	ReadSeq uint64 `protobuf:"varint,2,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	// What the user may do in the room.
-	Role          MemberRole `protobuf:"varint,3,opt,name=role,proto3,enum=chat.v1.MemberRole" json:"role,omitempty"`
+	Role          MemberRole `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_chat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2497,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2510,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_chat_v1_room_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Member) GetName() string {
@@ -2534,14 +2534,14 @@ func (x *Member) GetRole() MemberRole {
 	return MemberRole_MEMBER_ROLE_UNSPECIFIED
 }
 
-var File_chat_v1_room_proto protoreflect.FileDescriptor
+var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
-const file_chat_v1_room_proto_rawDesc = "" +
+const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x12chat/v1/room.proto\x12\achat.v1\x1a\x15chat/v1/message.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xce\x06\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xe6\x06\n" +
 	"\x04Room\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12%\n" +
-	"\x04kind\x18\x02 \x01(\x0e2\x11.chat.v1.RoomKindR\x04kind\x12\x12\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04peer\x18\x04 \x01(\tR\x04peer\x12;\n" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2554,61 +2554,61 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	" \x01(\tR\x05topic\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\v \x01(\tR\tavatarUri\x12\x12\n" +
-	"\x04data\x18\f \x01(\tR\x04data\x12$\n" +
-	"\x05rules\x18\x0e \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12\x1b\n" +
+	"\x04data\x18\f \x01(\tR\x04data\x12(\n" +
+	"\x05rules\x18\x0e \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x1b\n" +
 	"\tfirst_seq\x18\x0f \x01(\x04R\bfirstSeq\x12;\n" +
 	"\vdelete_time\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"deleteTime\x12'\n" +
-	"\x04role\x18\x12 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12'\n" +
+	"deleteTime\x12+\n" +
+	"\x04role\x18\x12 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12'\n" +
 	"\x0funread_mentions\x18\x13 \x01(\x04R\x0eunreadMentions\x12!\n" +
-	"\fdisplay_name\x18\x15 \x01(\tR\vdisplayName\x123\n" +
-	"\flast_message\x18\x16 \x01(\v2\x10.chat.v1.MessageR\vlastMessage\x12\x18\n" +
-	"\ainviter\x18\x17 \x01(\tR\ainviter\x123\n" +
-	"\vthread_root\x18\x10 \x01(\v2\x12.chat.v1.MessageIdR\n" +
-	"threadRoot\x12R\n" +
-	"\x15notification_settings\x18\x14 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
+	"\fdisplay_name\x18\x15 \x01(\tR\vdisplayName\x127\n" +
+	"\flast_message\x18\x16 \x01(\v2\x14.raftchat.v1.MessageR\vlastMessage\x12\x18\n" +
+	"\ainviter\x18\x17 \x01(\tR\ainviter\x127\n" +
+	"\vthread_root\x18\x10 \x01(\v2\x16.raftchat.v1.MessageIdR\n" +
+	"threadRoot\x12V\n" +
+	"\x15notification_settings\x18\x14 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
 	"\x03key\x18- \x01(\tR\x03key\x12\x1a\n" +
-	"\barchived\x182 \x01(\bR\barchived\"\xc9\x01\n" +
-	"\x14NotificationSettings\x120\n" +
-	"\x05level\x18\x01 \x01(\x0e2\x1a.chat.v1.NotificationLevelR\x05level\x12>\n" +
+	"\barchived\x182 \x01(\bR\barchived\"\xcd\x01\n" +
+	"\x14NotificationSettings\x124\n" +
+	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +
 	"\rmarked_unread\x18\x03 \x01(\bR\fmarkedUnread\x12\x1a\n" +
-	"\bfavorite\x18\x04 \x01(\bR\bfavorite\"\x8f\x04\n" +
-	"\x05Rules\x12'\n" +
-	"\x04send\x18\x01 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04send\x12+\n" +
-	"\x06invite\x18\x02 \x01(\x0e2\x13.chat.v1.MemberRoleR\x06invite\x12+\n" +
-	"\x06update\x18\x03 \x01(\x0e2\x13.chat.v1.MemberRoleR\x06update\x12)\n" +
-	"\x05react\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x05react\x12>\n" +
-	"\x10mention_everyone\x18\x05 \x01(\x0e2\x13.chat.v1.MemberRoleR\x0fmentionEveryone\x12%\n" +
-	"\x03pin\x18\x06 \x01(\x0e2\x13.chat.v1.MemberRoleR\x03pin\x126\n" +
+	"\bfavorite\x18\x04 \x01(\bR\bfavorite\"\xab\x04\n" +
+	"\x05Rules\x12+\n" +
+	"\x04send\x18\x01 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04send\x12/\n" +
+	"\x06invite\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x06invite\x12/\n" +
+	"\x06update\x18\x03 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x06update\x12-\n" +
+	"\x05react\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x05react\x12B\n" +
+	"\x10mention_everyone\x18\x05 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x0fmentionEveryone\x12)\n" +
+	"\x03pin\x18\x06 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x03pin\x126\n" +
 	"\tslow_mode\x18\a \x01(\v2\x19.google.protobuf.DurationR\bslowMode\x12!\n" +
 	"\fhide_history\x18\b \x01(\bR\vhideHistory\x127\n" +
-	"\tretention\x18\t \x01(\v2\x19.google.protobuf.DurationR\tretention\x126\n" +
+	"\tretention\x18\t \x01(\v2\x19.google.protobuf.DurationR\tretention\x12:\n" +
 	"\fthread_reply\x18\n" +
-	" \x01(\x0e2\x13.chat.v1.MemberRoleR\vthreadReply\x12%\n" +
+	" \x01(\x0e2\x17.raftchat.v1.MemberRoleR\vthreadReply\x12%\n" +
 	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\"N\n" +
 	"\x15OpenDirectRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\";\n" +
-	"\x16OpenDirectRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\x83\x02\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"?\n" +
+	"\x16OpenDirectRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x8b\x02\n" +
 	"\x11CreateRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x11.chat.v1.RoomKindR\x04kind\x12\x14\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x14\n" +
 	"\x05topic\x18\x04 \x01(\tR\x05topic\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\x05 \x01(\tR\tavatarUri\x12\x12\n" +
-	"\x04data\x18\x06 \x01(\tR\x04data\x12$\n" +
-	"\x05rules\x18\a \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12!\n" +
-	"\fdisplay_name\x18\b \x01(\tR\vdisplayName\"7\n" +
-	"\x12CreateRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"D\n" +
+	"\x04data\x18\x06 \x01(\tR\x04data\x12(\n" +
+	"\x05rules\x18\a \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12!\n" +
+	"\fdisplay_name\x18\b \x01(\tR\vdisplayName\";\n" +
+	"\x12CreateRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"D\n" +
 	"\x0eGetRoomRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
-	"\broom_key\x18- \x01(\tR\aroomKey\"4\n" +
-	"\x0fGetRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\xca\x02\n" +
+	"\broom_key\x18- \x01(\tR\aroomKey\"8\n" +
+	"\x0fGetRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xce\x02\n" +
 	"\x11UpdateRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x17\n" +
@@ -2616,21 +2616,21 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x05topic\x18\x04 \x01(\tH\x01R\x05topic\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"avatar_uri\x18\x05 \x01(\tH\x02R\tavatarUri\x88\x01\x01\x12\x17\n" +
-	"\x04data\x18\x06 \x01(\tH\x03R\x04data\x88\x01\x01\x12$\n" +
-	"\x05rules\x18\a \x01(\v2\x0e.chat.v1.RulesR\x05rules\x12&\n" +
+	"\x04data\x18\x06 \x01(\tH\x03R\x04data\x88\x01\x01\x12(\n" +
+	"\x05rules\x18\a \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12&\n" +
 	"\fdisplay_name\x18\b \x01(\tH\x04R\vdisplayName\x88\x01\x01B\a\n" +
 	"\x05_nameB\b\n" +
 	"\x06_topicB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x0f\n" +
-	"\r_display_name\"7\n" +
-	"\x12UpdateRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"\xa2\x01\n" +
+	"\r_display_name\";\n" +
+	"\x12UpdateRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xa6\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04user\x18\x03 \x01(\tR\x04user\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x17\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
 	"\x0fSetRoleResponse\"O\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
@@ -2641,9 +2641,9 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x19\n" +
 	"\aroom_id\x18\x02 \x01(\tH\x00R\x06roomId\x12\x14\n" +
 	"\x04name\x18\x03 \x01(\tH\x00R\x04nameB\x06\n" +
-	"\x04room\"5\n" +
-	"\x10JoinRoomResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"N\n" +
+	"\x04room\"9\n" +
+	"\x10JoinRoomResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"N\n" +
 	"\x10LeaveRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x13\n" +
@@ -2660,47 +2660,47 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1a\n" +
-	"\barchived\x18\x03 \x01(\bR\barchived\"`\n" +
-	"\x11ListRoomsResponse\x12#\n" +
-	"\x05rooms\x18\x01 \x03(\v2\r.chat.v1.RoomR\x05rooms\x12&\n" +
+	"\barchived\x18\x03 \x01(\bR\barchived\"d\n" +
+	"\x11ListRoomsResponse\x12'\n" +
+	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"j\n" +
 	"\x12SearchRoomsRequest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"b\n" +
-	"\x13SearchRoomsResponse\x12#\n" +
-	"\x05rooms\x18\x01 \x03(\v2\r.chat.v1.RoomR\x05rooms\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xac\x01\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"f\n" +
+	"\x13SearchRoomsResponse\x12'\n" +
+	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb0\x01\n" +
 	"\x12ListMembersRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\x12'\n" +
-	"\x04role\x18\x04 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role\x12\x18\n" +
-	"\apattern\x18\x05 \x01(\tR\apattern\"h\n" +
-	"\x13ListMembersResponse\x12)\n" +
-	"\amembers\x18\x01 \x03(\v2\x0f.chat.v1.MemberR\amembers\x12&\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12+\n" +
+	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x18\n" +
+	"\apattern\x18\x05 \x01(\tR\apattern\"l\n" +
+	"\x13ListMembersResponse\x12-\n" +
+	"\amembers\x18\x01 \x03(\v2\x13.raftchat.v1.MemberR\amembers\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8e\x01\n" +
 	"\x12ListThreadsRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12#\n" +
-	"\ronly_followed\x18\x04 \x01(\bR\fonlyFollowed\"f\n" +
-	"\x13ListThreadsResponse\x12'\n" +
-	"\athreads\x18\x01 \x03(\v2\r.chat.v1.RoomR\athreads\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb3\x01\n" +
+	"\ronly_followed\x18\x04 \x01(\bR\fonlyFollowed\"j\n" +
+	"\x13ListThreadsResponse\x12+\n" +
+	"\athreads\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\athreads\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb7\x01\n" +
 	"!UpdateNotificationSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
-	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12R\n" +
-	"\x15notification_settings\x18\x03 \x01(\v2\x1d.chat.v1.NotificationSettingsR\x14notificationSettings\"G\n" +
-	"\"UpdateNotificationSettingsResponse\x12!\n" +
-	"\x04room\x18\x01 \x01(\v2\r.chat.v1.RoomR\x04room\"`\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12V\n" +
+	"\x15notification_settings\x18\x03 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\"K\n" +
+	"\"UpdateNotificationSettingsResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"d\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
-	"\bread_seq\x18\x02 \x01(\x04R\areadSeq\x12'\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x13.chat.v1.MemberRoleR\x04role*\x91\x01\n" +
+	"\bread_seq\x18\x02 \x01(\x04R\areadSeq\x12+\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -2722,151 +2722,151 @@ const file_chat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xec\b\n" +
-	"\vRoomService\x12Q\n" +
-	"\x0eOpenDirectRoom\x12\x1e.chat.v1.OpenDirectRoomRequest\x1a\x1f.chat.v1.OpenDirectRoomResponse\x12E\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xe4\t\n" +
+	"\vRoomService\x12Y\n" +
+	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\x12M\n" +
 	"\n" +
-	"CreateRoom\x12\x1a.chat.v1.CreateRoomRequest\x1a\x1b.chat.v1.CreateRoomResponse\x12<\n" +
-	"\aGetRoom\x12\x17.chat.v1.GetRoomRequest\x1a\x18.chat.v1.GetRoomResponse\x12E\n" +
+	"CreateRoom\x12\x1e.raftchat.v1.CreateRoomRequest\x1a\x1f.raftchat.v1.CreateRoomResponse\x12D\n" +
+	"\aGetRoom\x12\x1b.raftchat.v1.GetRoomRequest\x1a\x1c.raftchat.v1.GetRoomResponse\x12M\n" +
 	"\n" +
-	"UpdateRoom\x12\x1a.chat.v1.UpdateRoomRequest\x1a\x1b.chat.v1.UpdateRoomResponse\x12E\n" +
+	"UpdateRoom\x12\x1e.raftchat.v1.UpdateRoomRequest\x1a\x1f.raftchat.v1.UpdateRoomResponse\x12M\n" +
 	"\n" +
-	"DeleteRoom\x12\x1a.chat.v1.DeleteRoomRequest\x1a\x1b.chat.v1.DeleteRoomResponse\x12?\n" +
-	"\bJoinRoom\x12\x18.chat.v1.JoinRoomRequest\x1a\x19.chat.v1.JoinRoomResponse\x12B\n" +
-	"\tLeaveRoom\x12\x19.chat.v1.LeaveRoomRequest\x1a\x1a.chat.v1.LeaveRoomResponse\x12H\n" +
-	"\vArchiveRoom\x12\x1b.chat.v1.ArchiveRoomRequest\x1a\x1c.chat.v1.ArchiveRoomResponse\x12<\n" +
-	"\aSetRole\x12\x17.chat.v1.SetRoleRequest\x1a\x18.chat.v1.SetRoleResponse\x12B\n" +
-	"\tListRooms\x12\x19.chat.v1.ListRoomsRequest\x1a\x1a.chat.v1.ListRoomsResponse\x12Q\n" +
-	"\x0eGetUnreadCount\x12\x1e.chat.v1.GetUnreadCountRequest\x1a\x1f.chat.v1.GetUnreadCountResponse\x12H\n" +
-	"\vSearchRooms\x12\x1b.chat.v1.SearchRoomsRequest\x1a\x1c.chat.v1.SearchRoomsResponse\x12H\n" +
-	"\vListMembers\x12\x1b.chat.v1.ListMembersRequest\x1a\x1c.chat.v1.ListMembersResponse\x12H\n" +
-	"\vListThreads\x12\x1b.chat.v1.ListThreadsRequest\x1a\x1c.chat.v1.ListThreadsResponse\x12u\n" +
-	"\x1aUpdateNotificationSettings\x12*.chat.v1.UpdateNotificationSettingsRequest\x1a+.chat.v1.UpdateNotificationSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"DeleteRoom\x12\x1e.raftchat.v1.DeleteRoomRequest\x1a\x1f.raftchat.v1.DeleteRoomResponse\x12G\n" +
+	"\bJoinRoom\x12\x1c.raftchat.v1.JoinRoomRequest\x1a\x1d.raftchat.v1.JoinRoomResponse\x12J\n" +
+	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\x12P\n" +
+	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\x12D\n" +
+	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\x12J\n" +
+	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\x12Y\n" +
+	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\x12P\n" +
+	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\x12P\n" +
+	"\vListMembers\x12\x1f.raftchat.v1.ListMembersRequest\x1a .raftchat.v1.ListMembersResponse\x12P\n" +
+	"\vListThreads\x12\x1f.raftchat.v1.ListThreadsRequest\x1a .raftchat.v1.ListThreadsResponse\x12}\n" +
+	"\x1aUpdateNotificationSettings\x12..raftchat.v1.UpdateNotificationSettingsRequest\x1a/.raftchat.v1.UpdateNotificationSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_room_proto_rawDescOnce sync.Once
-	file_chat_v1_room_proto_rawDescData []byte
+	file_raftchat_v1_room_proto_rawDescOnce sync.Once
+	file_raftchat_v1_room_proto_rawDescData []byte
 )
 
-func file_chat_v1_room_proto_rawDescGZIP() []byte {
-	file_chat_v1_room_proto_rawDescOnce.Do(func() {
-		file_chat_v1_room_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_room_proto_rawDesc), len(file_chat_v1_room_proto_rawDesc)))
+func file_raftchat_v1_room_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_room_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_room_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_room_proto_rawDesc), len(file_raftchat_v1_room_proto_rawDesc)))
 	})
-	return file_chat_v1_room_proto_rawDescData
+	return file_raftchat_v1_room_proto_rawDescData
 }
 
-var file_chat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_chat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
-var file_chat_v1_room_proto_goTypes = []any{
-	(NotificationLevel)(0),                     // 0: chat.v1.NotificationLevel
-	(RoomKind)(0),                              // 1: chat.v1.RoomKind
-	(MemberRole)(0),                            // 2: chat.v1.MemberRole
-	(*Room)(nil),                               // 3: chat.v1.Room
-	(*NotificationSettings)(nil),               // 4: chat.v1.NotificationSettings
-	(*Rules)(nil),                              // 5: chat.v1.Rules
-	(*OpenDirectRoomRequest)(nil),              // 6: chat.v1.OpenDirectRoomRequest
-	(*OpenDirectRoomResponse)(nil),             // 7: chat.v1.OpenDirectRoomResponse
-	(*CreateRoomRequest)(nil),                  // 8: chat.v1.CreateRoomRequest
-	(*CreateRoomResponse)(nil),                 // 9: chat.v1.CreateRoomResponse
-	(*GetRoomRequest)(nil),                     // 10: chat.v1.GetRoomRequest
-	(*GetRoomResponse)(nil),                    // 11: chat.v1.GetRoomResponse
-	(*UpdateRoomRequest)(nil),                  // 12: chat.v1.UpdateRoomRequest
-	(*UpdateRoomResponse)(nil),                 // 13: chat.v1.UpdateRoomResponse
-	(*SetRoleRequest)(nil),                     // 14: chat.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),                    // 15: chat.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),                  // 16: chat.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),                 // 17: chat.v1.DeleteRoomResponse
-	(*JoinRoomRequest)(nil),                    // 18: chat.v1.JoinRoomRequest
-	(*JoinRoomResponse)(nil),                   // 19: chat.v1.JoinRoomResponse
-	(*LeaveRoomRequest)(nil),                   // 20: chat.v1.LeaveRoomRequest
-	(*LeaveRoomResponse)(nil),                  // 21: chat.v1.LeaveRoomResponse
-	(*ArchiveRoomRequest)(nil),                 // 22: chat.v1.ArchiveRoomRequest
-	(*ArchiveRoomResponse)(nil),                // 23: chat.v1.ArchiveRoomResponse
-	(*GetUnreadCountRequest)(nil),              // 24: chat.v1.GetUnreadCountRequest
-	(*GetUnreadCountResponse)(nil),             // 25: chat.v1.GetUnreadCountResponse
-	(*ListRoomsRequest)(nil),                   // 26: chat.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),                  // 27: chat.v1.ListRoomsResponse
-	(*SearchRoomsRequest)(nil),                 // 28: chat.v1.SearchRoomsRequest
-	(*SearchRoomsResponse)(nil),                // 29: chat.v1.SearchRoomsResponse
-	(*ListMembersRequest)(nil),                 // 30: chat.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),                // 31: chat.v1.ListMembersResponse
-	(*ListThreadsRequest)(nil),                 // 32: chat.v1.ListThreadsRequest
-	(*ListThreadsResponse)(nil),                // 33: chat.v1.ListThreadsResponse
-	(*UpdateNotificationSettingsRequest)(nil),  // 34: chat.v1.UpdateNotificationSettingsRequest
-	(*UpdateNotificationSettingsResponse)(nil), // 35: chat.v1.UpdateNotificationSettingsResponse
-	(*Member)(nil),                             // 36: chat.v1.Member
+var file_raftchat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_raftchat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_raftchat_v1_room_proto_goTypes = []any{
+	(NotificationLevel)(0),                     // 0: raftchat.v1.NotificationLevel
+	(RoomKind)(0),                              // 1: raftchat.v1.RoomKind
+	(MemberRole)(0),                            // 2: raftchat.v1.MemberRole
+	(*Room)(nil),                               // 3: raftchat.v1.Room
+	(*NotificationSettings)(nil),               // 4: raftchat.v1.NotificationSettings
+	(*Rules)(nil),                              // 5: raftchat.v1.Rules
+	(*OpenDirectRoomRequest)(nil),              // 6: raftchat.v1.OpenDirectRoomRequest
+	(*OpenDirectRoomResponse)(nil),             // 7: raftchat.v1.OpenDirectRoomResponse
+	(*CreateRoomRequest)(nil),                  // 8: raftchat.v1.CreateRoomRequest
+	(*CreateRoomResponse)(nil),                 // 9: raftchat.v1.CreateRoomResponse
+	(*GetRoomRequest)(nil),                     // 10: raftchat.v1.GetRoomRequest
+	(*GetRoomResponse)(nil),                    // 11: raftchat.v1.GetRoomResponse
+	(*UpdateRoomRequest)(nil),                  // 12: raftchat.v1.UpdateRoomRequest
+	(*UpdateRoomResponse)(nil),                 // 13: raftchat.v1.UpdateRoomResponse
+	(*SetRoleRequest)(nil),                     // 14: raftchat.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),                    // 15: raftchat.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),                  // 16: raftchat.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),                 // 17: raftchat.v1.DeleteRoomResponse
+	(*JoinRoomRequest)(nil),                    // 18: raftchat.v1.JoinRoomRequest
+	(*JoinRoomResponse)(nil),                   // 19: raftchat.v1.JoinRoomResponse
+	(*LeaveRoomRequest)(nil),                   // 20: raftchat.v1.LeaveRoomRequest
+	(*LeaveRoomResponse)(nil),                  // 21: raftchat.v1.LeaveRoomResponse
+	(*ArchiveRoomRequest)(nil),                 // 22: raftchat.v1.ArchiveRoomRequest
+	(*ArchiveRoomResponse)(nil),                // 23: raftchat.v1.ArchiveRoomResponse
+	(*GetUnreadCountRequest)(nil),              // 24: raftchat.v1.GetUnreadCountRequest
+	(*GetUnreadCountResponse)(nil),             // 25: raftchat.v1.GetUnreadCountResponse
+	(*ListRoomsRequest)(nil),                   // 26: raftchat.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),                  // 27: raftchat.v1.ListRoomsResponse
+	(*SearchRoomsRequest)(nil),                 // 28: raftchat.v1.SearchRoomsRequest
+	(*SearchRoomsResponse)(nil),                // 29: raftchat.v1.SearchRoomsResponse
+	(*ListMembersRequest)(nil),                 // 30: raftchat.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),                // 31: raftchat.v1.ListMembersResponse
+	(*ListThreadsRequest)(nil),                 // 32: raftchat.v1.ListThreadsRequest
+	(*ListThreadsResponse)(nil),                // 33: raftchat.v1.ListThreadsResponse
+	(*UpdateNotificationSettingsRequest)(nil),  // 34: raftchat.v1.UpdateNotificationSettingsRequest
+	(*UpdateNotificationSettingsResponse)(nil), // 35: raftchat.v1.UpdateNotificationSettingsResponse
+	(*Member)(nil),                             // 36: raftchat.v1.Member
 	(*timestamppb.Timestamp)(nil),              // 37: google.protobuf.Timestamp
-	(*Message)(nil),                            // 38: chat.v1.Message
-	(*MessageId)(nil),                          // 39: chat.v1.MessageId
+	(*Message)(nil),                            // 38: raftchat.v1.Message
+	(*MessageId)(nil),                          // 39: raftchat.v1.MessageId
 	(*durationpb.Duration)(nil),                // 40: google.protobuf.Duration
 }
-var file_chat_v1_room_proto_depIdxs = []int32{
-	1,  // 0: chat.v1.Room.kind:type_name -> chat.v1.RoomKind
-	37, // 1: chat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
-	5,  // 2: chat.v1.Room.rules:type_name -> chat.v1.Rules
-	37, // 3: chat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
-	2,  // 4: chat.v1.Room.role:type_name -> chat.v1.MemberRole
-	38, // 5: chat.v1.Room.last_message:type_name -> chat.v1.Message
-	39, // 6: chat.v1.Room.thread_root:type_name -> chat.v1.MessageId
-	4,  // 7: chat.v1.Room.notification_settings:type_name -> chat.v1.NotificationSettings
-	0,  // 8: chat.v1.NotificationSettings.level:type_name -> chat.v1.NotificationLevel
-	37, // 9: chat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
-	2,  // 10: chat.v1.Rules.send:type_name -> chat.v1.MemberRole
-	2,  // 11: chat.v1.Rules.invite:type_name -> chat.v1.MemberRole
-	2,  // 12: chat.v1.Rules.update:type_name -> chat.v1.MemberRole
-	2,  // 13: chat.v1.Rules.react:type_name -> chat.v1.MemberRole
-	2,  // 14: chat.v1.Rules.mention_everyone:type_name -> chat.v1.MemberRole
-	2,  // 15: chat.v1.Rules.pin:type_name -> chat.v1.MemberRole
-	40, // 16: chat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
-	40, // 17: chat.v1.Rules.retention:type_name -> google.protobuf.Duration
-	2,  // 18: chat.v1.Rules.thread_reply:type_name -> chat.v1.MemberRole
-	3,  // 19: chat.v1.OpenDirectRoomResponse.room:type_name -> chat.v1.Room
-	1,  // 20: chat.v1.CreateRoomRequest.kind:type_name -> chat.v1.RoomKind
-	5,  // 21: chat.v1.CreateRoomRequest.rules:type_name -> chat.v1.Rules
-	3,  // 22: chat.v1.CreateRoomResponse.room:type_name -> chat.v1.Room
-	3,  // 23: chat.v1.GetRoomResponse.room:type_name -> chat.v1.Room
-	5,  // 24: chat.v1.UpdateRoomRequest.rules:type_name -> chat.v1.Rules
-	3,  // 25: chat.v1.UpdateRoomResponse.room:type_name -> chat.v1.Room
-	2,  // 26: chat.v1.SetRoleRequest.role:type_name -> chat.v1.MemberRole
-	3,  // 27: chat.v1.JoinRoomResponse.room:type_name -> chat.v1.Room
-	3,  // 28: chat.v1.ListRoomsResponse.rooms:type_name -> chat.v1.Room
-	3,  // 29: chat.v1.SearchRoomsResponse.rooms:type_name -> chat.v1.Room
-	2,  // 30: chat.v1.ListMembersRequest.role:type_name -> chat.v1.MemberRole
-	36, // 31: chat.v1.ListMembersResponse.members:type_name -> chat.v1.Member
-	3,  // 32: chat.v1.ListThreadsResponse.threads:type_name -> chat.v1.Room
-	4,  // 33: chat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> chat.v1.NotificationSettings
-	3,  // 34: chat.v1.UpdateNotificationSettingsResponse.room:type_name -> chat.v1.Room
-	2,  // 35: chat.v1.Member.role:type_name -> chat.v1.MemberRole
-	6,  // 36: chat.v1.RoomService.OpenDirectRoom:input_type -> chat.v1.OpenDirectRoomRequest
-	8,  // 37: chat.v1.RoomService.CreateRoom:input_type -> chat.v1.CreateRoomRequest
-	10, // 38: chat.v1.RoomService.GetRoom:input_type -> chat.v1.GetRoomRequest
-	12, // 39: chat.v1.RoomService.UpdateRoom:input_type -> chat.v1.UpdateRoomRequest
-	16, // 40: chat.v1.RoomService.DeleteRoom:input_type -> chat.v1.DeleteRoomRequest
-	18, // 41: chat.v1.RoomService.JoinRoom:input_type -> chat.v1.JoinRoomRequest
-	20, // 42: chat.v1.RoomService.LeaveRoom:input_type -> chat.v1.LeaveRoomRequest
-	22, // 43: chat.v1.RoomService.ArchiveRoom:input_type -> chat.v1.ArchiveRoomRequest
-	14, // 44: chat.v1.RoomService.SetRole:input_type -> chat.v1.SetRoleRequest
-	26, // 45: chat.v1.RoomService.ListRooms:input_type -> chat.v1.ListRoomsRequest
-	24, // 46: chat.v1.RoomService.GetUnreadCount:input_type -> chat.v1.GetUnreadCountRequest
-	28, // 47: chat.v1.RoomService.SearchRooms:input_type -> chat.v1.SearchRoomsRequest
-	30, // 48: chat.v1.RoomService.ListMembers:input_type -> chat.v1.ListMembersRequest
-	32, // 49: chat.v1.RoomService.ListThreads:input_type -> chat.v1.ListThreadsRequest
-	34, // 50: chat.v1.RoomService.UpdateNotificationSettings:input_type -> chat.v1.UpdateNotificationSettingsRequest
-	7,  // 51: chat.v1.RoomService.OpenDirectRoom:output_type -> chat.v1.OpenDirectRoomResponse
-	9,  // 52: chat.v1.RoomService.CreateRoom:output_type -> chat.v1.CreateRoomResponse
-	11, // 53: chat.v1.RoomService.GetRoom:output_type -> chat.v1.GetRoomResponse
-	13, // 54: chat.v1.RoomService.UpdateRoom:output_type -> chat.v1.UpdateRoomResponse
-	17, // 55: chat.v1.RoomService.DeleteRoom:output_type -> chat.v1.DeleteRoomResponse
-	19, // 56: chat.v1.RoomService.JoinRoom:output_type -> chat.v1.JoinRoomResponse
-	21, // 57: chat.v1.RoomService.LeaveRoom:output_type -> chat.v1.LeaveRoomResponse
-	23, // 58: chat.v1.RoomService.ArchiveRoom:output_type -> chat.v1.ArchiveRoomResponse
-	15, // 59: chat.v1.RoomService.SetRole:output_type -> chat.v1.SetRoleResponse
-	27, // 60: chat.v1.RoomService.ListRooms:output_type -> chat.v1.ListRoomsResponse
-	25, // 61: chat.v1.RoomService.GetUnreadCount:output_type -> chat.v1.GetUnreadCountResponse
-	29, // 62: chat.v1.RoomService.SearchRooms:output_type -> chat.v1.SearchRoomsResponse
-	31, // 63: chat.v1.RoomService.ListMembers:output_type -> chat.v1.ListMembersResponse
-	33, // 64: chat.v1.RoomService.ListThreads:output_type -> chat.v1.ListThreadsResponse
-	35, // 65: chat.v1.RoomService.UpdateNotificationSettings:output_type -> chat.v1.UpdateNotificationSettingsResponse
+var file_raftchat_v1_room_proto_depIdxs = []int32{
+	1,  // 0: raftchat.v1.Room.kind:type_name -> raftchat.v1.RoomKind
+	37, // 1: raftchat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
+	5,  // 2: raftchat.v1.Room.rules:type_name -> raftchat.v1.Rules
+	37, // 3: raftchat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
+	2,  // 4: raftchat.v1.Room.role:type_name -> raftchat.v1.MemberRole
+	38, // 5: raftchat.v1.Room.last_message:type_name -> raftchat.v1.Message
+	39, // 6: raftchat.v1.Room.thread_root:type_name -> raftchat.v1.MessageId
+	4,  // 7: raftchat.v1.Room.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	0,  // 8: raftchat.v1.NotificationSettings.level:type_name -> raftchat.v1.NotificationLevel
+	37, // 9: raftchat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
+	2,  // 10: raftchat.v1.Rules.send:type_name -> raftchat.v1.MemberRole
+	2,  // 11: raftchat.v1.Rules.invite:type_name -> raftchat.v1.MemberRole
+	2,  // 12: raftchat.v1.Rules.update:type_name -> raftchat.v1.MemberRole
+	2,  // 13: raftchat.v1.Rules.react:type_name -> raftchat.v1.MemberRole
+	2,  // 14: raftchat.v1.Rules.mention_everyone:type_name -> raftchat.v1.MemberRole
+	2,  // 15: raftchat.v1.Rules.pin:type_name -> raftchat.v1.MemberRole
+	40, // 16: raftchat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
+	40, // 17: raftchat.v1.Rules.retention:type_name -> google.protobuf.Duration
+	2,  // 18: raftchat.v1.Rules.thread_reply:type_name -> raftchat.v1.MemberRole
+	3,  // 19: raftchat.v1.OpenDirectRoomResponse.room:type_name -> raftchat.v1.Room
+	1,  // 20: raftchat.v1.CreateRoomRequest.kind:type_name -> raftchat.v1.RoomKind
+	5,  // 21: raftchat.v1.CreateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	3,  // 22: raftchat.v1.CreateRoomResponse.room:type_name -> raftchat.v1.Room
+	3,  // 23: raftchat.v1.GetRoomResponse.room:type_name -> raftchat.v1.Room
+	5,  // 24: raftchat.v1.UpdateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	3,  // 25: raftchat.v1.UpdateRoomResponse.room:type_name -> raftchat.v1.Room
+	2,  // 26: raftchat.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	3,  // 27: raftchat.v1.JoinRoomResponse.room:type_name -> raftchat.v1.Room
+	3,  // 28: raftchat.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	3,  // 29: raftchat.v1.SearchRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	2,  // 30: raftchat.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	36, // 31: raftchat.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	3,  // 32: raftchat.v1.ListThreadsResponse.threads:type_name -> raftchat.v1.Room
+	4,  // 33: raftchat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	3,  // 34: raftchat.v1.UpdateNotificationSettingsResponse.room:type_name -> raftchat.v1.Room
+	2,  // 35: raftchat.v1.Member.role:type_name -> raftchat.v1.MemberRole
+	6,  // 36: raftchat.v1.RoomService.OpenDirectRoom:input_type -> raftchat.v1.OpenDirectRoomRequest
+	8,  // 37: raftchat.v1.RoomService.CreateRoom:input_type -> raftchat.v1.CreateRoomRequest
+	10, // 38: raftchat.v1.RoomService.GetRoom:input_type -> raftchat.v1.GetRoomRequest
+	12, // 39: raftchat.v1.RoomService.UpdateRoom:input_type -> raftchat.v1.UpdateRoomRequest
+	16, // 40: raftchat.v1.RoomService.DeleteRoom:input_type -> raftchat.v1.DeleteRoomRequest
+	18, // 41: raftchat.v1.RoomService.JoinRoom:input_type -> raftchat.v1.JoinRoomRequest
+	20, // 42: raftchat.v1.RoomService.LeaveRoom:input_type -> raftchat.v1.LeaveRoomRequest
+	22, // 43: raftchat.v1.RoomService.ArchiveRoom:input_type -> raftchat.v1.ArchiveRoomRequest
+	14, // 44: raftchat.v1.RoomService.SetRole:input_type -> raftchat.v1.SetRoleRequest
+	26, // 45: raftchat.v1.RoomService.ListRooms:input_type -> raftchat.v1.ListRoomsRequest
+	24, // 46: raftchat.v1.RoomService.GetUnreadCount:input_type -> raftchat.v1.GetUnreadCountRequest
+	28, // 47: raftchat.v1.RoomService.SearchRooms:input_type -> raftchat.v1.SearchRoomsRequest
+	30, // 48: raftchat.v1.RoomService.ListMembers:input_type -> raftchat.v1.ListMembersRequest
+	32, // 49: raftchat.v1.RoomService.ListThreads:input_type -> raftchat.v1.ListThreadsRequest
+	34, // 50: raftchat.v1.RoomService.UpdateNotificationSettings:input_type -> raftchat.v1.UpdateNotificationSettingsRequest
+	7,  // 51: raftchat.v1.RoomService.OpenDirectRoom:output_type -> raftchat.v1.OpenDirectRoomResponse
+	9,  // 52: raftchat.v1.RoomService.CreateRoom:output_type -> raftchat.v1.CreateRoomResponse
+	11, // 53: raftchat.v1.RoomService.GetRoom:output_type -> raftchat.v1.GetRoomResponse
+	13, // 54: raftchat.v1.RoomService.UpdateRoom:output_type -> raftchat.v1.UpdateRoomResponse
+	17, // 55: raftchat.v1.RoomService.DeleteRoom:output_type -> raftchat.v1.DeleteRoomResponse
+	19, // 56: raftchat.v1.RoomService.JoinRoom:output_type -> raftchat.v1.JoinRoomResponse
+	21, // 57: raftchat.v1.RoomService.LeaveRoom:output_type -> raftchat.v1.LeaveRoomResponse
+	23, // 58: raftchat.v1.RoomService.ArchiveRoom:output_type -> raftchat.v1.ArchiveRoomResponse
+	15, // 59: raftchat.v1.RoomService.SetRole:output_type -> raftchat.v1.SetRoleResponse
+	27, // 60: raftchat.v1.RoomService.ListRooms:output_type -> raftchat.v1.ListRoomsResponse
+	25, // 61: raftchat.v1.RoomService.GetUnreadCount:output_type -> raftchat.v1.GetUnreadCountResponse
+	29, // 62: raftchat.v1.RoomService.SearchRooms:output_type -> raftchat.v1.SearchRoomsResponse
+	31, // 63: raftchat.v1.RoomService.ListMembers:output_type -> raftchat.v1.ListMembersResponse
+	33, // 64: raftchat.v1.RoomService.ListThreads:output_type -> raftchat.v1.ListThreadsResponse
+	35, // 65: raftchat.v1.RoomService.UpdateNotificationSettings:output_type -> raftchat.v1.UpdateNotificationSettingsResponse
 	51, // [51:66] is the sub-list for method output_type
 	36, // [36:51] is the sub-list for method input_type
 	36, // [36:36] is the sub-list for extension type_name
@@ -2874,14 +2874,14 @@ var file_chat_v1_room_proto_depIdxs = []int32{
 	0,  // [0:36] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_room_proto_init() }
-func file_chat_v1_room_proto_init() {
-	if File_chat_v1_room_proto != nil {
+func init() { file_raftchat_v1_room_proto_init() }
+func file_raftchat_v1_room_proto_init() {
+	if File_raftchat_v1_room_proto != nil {
 		return
 	}
-	file_chat_v1_message_proto_init()
-	file_chat_v1_room_proto_msgTypes[9].OneofWrappers = []any{}
-	file_chat_v1_room_proto_msgTypes[15].OneofWrappers = []any{
+	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_room_proto_msgTypes[9].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[15].OneofWrappers = []any{
 		(*JoinRoomRequest_RoomId)(nil),
 		(*JoinRoomRequest_Name)(nil),
 	}
@@ -2889,18 +2889,18 @@ func file_chat_v1_room_proto_init() {
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_room_proto_rawDesc), len(file_chat_v1_room_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_room_proto_rawDesc), len(file_raftchat_v1_room_proto_rawDesc)),
 			NumEnums:      3,
 			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
-		GoTypes:           file_chat_v1_room_proto_goTypes,
-		DependencyIndexes: file_chat_v1_room_proto_depIdxs,
-		EnumInfos:         file_chat_v1_room_proto_enumTypes,
-		MessageInfos:      file_chat_v1_room_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_room_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_room_proto_depIdxs,
+		EnumInfos:         file_raftchat_v1_room_proto_enumTypes,
+		MessageInfos:      file_raftchat_v1_room_proto_msgTypes,
 	}.Build()
-	File_chat_v1_room_proto = out.File
-	file_chat_v1_room_proto_goTypes = nil
-	file_chat_v1_room_proto_depIdxs = nil
+	File_raftchat_v1_room_proto = out.File
+	file_raftchat_v1_room_proto_goTypes = nil
+	file_raftchat_v1_room_proto_depIdxs = nil
 }

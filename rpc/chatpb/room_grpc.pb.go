@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/v1/room.proto
+// source: raftchat/v1/room.proto
 
 package chatpb
 
@@ -19,21 +19,21 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	RoomService_OpenDirectRoom_FullMethodName             = "/chat.v1.RoomService/OpenDirectRoom"
-	RoomService_CreateRoom_FullMethodName                 = "/chat.v1.RoomService/CreateRoom"
-	RoomService_GetRoom_FullMethodName                    = "/chat.v1.RoomService/GetRoom"
-	RoomService_UpdateRoom_FullMethodName                 = "/chat.v1.RoomService/UpdateRoom"
-	RoomService_DeleteRoom_FullMethodName                 = "/chat.v1.RoomService/DeleteRoom"
-	RoomService_JoinRoom_FullMethodName                   = "/chat.v1.RoomService/JoinRoom"
-	RoomService_LeaveRoom_FullMethodName                  = "/chat.v1.RoomService/LeaveRoom"
-	RoomService_ArchiveRoom_FullMethodName                = "/chat.v1.RoomService/ArchiveRoom"
-	RoomService_SetRole_FullMethodName                    = "/chat.v1.RoomService/SetRole"
-	RoomService_ListRooms_FullMethodName                  = "/chat.v1.RoomService/ListRooms"
-	RoomService_GetUnreadCount_FullMethodName             = "/chat.v1.RoomService/GetUnreadCount"
-	RoomService_SearchRooms_FullMethodName                = "/chat.v1.RoomService/SearchRooms"
-	RoomService_ListMembers_FullMethodName                = "/chat.v1.RoomService/ListMembers"
-	RoomService_ListThreads_FullMethodName                = "/chat.v1.RoomService/ListThreads"
-	RoomService_UpdateNotificationSettings_FullMethodName = "/chat.v1.RoomService/UpdateNotificationSettings"
+	RoomService_OpenDirectRoom_FullMethodName             = "/raftchat.v1.RoomService/OpenDirectRoom"
+	RoomService_CreateRoom_FullMethodName                 = "/raftchat.v1.RoomService/CreateRoom"
+	RoomService_GetRoom_FullMethodName                    = "/raftchat.v1.RoomService/GetRoom"
+	RoomService_UpdateRoom_FullMethodName                 = "/raftchat.v1.RoomService/UpdateRoom"
+	RoomService_DeleteRoom_FullMethodName                 = "/raftchat.v1.RoomService/DeleteRoom"
+	RoomService_JoinRoom_FullMethodName                   = "/raftchat.v1.RoomService/JoinRoom"
+	RoomService_LeaveRoom_FullMethodName                  = "/raftchat.v1.RoomService/LeaveRoom"
+	RoomService_ArchiveRoom_FullMethodName                = "/raftchat.v1.RoomService/ArchiveRoom"
+	RoomService_SetRole_FullMethodName                    = "/raftchat.v1.RoomService/SetRole"
+	RoomService_ListRooms_FullMethodName                  = "/raftchat.v1.RoomService/ListRooms"
+	RoomService_GetUnreadCount_FullMethodName             = "/raftchat.v1.RoomService/GetUnreadCount"
+	RoomService_SearchRooms_FullMethodName                = "/raftchat.v1.RoomService/SearchRooms"
+	RoomService_ListMembers_FullMethodName                = "/raftchat.v1.RoomService/ListMembers"
+	RoomService_ListThreads_FullMethodName                = "/raftchat.v1.RoomService/ListThreads"
+	RoomService_UpdateNotificationSettings_FullMethodName = "/raftchat.v1.RoomService/UpdateNotificationSettings"
 )
 
 // RoomServiceClient is the client API for RoomService service.
@@ -1062,7 +1062,7 @@ func _RoomService_UpdateNotificationSettings_Handler(srv interface{}, ctx contex
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var RoomService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.v1.RoomService",
+	ServiceName: "raftchat.v1.RoomService",
 	HandlerType: (*RoomServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -1127,5 +1127,5 @@ var RoomService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "chat/v1/room.proto",
+	Metadata: "raftchat/v1/room.proto",
 }

@@ -2,7 +2,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/v1/socket.proto
+// source: raftchat/v1/socket.proto
 
 package chatpb
 
@@ -27,10 +27,10 @@ const (
 // # Opening
 //
 // Open GET /socket below the path of the HTTP handler, with the subprotocol
-// "chat.v1". Each binary message of the client is one SocketRequest, and each
-// binary message of the node is one SocketResponse. The node sends no greeting.
-// The first request has the token, together with the first call.
-// The handshake has at most 100 headers.
+// "raftchat.v1". Each binary message of the client is one SocketRequest, and
+// each binary message of the node is one SocketResponse. The node sends no
+// greeting. The first request has the token, together with the first call. The
+// handshake has at most 100 headers.
 //
 // # Calls
 //
@@ -95,8 +95,8 @@ type SocketRequest struct {
 	// The ID of the call, which the client chooses. It is not 0, and differs from
 	// the IDs of all calls that have no answer yet.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// A method of chat.v1, such as "/chat.v1.MessageService/Send". Other methods
-	// and EventService.Connect fail with UNIMPLEMENTED.
+	// A method of raftchat.v1, such as "/raftchat.v1.MessageService/Send". Other
+	// methods and EventService.Connect fail with UNIMPLEMENTED.
 	Method string `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
 	// The request of the method, in the binary format.
 	Request []byte `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
@@ -128,7 +128,7 @@ type SocketRequest struct {
 
 func (x *SocketRequest) Reset() {
 	*x = SocketRequest{}
-	mi := &file_chat_v1_socket_proto_msgTypes[0]
+	mi := &file_raftchat_v1_socket_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -140,7 +140,7 @@ func (x *SocketRequest) String() string {
 func (*SocketRequest) ProtoMessage() {}
 
 func (x *SocketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_socket_proto_msgTypes[0]
+	mi := &file_raftchat_v1_socket_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -153,7 +153,7 @@ func (x *SocketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SocketRequest.ProtoReflect.Descriptor instead.
 func (*SocketRequest) Descriptor() ([]byte, []int) {
-	return file_chat_v1_socket_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_socket_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *SocketRequest) GetId() uint32 {
@@ -240,7 +240,7 @@ type SocketResponse struct {
 
 func (x *SocketResponse) Reset() {
 	*x = SocketResponse{}
-	mi := &file_chat_v1_socket_proto_msgTypes[1]
+	mi := &file_raftchat_v1_socket_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -252,7 +252,7 @@ func (x *SocketResponse) String() string {
 func (*SocketResponse) ProtoMessage() {}
 
 func (x *SocketResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_v1_socket_proto_msgTypes[1]
+	mi := &file_raftchat_v1_socket_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -265,7 +265,7 @@ func (x *SocketResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SocketResponse.ProtoReflect.Descriptor instead.
 func (*SocketResponse) Descriptor() ([]byte, []int) {
-	return file_chat_v1_socket_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_socket_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *SocketResponse) GetId() uint32 {
@@ -343,11 +343,11 @@ func (*SocketResponse_Failure) isSocketResponse_Kind() {}
 
 func (*SocketResponse_Frame) isSocketResponse_Kind() {}
 
-var File_chat_v1_socket_proto protoreflect.FileDescriptor
+var File_raftchat_v1_socket_proto protoreflect.FileDescriptor
 
-const file_chat_v1_socket_proto_rawDesc = "" +
+const file_raftchat_v1_socket_proto_rawDesc = "" +
 	"\n" +
-	"\x14chat/v1/socket.proto\x12\achat.v1\x1a\x13chat/v1/event.proto\"\xf9\x01\n" +
+	"\x18raftchat/v1/socket.proto\x12\vraftchat.v1\x1a\x17raftchat/v1/event.proto\"\xf9\x01\n" +
 	"\rSocketRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -359,37 +359,37 @@ const file_chat_v1_socket_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ms\x18\b \x01(\rR\ttimeoutMs\x12\x16\n" +
 	"\x06cancel\x18\t \x01(\bR\x06cancelB\b\n" +
-	"\x06_token\"\xbe\x01\n" +
+	"\x06_token\"\xc6\x01\n" +
 	"\x0eSocketResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1c\n" +
-	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x12,\n" +
-	"\afailure\x18\x03 \x01(\v2\x10.chat.v1.FailureH\x00R\afailure\x122\n" +
-	"\x05frame\x18\x04 \x01(\v2\x1a.chat.v1.SubscribeResponseH\x00R\x05frame\x12\x14\n" +
+	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x120\n" +
+	"\afailure\x18\x03 \x01(\v2\x14.raftchat.v1.FailureH\x00R\afailure\x126\n" +
+	"\x05frame\x18\x04 \x01(\v2\x1e.raftchat.v1.SubscribeResponseH\x00R\x05frame\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05indexB\x06\n" +
 	"\x04kindB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
-	file_chat_v1_socket_proto_rawDescOnce sync.Once
-	file_chat_v1_socket_proto_rawDescData []byte
+	file_raftchat_v1_socket_proto_rawDescOnce sync.Once
+	file_raftchat_v1_socket_proto_rawDescData []byte
 )
 
-func file_chat_v1_socket_proto_rawDescGZIP() []byte {
-	file_chat_v1_socket_proto_rawDescOnce.Do(func() {
-		file_chat_v1_socket_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_v1_socket_proto_rawDesc), len(file_chat_v1_socket_proto_rawDesc)))
+func file_raftchat_v1_socket_proto_rawDescGZIP() []byte {
+	file_raftchat_v1_socket_proto_rawDescOnce.Do(func() {
+		file_raftchat_v1_socket_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_v1_socket_proto_rawDesc), len(file_raftchat_v1_socket_proto_rawDesc)))
 	})
-	return file_chat_v1_socket_proto_rawDescData
+	return file_raftchat_v1_socket_proto_rawDescData
 }
 
-var file_chat_v1_socket_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
-var file_chat_v1_socket_proto_goTypes = []any{
-	(*SocketRequest)(nil),     // 0: chat.v1.SocketRequest
-	(*SocketResponse)(nil),    // 1: chat.v1.SocketResponse
-	(*Failure)(nil),           // 2: chat.v1.Failure
-	(*SubscribeResponse)(nil), // 3: chat.v1.SubscribeResponse
+var file_raftchat_v1_socket_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_raftchat_v1_socket_proto_goTypes = []any{
+	(*SocketRequest)(nil),     // 0: raftchat.v1.SocketRequest
+	(*SocketResponse)(nil),    // 1: raftchat.v1.SocketResponse
+	(*Failure)(nil),           // 2: raftchat.v1.Failure
+	(*SubscribeResponse)(nil), // 3: raftchat.v1.SubscribeResponse
 }
-var file_chat_v1_socket_proto_depIdxs = []int32{
-	2, // 0: chat.v1.SocketResponse.failure:type_name -> chat.v1.Failure
-	3, // 1: chat.v1.SocketResponse.frame:type_name -> chat.v1.SubscribeResponse
+var file_raftchat_v1_socket_proto_depIdxs = []int32{
+	2, // 0: raftchat.v1.SocketResponse.failure:type_name -> raftchat.v1.Failure
+	3, // 1: raftchat.v1.SocketResponse.frame:type_name -> raftchat.v1.SubscribeResponse
 	2, // [2:2] is the sub-list for method output_type
 	2, // [2:2] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
@@ -397,14 +397,14 @@ var file_chat_v1_socket_proto_depIdxs = []int32{
 	0, // [0:2] is the sub-list for field type_name
 }
 
-func init() { file_chat_v1_socket_proto_init() }
-func file_chat_v1_socket_proto_init() {
-	if File_chat_v1_socket_proto != nil {
+func init() { file_raftchat_v1_socket_proto_init() }
+func file_raftchat_v1_socket_proto_init() {
+	if File_raftchat_v1_socket_proto != nil {
 		return
 	}
-	file_chat_v1_event_proto_init()
-	file_chat_v1_socket_proto_msgTypes[0].OneofWrappers = []any{}
-	file_chat_v1_socket_proto_msgTypes[1].OneofWrappers = []any{
+	file_raftchat_v1_event_proto_init()
+	file_raftchat_v1_socket_proto_msgTypes[0].OneofWrappers = []any{}
+	file_raftchat_v1_socket_proto_msgTypes[1].OneofWrappers = []any{
 		(*SocketResponse_Response)(nil),
 		(*SocketResponse_Failure)(nil),
 		(*SocketResponse_Frame)(nil),
@@ -413,17 +413,17 @@ func file_chat_v1_socket_proto_init() {
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_v1_socket_proto_rawDesc), len(file_chat_v1_socket_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_socket_proto_rawDesc), len(file_raftchat_v1_socket_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
-		GoTypes:           file_chat_v1_socket_proto_goTypes,
-		DependencyIndexes: file_chat_v1_socket_proto_depIdxs,
-		MessageInfos:      file_chat_v1_socket_proto_msgTypes,
+		GoTypes:           file_raftchat_v1_socket_proto_goTypes,
+		DependencyIndexes: file_raftchat_v1_socket_proto_depIdxs,
+		MessageInfos:      file_raftchat_v1_socket_proto_msgTypes,
 	}.Build()
-	File_chat_v1_socket_proto = out.File
-	file_chat_v1_socket_proto_goTypes = nil
-	file_chat_v1_socket_proto_depIdxs = nil
+	File_raftchat_v1_socket_proto = out.File
+	file_raftchat_v1_socket_proto_goTypes = nil
+	file_raftchat_v1_socket_proto_depIdxs = nil
 }

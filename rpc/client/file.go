@@ -70,7 +70,7 @@ type Attachment struct {
 	Width, Height uint32
 }
 
-// AttachmentFromProto converts an attachment of the schema chat.v1.
+// AttachmentFromProto converts an attachment of the schema raftchat.v1.
 func AttachmentFromProto(a *chatpb.Attachment) Attachment {
 	return Attachment{
 		URI: a.GetUri(), Name: a.GetName(), MediaType: a.GetMediaType(), Size: a.GetSizeBytes(), SHA256: a.GetSha256(),

@@ -4,9 +4,9 @@
   @connectrpc/connect-web: Apache-2.0
   @noble/hashes: MIT
 */
-var S;(function(e){e[e.Canceled=1]="Canceled",e[e.Unknown=2]="Unknown",e[e.InvalidArgument=3]="InvalidArgument",e[e.DeadlineExceeded=4]="DeadlineExceeded",e[e.NotFound=5]="NotFound",e[e.AlreadyExists=6]="AlreadyExists",e[e.PermissionDenied=7]="PermissionDenied",e[e.ResourceExhausted=8]="ResourceExhausted",e[e.FailedPrecondition=9]="FailedPrecondition",e[e.Aborted=10]="Aborted",e[e.OutOfRange=11]="OutOfRange",e[e.Unimplemented=12]="Unimplemented",e[e.Internal=13]="Internal",e[e.Unavailable=14]="Unavailable",e[e.DataLoss=15]="DataLoss",e[e.Unauthenticated=16]="Unauthenticated"})(S||(S={}));function re(e,t){return e!==null&&typeof e=="object"&&"$typeName"in e&&typeof e.$typeName=="string"?t===void 0?!0:t.typeName===e.$typeName:!1}var m;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(m||(m={}));function Se(){let e=this.buf,t=this.pos,u=0,n=0;for(let o=0;o<28;o+=7){let a=e[t++];if(u|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}let s=e[t++];if(u|=(s&15)<<28,n=(s&112)>>4,(s&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}for(let o=3;o<=31;o+=7){let a=e[t++];if(n|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}throw new Error("invalid varint")}var j=4294967296;function ie(e){let t=e[0]==="-";t&&(e=e.slice(1));let u=1e6,n=0,s=0;function o(a,r){let c=Number(e.slice(a,r));s*=u,n=n*u+c,n>=j&&(s=s+(n/j|0),n=n%j)}return o(-24,-18),o(-18,-12),o(-12,-6),o(-6),t?_e(n,s):pe(n,s)}function Ee(e,t){let u=pe(e,t),n=u.hi&2147483648;n&&(u=_e(u.lo,u.hi));let s=ce(u.lo,u.hi);return n?"-"+s:s}function ce(e,t){if({lo:e,hi:t}=G0(e,t),t<=2097151)return String(j*t+e);let u=e&16777215,n=(e>>>24|t<<8)&16777215,s=t>>16&65535,o=u+n*6777216+s*6710656,a=n+s*8147497,r=s*2,c=1e7;return o>=c&&(a+=Math.floor(o/c),o%=c),a>=c&&(r+=Math.floor(a/c),a%=c),r.toString()+ve(a)+ve(o)}function G0(e,t){return{lo:e>>>0,hi:t>>>0}}function pe(e,t){return{lo:e|0,hi:t|0}}function _e(e,t){return t=~t,e?e=~e+1:t+=1,pe(e,t)}var ve=e=>{let t=String(e);return"0000000".slice(t.length)+t};function xe(e,t){if(e>>>0<128){t.push(e);return}if(e>=0){for(;e>127;)t.push(e&127|128),e=e>>>7;t.push(e)}else{for(let u=0;u<9;u++)t.push(e&127|128),e=e>>7;t.push(1)}}function Me(){let e=this.buf[this.pos++];if((e&128)===0)return this.assertBounds(),e;let t=e&127;if(e=this.buf[this.pos++],t|=(e&127)<<7,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<14,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<21,(e&128)===0)return this.assertBounds(),t;e=this.buf[this.pos++],t|=(e&15)<<28;for(let u=5;(e&128)!==0&&u<10;u++)e=this.buf[this.pos++];if((e&128)!==0)throw new Error("invalid varint");return this.assertBounds(),t>>>0}var v=O0();function O0(){let e=new DataView(new ArrayBuffer(8));if(typeof BigInt=="function"&&typeof e.getBigInt64=="function"&&typeof e.getBigUint64=="function"&&typeof e.setBigInt64=="function"&&typeof e.setBigUint64=="function"&&(!!globalThis.Deno||!!globalThis.Bun||typeof process!="object"||typeof process.env!="object"||process.env.BUF_BIGINT_DISABLE!=="1")){let u=BigInt("-9223372036854775808"),n=BigInt("9223372036854775807"),s=BigInt("0"),o=BigInt("18446744073709551615");return{zero:BigInt(0),supported:!0,parse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>n||r<u)throw new Error(`invalid int64: ${a}`);return r},uParse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>o||r<s)throw new Error(`invalid uint64: ${a}`);return r},enc(a){return e.setBigInt64(0,this.parse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},uEnc(a){return e.setBigInt64(0,this.uParse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},dec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigInt64(0,!0)},uDec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigUint64(0,!0)}}}return{zero:"0",supported:!1,parse(u){return typeof u!="string"&&(u=u.toString()),Ne(u),u},uParse(u){return typeof u!="string"&&(u=u.toString()),Ie(u),u},enc(u){return typeof u!="string"&&(u=u.toString()),Ne(u),ie(u)},uEnc(u){return typeof u!="string"&&(u=u.toString()),Ie(u),ie(u)},dec(u,n){return Ee(u,n)},uDec(u,n){return ce(u,n)}}}function Ne(e){if(!/^-?[0-9]+$/.test(e))throw new Error("invalid int64: "+e)}function Ie(e){if(!/^[0-9]+$/.test(e))throw new Error("invalid uint64: "+e)}function C(e,t){switch(e){case m.STRING:return"";case m.BOOL:return!1;case m.DOUBLE:case m.FLOAT:return 0;case m.INT64:case m.UINT64:case m.SFIXED64:case m.FIXED64:case m.SINT64:return t?"0":v.zero;case m.BYTES:return new Uint8Array(0);default:return 0}}function L(e,t){return Object.prototype.hasOwnProperty.call(e,t)&&e[t]!==void 0}function A(e,t,u){t==="__proto__"?Object.defineProperty(e,"__proto__",{value:u,writable:!0,enumerable:!0,configurable:!0}):e[t]=u}function B(e){return e!==null&&typeof e=="object"&&!Array.isArray(e)}function X(e){let t=e.fields[0];return k0(e.typeName)&&t!==void 0&&t.fieldKind=="scalar"&&t.name=="value"&&t.number==1}var w0=new Set(["google.protobuf.DoubleValue","google.protobuf.FloatValue","google.protobuf.Int64Value","google.protobuf.UInt64Value","google.protobuf.Int32Value","google.protobuf.UInt32Value","google.protobuf.BoolValue","google.protobuf.StringValue","google.protobuf.BytesValue"]);function k0(e){return w0.has(e)}var U0=999,P0=998,Le=2;function q(e,t){return re(t,e)?t:Ae(e)(t)}var Te=new WeakMap;function Ae(e){let t=Te.get(e);return t===void 0&&(t=C0(e),Te.set(e,t)),t}var me=0,qe=1,De=2,Ge=3;function C0(e){let t=e.typeName,{properties:u,prototype:n}=B0(e);return s=>{let o;n!==void 0?(o=Object.create(n),o.$typeName=t):o={$typeName:t};for(let a=0;a<u.length;a++){let r=u[a],c=r.name,i=s?.[c];switch(r.kind){case me:i!=null?o[c]=r.convert!==void 0?r.convert(i):i:r.constant!==void 0&&(o[c]=r.constant);break;case qe:o[c]=r.convert!==void 0&&Array.isArray(i)?i.map(r.convert):i??[];break;case De:if(r.convert===void 0||!B(i))o[c]=i??{};else{let p={},f=Object.keys(i);for(let g=0;g<f.length;g++)A(p,f[g],r.convert(i[f[g]]));o[c]=p}break;case Ge:{let p=i;if(p?.case!=null){let f=r.convert.get(p.case);if(f!==void 0){o[c]={case:p.case,value:f(p.value)};break}}o[c]={case:void 0};break}}}return o}}function B0(e){var t,u;let n=[],s={},o=K0(e);for(let a of e.members){let r=a.localName;if(a.kind=="oneof"){n.push({name:r,kind:Ge,constant:void 0,convert:F0(a)});continue}switch(a.fieldKind){case"message":{n.push({name:r,kind:me,constant:void 0,convert:z(a)});break}case"list":{n.push({name:r,kind:qe,constant:void 0,convert:a.listKind=="message"?(t=z(a))!==null&&t!==void 0?t:(c=>c):a.scalar==m.BYTES?F:void 0});break}case"map":{n.push({name:r,kind:De,constant:void 0,convert:a.mapKind=="message"?(u=z(a))!==null&&u!==void 0?u:(c=>c):a.scalar==m.BYTES?F:void 0});break}default:{let c=V0(a);n.push({name:r,kind:me,constant:a.presence==Le?c:void 0,convert:a.fieldKind=="scalar"&&a.scalar==m.BYTES?F:void 0}),o&&(s[r]=c);break}}}return{properties:n,prototype:o?s:void 0}}function F0(e){let t=new Map;for(let u of e.fields){let n;u.fieldKind=="message"?n=z(u):u.fieldKind=="scalar"&&u.scalar==m.BYTES&&(n=F),t.set(u.localName,n??(s=>s))}return t}function z(e){if(e.fieldKind=="message"&&!e.oneof&&X(e.message))return e.message.fields[0].scalar==m.BYTES?F:void 0;if(e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!=="google.protobuf.Value")return;let t=e.message,u;return n=>!B(n)||re(n,t)?n:(u??(u=Ae(t)),u(n))}function F(e){return Array.isArray(e)?new Uint8Array(e):e}function K0(e){switch(e.file.edition){case U0:return!1;case P0:return!0;default:return e.fields.some(t=>t.presence!=Le&&t.fieldKind!="message"&&!t.oneof)}}function V0(e){let t=e.getDefaultValue();return t!==void 0?e.fieldKind=="scalar"&&e.longAsString?t.toString():t:e.fieldKind=="scalar"?C(e.scalar,e.longAsString):e.enum.values[0].number}var de;function Y0(e){var t;de=Object.assign(Object.assign({},e),{encodeUtf8Into:(t=e.encodeUtf8Into)!==null&&t!==void 0?t:we(e.encodeUtf8.bind(e))})}function Oe(){if(!de){let e=globalThis;if(!e.TextEncoder||!e.TextDecoder)throw new Error("encoding API missing: install TextEncoder and TextDecoder on globalThis");let t=new e.TextEncoder,u=new e.TextDecoder("utf-8",{ignoreBOM:!0}),n,s={encodeUtf8(a){return t.encode(a)},decodeUtf8(a,r){return r?(n||(n=new e.TextDecoder("utf-8",{fatal:!0,ignoreBOM:!0})),n.decode(a)):u.decode(a)},checkUtf8(a){try{return encodeURIComponent(a),!0}catch{return!1}}};t.encodeInto&&(s.encodeUtf8Into=t.encodeInto.bind(t));let o=String.prototype.isWellFormed;o&&(s.checkUtf8=a=>o.call(a)),Y0(s)}return de}function we(e){return(t,u)=>{let n=e(t);return u.set(n),{written:n.byteLength}}}var y;(function(e){e[e.Varint=0]="Varint",e[e.Bit64=1]="Bit64",e[e.LengthDelimited=2]="LengthDelimited",e[e.StartGroup=3]="StartGroup",e[e.EndGroup=4]="EndGroup",e[e.Bit32=5]="Bit32"})(y||(y={}));var $0=new Uint8Array(0),Mn=new DataView($0.buffer),H0=32;var D=class{constructor(t,u=Oe().decodeUtf8){this.decodeUtf8=u,this.varint64Lo=0,this.varint64Hi=0,this.varint64=Se,this.uint32=Me,this.buf=t,this.len=t.length,this.pos=0,this.view=new DataView(t.buffer,t.byteOffset,t.byteLength)}tag(){let t=this.pos,u=this.uint32(),n=this.pos-t;if(n>5||n==5&&this.buf[this.pos-1]>15)throw new Error("illegal tag: varint overflows uint32");let s=u>>>3,o=u&7;if(s<=0||o>5)throw new Error("illegal tag: field no "+s+" wire type "+o);return[s,o]}skip(t,u,n=100){let s=this.pos;switch(t){case y.Varint:for(;this.buf[this.pos++]&128;);break;case y.Bit64:this.pos+=4;case y.Bit32:this.pos+=4;break;case y.LengthDelimited:let o=this.uint32();this.pos+=o;break;case y.StartGroup:if(n<=0)throw new Error("maximum recursion depth reached");for(;;){let[a,r]=this.tag();if(r===y.EndGroup){if(u!==void 0&&a!==u)throw new Error("invalid end group tag");break}this.skip(r,a,n-1)}break;default:throw new Error("cant skip wire type "+t)}return this.assertBounds(),this.buf.subarray(s,this.pos)}assertBounds(){if(this.pos>this.len)throw new RangeError("premature EOF")}int32(){return this.uint32()|0}sint32(){let t=this.uint32();return t>>>1^-(t&1)}int64(){return this.varint64(),v.dec(this.varint64Lo,this.varint64Hi)}uint64(){return this.varint64(),v.uDec(this.varint64Lo,this.varint64Hi)}sint64(){this.varint64();let t=this.varint64Lo,u=this.varint64Hi,n=-(t&1);return t=(t>>>1|(u&1)<<31)^n,u=u>>>1^n,v.dec(t,u)}bool(){let t=this.buf[this.pos];return t<128?(this.pos++,t!==0):(this.varint64(),this.varint64Lo!==0||this.varint64Hi!==0)}fixed32(){return this.view.getUint32((this.pos+=4)-4,!0)}sfixed32(){return this.view.getInt32((this.pos+=4)-4,!0)}fixed64(){return v.uDec(this.sfixed32(),this.sfixed32())}sfixed64(){return v.dec(this.sfixed32(),this.sfixed32())}float(){return this.view.getFloat32((this.pos+=4)-4,!0)}double(){return this.view.getFloat64((this.pos+=8)-8,!0)}bytes(){let t=this.uint32(),u=this.pos;return this.pos+=t,this.assertBounds(),this.buf.subarray(u,u+t)}string(t){let u=this.uint32(),n=this.pos;this.pos+=u,this.assertBounds();let s=this.buf;if(u<=H0){let o=new Array(u);for(let a=0;a<u;a++){let r=s[n+a];if(r>127)return this.decodeUtf8(s.subarray(n,this.pos),t);o[a]=r}return String.fromCharCode.apply(String,o)}return this.decodeUtf8(s.subarray(n,this.pos),t)}};var W0=0;function J(e){if(j0(e))return{toMessage:u=>ke(u),toLocal:u=>Ue(u)};if(e.fieldKind=="message"&&!e.oneof&&X(e.message)){let u=e.message,n=u.fields[0].localName;return{toMessage:s=>{let o=q(u);return s!==void 0&&(o[n]=s),o},toLocal:s=>s[n]}}let t=e.message;return{toMessage:u=>u===void 0?q(t):u,toLocal:u=>u}}function j0(e){return e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!="google.protobuf.Value"}function ke(e){let t={$typeName:"google.protobuf.Struct",fields:{}};if(B(e))for(let u of Object.keys(e))A(t.fields,u,Ce(e[u]));return t}function Ue(e){let t={};for(let u of Object.keys(e.fields))A(t,u,Pe(e.fields[u]));return t}function Pe(e){switch(e.kind.case){case"structValue":return Ue(e.kind.value);case"listValue":return e.kind.value.values.map(Pe);case"nullValue":case void 0:return null;default:return e.kind.value}}function Ce(e){let t={$typeName:"google.protobuf.Value",kind:{case:void 0}};switch(typeof e){case"number":t.kind={case:"numberValue",value:e};break;case"string":t.kind={case:"stringValue",value:e};break;case"boolean":t.kind={case:"boolValue",value:e};break;case"object":if(e===null)t.kind={case:"nullValue",value:W0};else if(Array.isArray(e)){let u={$typeName:"google.protobuf.ListValue",values:[]};if(Array.isArray(e))for(let n of e)u.values.push(Ce(n));t.kind={case:"listValue",value:u}}else t.kind={case:"structValue",value:ke(e)};break}return t}var Be=Uint8Array.prototype.setFromBase64;function Ke(e){let t=e.length,u=t-(t+3>>2);(t&3)==0&&e[t-1]=="="&&(u-=e[t-2]=="="?2:1);let n=new Uint8Array(u),s=-1;if(Be)try{let o=Be.call(n,e);o.read==t&&(s=o.written)}catch{}return s<0&&(s=X0(n,e)),s==u?n:n.subarray(0,s)}function X0(e,t){let u=J0(),n=0,s=0,o,a=0;for(let r=0;r<t.length;r++){if(o=u[t.charCodeAt(r)],o===void 0)switch(t[r]){case"=":s=0;case`
-`:case"\r":case"	":case" ":continue;default:throw Error("invalid base64 string")}switch(s){case 0:a=o,s=1;break;case 1:e[n++]=a<<2|(o&48)>>4,a=o,s=2;break;case 2:e[n++]=(a&15)<<4|(o&60)>>2,a=o,s=3;break;case 3:e[n++]=(a&3)<<6|o,s=0;break}}if(s==1)throw Error("invalid base64 string");return n}var Dn=Uint8Array.prototype.toBase64;var Z,Fe,O;function z0(e){return Z||(Z="ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".split(""),Fe=Z.slice(0,-2).concat("-","_")),e=="url"?Fe:Z}function J0(){if(!O){O=[];let e=z0("std");for(let t=0;t<e.length;t++)O[e[t].charCodeAt(0)]=t;O[45]=e.indexOf("+"),O[95]=e.indexOf("/")}return O}function w(e){let t=!1,u=[];for(let n=0;n<e.length;n++){let s=e.charAt(n);switch(s){case"_":t=!0;break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":case"8":case"9":u.push(s),t=!1;break;default:t&&(t=!1,s=s.toUpperCase()),u.push(s);break}}return u.join("")}var Z0=new Set(["constructor","toString","toJSON","valueOf"]);function k(e){return Z0.has(e)?e+"$":e}function K(e){for(let t of e.field)L(t,"jsonName")||(t.jsonName=w(t.name));e.nestedType.forEach(K)}function Ve(e,t){let u=e.values.find(n=>n.name===t);if(!u)throw new Error(`cannot parse ${e} default value: ${t}`);return u.number}function Ye(e,t){switch(e){case m.STRING:return t;case m.BYTES:{let u=Q0(t);if(u===!1)throw new Error(`cannot parse ${m[e]} default value: ${t}`);return u}case m.INT64:case m.SFIXED64:case m.SINT64:return v.parse(t);case m.UINT64:case m.FIXED64:return v.uParse(t);case m.DOUBLE:case m.FLOAT:switch(t){case"inf":return Number.POSITIVE_INFINITY;case"-inf":return Number.NEGATIVE_INFINITY;case"nan":return Number.NaN;default:return parseFloat(t)}case m.BOOL:return t==="true";case m.INT32:case m.UINT32:case m.SINT32:case m.FIXED32:case m.SFIXED32:return parseInt(t,10)}}function Q0(e){let t=[],u={tail:e,c:"",next(){return this.tail.length==0?!1:(this.c=this.tail[0],this.tail=this.tail.substring(1),!0)},take(n){if(this.tail.length>=n){let s=this.tail.substring(0,n);return this.tail=this.tail.substring(n),s}return!1}};for(;u.next();)switch(u.c){case"\\":if(u.next())switch(u.c){case"\\":t.push(u.c.charCodeAt(0));break;case"b":t.push(8);break;case"f":t.push(12);break;case"n":t.push(10);break;case"r":t.push(13);break;case"t":t.push(9);break;case"v":t.push(11);break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,8);if(Number.isNaN(o))return!1;t.push(o);break}case"x":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;t.push(o);break}case"u":{let n=u.c,s=u.take(4);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;let a=new Uint8Array(4);new DataView(a.buffer).setInt32(0,o,!0),t.push(a[0],a[1],a[2],a[3]);break}case"U":{let n=u.c,s=u.take(8);if(s===!1)return!1;let o=v.uEnc(n+s),a=new Uint8Array(8),r=new DataView(a.buffer);r.setInt32(0,o.lo,!0),r.setInt32(4,o.hi,!0),t.push(a[0],a[1],a[2],a[3],a[4],a[5],a[6],a[7]);break}}break;default:t.push(u.c.charCodeAt(0))}return new Uint8Array(t)}function*Q(e){switch(e.kind){case"file":for(let t of e.messages)yield t,yield*Q(t);yield*e.enums,yield*e.services,yield*e.extensions;break;case"message":for(let t of e.nestedMessages)yield t,yield*Q(t);yield*e.nestedEnums,yield*e.nestedExtensions;break}}function ee(e,t){return et([e,t])}function et(e,t){let u=tt();if(!e.length)return u;if("$typeName"in e[0]&&e[0].$typeName=="google.protobuf.FileDescriptorSet"){for(let n of e[0].file)t?.(n),je(n,u);return u}if("$typeName"in e[0]){let a=function(r){let c=[];for(let i of r.dependency){if(u.getFile(i)!=null||o.has(i))continue;let p=s(i);if(!p)throw new Error(`Unable to resolve ${i}, imported by ${r.name}`);"kind"in p?u.addFile(p,!1,!0):(o.add(p.name),c.push(p))}return c.concat(...c.map(a))},n=e[0],s=e[1],o=new Set;for(let r of[n,...a(n)].reverse())t?.(r),je(r,u)}else for(let n of e)for(let s of n.files)u.addFile(s);return u}function tt(){let e=new Map,t=new Map,u=new Map;return{kind:"registry",types:e,extendees:t,[Symbol.iterator](){return e.values()},get files(){return u.values()},addFile(n,s,o){if(u.set(n.proto.name,n),!s)for(let a of Q(n))this.add(a);if(o)for(let a of n.dependencies)this.addFile(a,s,o)},add(n){if(n.kind=="extension"){let s=t.get(n.extendee.typeName);s||t.set(n.extendee.typeName,s=new Map),s.set(n.number,n)}e.set(n.typeName,n)},get(n){return e.get(n)},getFile(n){return u.get(n)},getMessage(n){let s=e.get(n);return s?.kind=="message"?s:void 0},getEnum(n){let s=e.get(n);return s?.kind=="enum"?s:void 0},getExtension(n){let s=e.get(n);return s?.kind=="extension"?s:void 0},getExtensionFor(n,s){var o;return(o=t.get(n.typeName))===null||o===void 0?void 0:o.get(s)},getService(n){let s=e.get(n);return s?.kind=="service"?s:void 0}}}var nt=998,ut=999,st=9999,ot=9,Y=10,V=11,at=12,$e=14,Re=3,rt=2,He=1,it=0,le=1,We=2,ct=3,pt=1,mt=2,dt=1,lt=2;var ft=1002,ze={998:{fieldPresence:1,enumType:2,repeatedFieldEncoding:2,utf8Validation:3,messageEncoding:1,jsonFormat:2,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},999:{fieldPresence:2,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1e3:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1001:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:1,defaultSymbolVisibility:2,enforceProtoLimits:1},1002:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:3,defaultSymbolVisibility:4,enforceProtoLimits:2}};function je(e,t){var u,n;let s={kind:"file",proto:e,deprecated:(n=(u=e.options)===null||u===void 0?void 0:u.deprecated)!==null&&n!==void 0?n:!1,edition:bt(e),name:e.name.replace(/\.proto$/,""),dependencies:yt(e,t),enums:[],messages:[],extensions:[],services:[],toString(){return`file ${e.name}`}},o=new Map,a={get(r){return o.get(r)},add(r){var c;E(((c=r.proto.options)===null||c===void 0?void 0:c.mapEntry)===!0),o.set(r.typeName,r)}};for(let r of e.enumType)Je(r,s,void 0,t);for(let r of e.messageType)Ze(r,s,void 0,t,a);for(let r of e.service)gt(r,s,t);fe(s,t);for(let r of o.values())ge(r,t,a);for(let r of s.messages)ge(r,t,a),fe(r,t);t.addFile(s,!0)}function fe(e,t){switch(e.kind){case"file":for(let u of e.proto.extension){let n=he(u,e,t);e.extensions.push(n),t.add(n)}break;case"message":for(let u of e.proto.extension){let n=he(u,e,t);e.nestedExtensions.push(n),t.add(n)}for(let u of e.nestedMessages)fe(u,t);break}}function ge(e,t,u){let n=e.proto.oneofDecl.map(o=>Rt(o,e)),s=new Set;for(let o of e.proto.field){let a=_t(o,n),r=he(o,e,t,a,u);e.fields.push(r),e.field[r.localName]=r,a===void 0?e.members.push(r):(a.fields.push(r),s.has(a)||(s.add(a),e.members.push(a)))}for(let o of n.filter(a=>s.has(a)))e.oneofs.push(o);for(let o of e.nestedMessages)ge(o,t,u)}function Je(e,t,u,n){var s,o,a,r,c,i,p,f,g;let d=vt(e.name,e.value),l={kind:"enum",proto:e,deprecated:(o=(s=e.options)===null||s===void 0?void 0:s.deprecated)!==null&&o!==void 0?o:!1,file:t,parent:u,open:!0,name:e.name,typeName:te(e,u,t),value:{},values:[],sharedPrefix:d,toString(){return`enum ${this.typeName}`}};l.open=It(l),n.add(l);for(let h of e.value){let R=h.name,x={kind:"enum_value",proto:h,deprecated:(r=(a=h.options)===null||a===void 0?void 0:a.deprecated)!==null&&r!==void 0?r:!1,parent:l,name:R,localName:k(d==null?R:R.substring(d.length)),number:h.number,jsonName:(c=St(h))!==null&&c!==void 0?c:R,toString(){return`enum value ${l.typeName}.${R}`}};l.values.push(x),(i=(f=l.value)[g=h.number])!==null&&i!==void 0||(f[g]=x)}((p=u?.nestedEnums)!==null&&p!==void 0?p:t.enums).push(l)}function Ze(e,t,u,n,s){var o,a,r,c;let i={kind:"message",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,file:t,parent:u,name:e.name,typeName:te(e,u,t),fields:[],field:{},oneofs:[],members:[],nestedEnums:[],nestedMessages:[],nestedExtensions:[],toString(){return`message ${this.typeName}`}};((r=e.options)===null||r===void 0?void 0:r.mapEntry)===!0?s.add(i):(((c=u?.nestedMessages)!==null&&c!==void 0?c:t.messages).push(i),n.add(i));for(let p of e.enumType)Je(p,t,i,n);for(let p of e.nestedType)Ze(p,t,i,n,s)}function gt(e,t,u){var n,s;let o={kind:"service",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,file:t,name:e.name,typeName:te(e,void 0,t),methods:[],method:{},toString(){return`service ${this.typeName}`}};t.services.push(o),u.add(o);for(let a of e.method){let r=ht(a,o,u);o.methods.push(r),o.method[r.localName]=r}}function ht(e,t,u){var n,s,o,a;let r;e.clientStreaming&&e.serverStreaming?r="bidi_streaming":e.clientStreaming?r="client_streaming":e.serverStreaming?r="server_streaming":r="unary";let c=u.getMessage(M(e.inputType)),i=u.getMessage(M(e.outputType));E(c,`invalid MethodDescriptorProto: input_type ${e.inputType} not found`),E(i,`invalid MethodDescriptorProto: output_type ${e.inputType} not found`);let p=e.name;return{kind:"rpc",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,parent:t,name:p,localName:k(p.length?k(p[0].toLowerCase()+p.substring(1)):p),methodKind:r,input:c,output:i,idempotency:(a=(o=e.options)===null||o===void 0?void 0:o.idempotencyLevel)!==null&&a!==void 0?a:it,toString(){return`rpc ${t.typeName}.${p}`}}}function Rt(e,t){return{kind:"oneof",proto:e,deprecated:!1,parent:t,fields:[],name:e.name,localName:k(w(e.name)),toString(){return`oneof ${t.typeName}.${this.name}`}}}function he(e,t,u,n,s){var o,a,r;let c=s===void 0,i={kind:"field",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,name:e.name,number:e.number,scalar:void 0,message:void 0,enum:void 0,presence:xt(e,n,c,t),utf8Validation:Tt(e,t),listKind:void 0,mapKind:void 0,mapKey:void 0,delimitedEncoding:void 0,packed:void 0,longAsString:!1,getDefaultValue:void 0},p;if(c){let l=t.kind=="file"?t:t.file,h=t.kind=="file"?void 0:t,R=te(e,h,l);i.kind="extension",i.file=l,i.parent=h,i.oneof=void 0,i.typeName=R,i.jsonName=`[${R}]`,p=()=>`extension ${R}`;let x=u.getMessage(M(e.extendee));E(x,`invalid FieldDescriptorProto: extendee ${e.extendee} not found`),i.extendee=x}else{let l=t;E(l.kind=="message"),i.parent=l,i.oneof=n,i.localName=n?w(e.name):k(w(e.name)),i.jsonName=e.jsonName,p=()=>`field ${l.typeName}.${e.name}`}Object.defineProperty(i,"toString",{value:p,writable:!0,enumerable:!0,configurable:!0});let f=e.label,g=e.type,d=(r=e.options)===null||r===void 0?void 0:r.jstype;if(f===Re){let l=g==V?s?.get(M(e.typeName)):void 0;if(l){i.fieldKind="map";let{key:h,value:R}=Nt(l);return i.mapKey=h.scalar,i.mapKind=R.fieldKind,i.message=R.message,i.delimitedEncoding=!1,i.enum=R.enum,i.scalar=R.scalar,i}switch(i.fieldKind="list",g){case V:case Y:i.listKind="message",i.message=u.getMessage(M(e.typeName)),E(i.message),i.delimitedEncoding=Xe(e,t);break;case $e:i.listKind="enum",i.enum=u.getEnum(M(e.typeName)),E(i.enum);break;default:i.listKind="scalar",i.scalar=g,i.longAsString=d==He;break}return i.packed=Mt(e,t),i}switch(g){case V:case Y:i.fieldKind="message",i.message=u.getMessage(M(e.typeName)),E(i.message,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.delimitedEncoding=Xe(e,t),i.getDefaultValue=()=>{};break;case $e:{let l=u.getEnum(M(e.typeName));E(l!==void 0,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.fieldKind="enum",i.enum=u.getEnum(M(e.typeName)),i.getDefaultValue=()=>L(e,"defaultValue")?Ve(l,e.defaultValue):void 0;break}default:{i.fieldKind="scalar",i.scalar=g,i.longAsString=d==He,i.getDefaultValue=()=>L(e,"defaultValue")?Ye(g,e.defaultValue):void 0;break}}return i}function bt(e){switch(e.syntax){case"":case"proto2":return nt;case"proto3":return ut;case"editions":if(e.edition===st)return ft;if(e.edition in ze)return e.edition;throw new Error(`${e.name}: unsupported edition`);default:throw new Error(`${e.name}: unsupported syntax "${e.syntax}"`)}}function yt(e,t){return e.dependency.map(u=>{let n=t.getFile(u);if(!n)throw new Error(`Cannot find ${u}, imported by ${e.name}`);return n})}function vt(e,t){let u=Et(e)+"_";for(let n of t){if(!n.name.toLowerCase().startsWith(u))return;let s=n.name.substring(u.length);if(s.length==0||/^\d/.test(s))return}return u}function St(e){var t,u;let o;for(let a of(u=(t=e.options)===null||t===void 0?void 0:t.$unknown)!==null&&u!==void 0?u:[]){if(a.no!==998||a.wireType!==y.LengthDelimited)continue;let r=new D(new D(a.data).bytes());for(;r.pos<r.len;){let[c,i]=r.tag();c===1&&i===y.LengthDelimited?o=r.string():r.skip(i,c)}}return o}function Et(e){return(e.substring(0,1)+e.substring(1).replace(/[A-Z]/g,t=>"_"+t)).toLowerCase()}function te(e,t,u){let n;return t?n=`${t.typeName}.${e.name}`:u.proto.package.length>0?n=`${u.proto.package}.${e.name}`:n=`${e.name}`,n}function M(e){return e.startsWith(".")?e.substring(1):e}function _t(e,t){if(!L(e,"oneofIndex")||e.proto3Optional)return;let u=t[e.oneofIndex];return E(u,`invalid FieldDescriptorProto: oneof #${e.oneofIndex} for field #${e.number} not found`),u}function xt(e,t,u,n){if(e.label==rt)return ct;if(e.label==Re)return We;if(t||e.proto3Optional||u)return le;let s=G("fieldPresence",{proto:e,parent:n});return s==We&&(e.type==V||e.type==Y)?le:s}function Mt(e,t){if(e.label!=Re)return!1;switch(e.type){case ot:case at:case Y:case V:return!1}let u=e.options;return u&&L(u,"packed")?u.packed:pt==G("repeatedFieldEncoding",{proto:e,parent:t})}function Nt(e){let t=e.fields.find(n=>n.number===1),u=e.fields.find(n=>n.number===2);return E(t&&t.fieldKind=="scalar"&&t.scalar!=m.BYTES&&t.scalar!=m.FLOAT&&t.scalar!=m.DOUBLE&&u&&u.fieldKind!="list"&&u.fieldKind!="map"),{key:t,value:u}}function It(e){var t;return dt==G("enumType",{proto:e.proto,parent:(t=e.parent)!==null&&t!==void 0?t:e.file})}function Xe(e,t){return e.type==Y?!0:mt==G("messageEncoding",{proto:e,parent:t})}function Tt(e,t){return lt==G("utf8Validation",{proto:e,parent:t})}function G(e,t){var u,n;let s=(u=t.proto.options)===null||u===void 0?void 0:u.features;if(s){let o=s[e];if(o!=0)return o}if("kind"in t){if(t.kind=="message")return G(e,(n=t.parent)!==null&&n!==void 0?n:t.file);let o=ze[t.edition];if(!o)throw new Error(`feature default for edition ${t.edition} not found`);return o[e]}return G(e,t.parent)}function E(e,t){if(!e)throw new Error(t)}function Qe(e){let t=Lt(e);return t.messageType.forEach(K),ee(t,()=>{}).getFile(t.name)}function Lt(e){return Object.assign(Object.create({syntax:"",edition:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FileDescriptorProto",dependency:[],publicDependency:[],weakDependency:[],optionDependency:[],service:[],extension:[]},e),{messageType:e.messageType.map(e0),enumType:e.enumType.map(t0)}))}function e0(e){var t,u,n,s,o,a,r,c;return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.DescriptorProto",name:e.name,field:(u=(t=e.field)===null||t===void 0?void 0:t.map(At))!==null&&u!==void 0?u:[],extension:[],nestedType:(s=(n=e.nestedType)===null||n===void 0?void 0:n.map(e0))!==null&&s!==void 0?s:[],enumType:(a=(o=e.enumType)===null||o===void 0?void 0:o.map(t0))!==null&&a!==void 0?a:[],extensionRange:(c=(r=e.extensionRange)===null||r===void 0?void 0:r.map(p=>Object.assign({$typeName:"google.protobuf.DescriptorProto.ExtensionRange"},p)))!==null&&c!==void 0?c:[],oneofDecl:[],reservedRange:[],reservedName:[]})}function At(e){return Object.assign(Object.create({label:1,typeName:"",extendee:"",defaultValue:"",oneofIndex:0,jsonName:"",proto3Optional:!1}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldDescriptorProto"},e),{options:e.options?qt(e.options):void 0}))}function qt(e){var t,u,n;return Object.assign(Object.create({ctype:0,packed:!1,jstype:0,lazy:!1,unverifiedLazy:!1,deprecated:!1,weak:!1,debugRedact:!1,retention:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldOptions"},e),{targets:(t=e.targets)!==null&&t!==void 0?t:[],editionDefaults:(n=(u=e.editionDefaults)===null||u===void 0?void 0:u.map(o=>Object.assign({$typeName:"google.protobuf.FieldOptions.EditionDefault"},o)))!==null&&n!==void 0?n:[],uninterpretedOption:[]}))}function t0(e){return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.EnumDescriptorProto",name:e.name,reservedName:[],reservedRange:[],value:e.value.map(u=>Object.assign({$typeName:"google.protobuf.EnumValueDescriptorProto"},u))})}function N(e,t,...u){return u.reduce((n,s)=>n.nestedMessages[s],e.messages[t])}var Dt=Qe({name:"google/protobuf/descriptor.proto",package:"google.protobuf",messageType:[{name:"FileDescriptorSet",field:[{name:"file",number:1,type:11,label:3,typeName:".google.protobuf.FileDescriptorProto"}],extensionRange:[{start:536e6,end:536000001}]},{name:"FileDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"package",number:2,type:9,label:1},{name:"dependency",number:3,type:9,label:3},{name:"public_dependency",number:10,type:5,label:3},{name:"weak_dependency",number:11,type:5,label:3},{name:"option_dependency",number:15,type:9,label:3},{name:"message_type",number:4,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:5,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"service",number:6,type:11,label:3,typeName:".google.protobuf.ServiceDescriptorProto"},{name:"extension",number:7,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FileOptions"},{name:"source_code_info",number:9,type:11,label:1,typeName:".google.protobuf.SourceCodeInfo"},{name:"syntax",number:12,type:9,label:1},{name:"edition",number:14,type:14,label:1,typeName:".google.protobuf.Edition"}]},{name:"DescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"field",number:2,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"extension",number:6,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"nested_type",number:3,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"extension_range",number:5,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ExtensionRange"},{name:"oneof_decl",number:8,type:11,label:3,typeName:".google.protobuf.OneofDescriptorProto"},{name:"options",number:7,type:11,label:1,typeName:".google.protobuf.MessageOptions"},{name:"reserved_range",number:9,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ReservedRange"},{name:"reserved_name",number:10,type:9,label:3},{name:"visibility",number:11,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"ExtensionRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ExtensionRangeOptions"}]},{name:"ReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"ExtensionRangeOptions",field:[{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"},{name:"declaration",number:2,type:11,label:3,typeName:".google.protobuf.ExtensionRangeOptions.Declaration",options:{retention:2}},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"verification",number:3,type:14,label:1,typeName:".google.protobuf.ExtensionRangeOptions.VerificationState",defaultValue:"UNVERIFIED",options:{retention:2}}],nestedType:[{name:"Declaration",field:[{name:"number",number:1,type:5,label:1},{name:"full_name",number:2,type:9,label:1},{name:"type",number:3,type:9,label:1},{name:"reserved",number:5,type:8,label:1},{name:"repeated",number:6,type:8,label:1}]}],enumType:[{name:"VerificationState",value:[{name:"DECLARATION",number:0},{name:"UNVERIFIED",number:1}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:3,type:5,label:1},{name:"label",number:4,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Label"},{name:"type",number:5,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Type"},{name:"type_name",number:6,type:9,label:1},{name:"extendee",number:2,type:9,label:1},{name:"default_value",number:7,type:9,label:1},{name:"oneof_index",number:9,type:5,label:1},{name:"json_name",number:10,type:9,label:1},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FieldOptions"},{name:"proto3_optional",number:17,type:8,label:1}],enumType:[{name:"Type",value:[{name:"TYPE_DOUBLE",number:1},{name:"TYPE_FLOAT",number:2},{name:"TYPE_INT64",number:3},{name:"TYPE_UINT64",number:4},{name:"TYPE_INT32",number:5},{name:"TYPE_FIXED64",number:6},{name:"TYPE_FIXED32",number:7},{name:"TYPE_BOOL",number:8},{name:"TYPE_STRING",number:9},{name:"TYPE_GROUP",number:10},{name:"TYPE_MESSAGE",number:11},{name:"TYPE_BYTES",number:12},{name:"TYPE_UINT32",number:13},{name:"TYPE_ENUM",number:14},{name:"TYPE_SFIXED32",number:15},{name:"TYPE_SFIXED64",number:16},{name:"TYPE_SINT32",number:17},{name:"TYPE_SINT64",number:18}]},{name:"Label",value:[{name:"LABEL_OPTIONAL",number:1},{name:"LABEL_REPEATED",number:3},{name:"LABEL_REQUIRED",number:2}]}]},{name:"OneofDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"options",number:2,type:11,label:1,typeName:".google.protobuf.OneofOptions"}]},{name:"EnumDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"value",number:2,type:11,label:3,typeName:".google.protobuf.EnumValueDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumOptions"},{name:"reserved_range",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto.EnumReservedRange"},{name:"reserved_name",number:5,type:9,label:3},{name:"visibility",number:6,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"EnumReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"EnumValueDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumValueOptions"}]},{name:"ServiceDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"method",number:2,type:11,label:3,typeName:".google.protobuf.MethodDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ServiceOptions"}]},{name:"MethodDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"input_type",number:2,type:9,label:1},{name:"output_type",number:3,type:9,label:1},{name:"options",number:4,type:11,label:1,typeName:".google.protobuf.MethodOptions"},{name:"client_streaming",number:5,type:8,label:1,defaultValue:"false"},{name:"server_streaming",number:6,type:8,label:1,defaultValue:"false"}]},{name:"FileOptions",field:[{name:"java_package",number:1,type:9,label:1},{name:"java_outer_classname",number:8,type:9,label:1},{name:"java_multiple_files",number:10,type:8,label:1,defaultValue:"false",options:{}},{name:"java_generate_equals_and_hash",number:20,type:8,label:1,options:{deprecated:!0}},{name:"java_string_check_utf8",number:27,type:8,label:1,defaultValue:"false"},{name:"optimize_for",number:9,type:14,label:1,typeName:".google.protobuf.FileOptions.OptimizeMode",defaultValue:"SPEED"},{name:"go_package",number:11,type:9,label:1},{name:"cc_generic_services",number:16,type:8,label:1,defaultValue:"false"},{name:"java_generic_services",number:17,type:8,label:1,defaultValue:"false"},{name:"py_generic_services",number:18,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:23,type:8,label:1,defaultValue:"false"},{name:"cc_enable_arenas",number:31,type:8,label:1,defaultValue:"true",options:{}},{name:"objc_class_prefix",number:36,type:9,label:1},{name:"csharp_namespace",number:37,type:9,label:1},{name:"swift_prefix",number:39,type:9,label:1},{name:"php_class_prefix",number:40,type:9,label:1},{name:"php_namespace",number:41,type:9,label:1},{name:"php_metadata_namespace",number:44,type:9,label:1},{name:"ruby_package",number:45,type:9,label:1},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"OptimizeMode",value:[{name:"SPEED",number:1},{name:"CODE_SIZE",number:2},{name:"LITE_RUNTIME",number:3}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MessageOptions",field:[{name:"message_set_wire_format",number:1,type:8,label:1,defaultValue:"false"},{name:"no_standard_descriptor_accessor",number:2,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"map_entry",number:7,type:8,label:1},{name:"deprecated_legacy_json_field_conflicts",number:11,type:8,label:1,options:{deprecated:!0}},{name:"features",number:12,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldOptions",field:[{name:"ctype",number:1,type:14,label:1,typeName:".google.protobuf.FieldOptions.CType",defaultValue:"STRING"},{name:"packed",number:2,type:8,label:1},{name:"jstype",number:6,type:14,label:1,typeName:".google.protobuf.FieldOptions.JSType",defaultValue:"JS_NORMAL"},{name:"lazy",number:5,type:8,label:1,defaultValue:"false"},{name:"unverified_lazy",number:15,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"weak",number:10,type:8,label:1,defaultValue:"false",options:{deprecated:!0}},{name:"debug_redact",number:16,type:8,label:1,defaultValue:"false"},{name:"retention",number:17,type:14,label:1,typeName:".google.protobuf.FieldOptions.OptionRetention"},{name:"targets",number:19,type:14,label:3,typeName:".google.protobuf.FieldOptions.OptionTargetType"},{name:"edition_defaults",number:20,type:11,label:3,typeName:".google.protobuf.FieldOptions.EditionDefault"},{name:"features",number:21,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"feature_support",number:22,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],nestedType:[{name:"EditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"value",number:2,type:9,label:1}]},{name:"FeatureSupport",field:[{name:"edition_introduced",number:1,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"edition_deprecated",number:2,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"deprecation_warning",number:3,type:9,label:1},{name:"edition_removed",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"removal_error",number:5,type:9,label:1}]}],enumType:[{name:"CType",value:[{name:"STRING",number:0},{name:"CORD",number:1},{name:"STRING_PIECE",number:2}]},{name:"JSType",value:[{name:"JS_NORMAL",number:0},{name:"JS_STRING",number:1},{name:"JS_NUMBER",number:2}]},{name:"OptionRetention",value:[{name:"RETENTION_UNKNOWN",number:0},{name:"RETENTION_RUNTIME",number:1},{name:"RETENTION_SOURCE",number:2}]},{name:"OptionTargetType",value:[{name:"TARGET_TYPE_UNKNOWN",number:0},{name:"TARGET_TYPE_FILE",number:1},{name:"TARGET_TYPE_EXTENSION_RANGE",number:2},{name:"TARGET_TYPE_MESSAGE",number:3},{name:"TARGET_TYPE_FIELD",number:4},{name:"TARGET_TYPE_ONEOF",number:5},{name:"TARGET_TYPE_ENUM",number:6},{name:"TARGET_TYPE_ENUM_ENTRY",number:7},{name:"TARGET_TYPE_SERVICE",number:8},{name:"TARGET_TYPE_METHOD",number:9}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"OneofOptions",field:[{name:"features",number:1,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumOptions",field:[{name:"allow_alias",number:2,type:8,label:1},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"deprecated_legacy_json_field_conflicts",number:6,type:8,label:1,options:{deprecated:!0}},{name:"features",number:7,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumValueOptions",field:[{name:"deprecated",number:1,type:8,label:1,defaultValue:"false"},{name:"features",number:2,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"debug_redact",number:3,type:8,label:1,defaultValue:"false"},{name:"feature_support",number:4,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"ServiceOptions",field:[{name:"features",number:34,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MethodOptions",field:[{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"idempotency_level",number:34,type:14,label:1,typeName:".google.protobuf.MethodOptions.IdempotencyLevel",defaultValue:"IDEMPOTENCY_UNKNOWN"},{name:"features",number:35,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"IdempotencyLevel",value:[{name:"IDEMPOTENCY_UNKNOWN",number:0},{name:"NO_SIDE_EFFECTS",number:1},{name:"IDEMPOTENT",number:2}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"UninterpretedOption",field:[{name:"name",number:2,type:11,label:3,typeName:".google.protobuf.UninterpretedOption.NamePart"},{name:"identifier_value",number:3,type:9,label:1},{name:"positive_int_value",number:4,type:4,label:1},{name:"negative_int_value",number:5,type:3,label:1},{name:"double_value",number:6,type:1,label:1},{name:"string_value",number:7,type:12,label:1},{name:"aggregate_value",number:8,type:9,label:1}],nestedType:[{name:"NamePart",field:[{name:"name_part",number:1,type:9,label:2},{name:"is_extension",number:2,type:8,label:2}]}]},{name:"FeatureSet",field:[{name:"field_presence",number:1,type:14,label:1,typeName:".google.protobuf.FeatureSet.FieldPresence",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPLICIT",edition:900},{value:"IMPLICIT",edition:999},{value:"EXPLICIT",edition:1e3}]}},{name:"enum_type",number:2,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnumType",options:{retention:1,targets:[6,1],editionDefaults:[{value:"CLOSED",edition:900},{value:"OPEN",edition:999}]}},{name:"repeated_field_encoding",number:3,type:14,label:1,typeName:".google.protobuf.FeatureSet.RepeatedFieldEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPANDED",edition:900},{value:"PACKED",edition:999}]}},{name:"utf8_validation",number:4,type:14,label:1,typeName:".google.protobuf.FeatureSet.Utf8Validation",options:{retention:1,targets:[4,1],editionDefaults:[{value:"NONE",edition:900},{value:"VERIFY",edition:999}]}},{name:"message_encoding",number:5,type:14,label:1,typeName:".google.protobuf.FeatureSet.MessageEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"LENGTH_PREFIXED",edition:900}]}},{name:"json_format",number:6,type:14,label:1,typeName:".google.protobuf.FeatureSet.JsonFormat",options:{retention:1,targets:[3,6,1],editionDefaults:[{value:"LEGACY_BEST_EFFORT",edition:900},{value:"ALLOW",edition:999}]}},{name:"enforce_naming_style",number:7,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnforceNamingStyle",options:{retention:2,targets:[1,2,3,4,5,6,7,8,9],editionDefaults:[{value:"STYLE_LEGACY",edition:900},{value:"STYLE2024",edition:1001},{value:"STYLE2026",edition:1002}]}},{name:"default_symbol_visibility",number:8,type:14,label:1,typeName:".google.protobuf.FeatureSet.VisibilityFeature.DefaultSymbolVisibility",options:{retention:2,targets:[1],editionDefaults:[{value:"EXPORT_ALL",edition:900},{value:"EXPORT_TOP_LEVEL",edition:1001},{value:"STRICT",edition:1002}]}},{name:"enforce_proto_limits",number:9,type:14,label:1,typeName:".google.protobuf.FeatureSet.ProtoLimitsFeature.EnforceProtoLimits",options:{retention:2,targets:[6,3,4,5],editionDefaults:[{value:"LEGACY_NO_EXPLICIT_LIMITS",edition:900},{value:"PROTO_LIMITS2026",edition:1002}]}}],nestedType:[{name:"VisibilityFeature",enumType:[{name:"DefaultSymbolVisibility",value:[{name:"DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",number:0},{name:"EXPORT_ALL",number:1},{name:"EXPORT_TOP_LEVEL",number:2},{name:"LOCAL_ALL",number:3},{name:"STRICT",number:4}]}]},{name:"ProtoLimitsFeature",enumType:[{name:"EnforceProtoLimits",value:[{name:"PROTO_LIMITS_UNKNOWN",number:0},{name:"LEGACY_NO_EXPLICIT_LIMITS",number:1},{name:"PROTO_LIMITS2026",number:2}]}]}],enumType:[{name:"FieldPresence",value:[{name:"FIELD_PRESENCE_UNKNOWN",number:0},{name:"EXPLICIT",number:1},{name:"IMPLICIT",number:2},{name:"LEGACY_REQUIRED",number:3}]},{name:"EnumType",value:[{name:"ENUM_TYPE_UNKNOWN",number:0},{name:"OPEN",number:1},{name:"CLOSED",number:2}]},{name:"RepeatedFieldEncoding",value:[{name:"REPEATED_FIELD_ENCODING_UNKNOWN",number:0},{name:"PACKED",number:1},{name:"EXPANDED",number:2}]},{name:"Utf8Validation",value:[{name:"UTF8_VALIDATION_UNKNOWN",number:0},{name:"VERIFY",number:2},{name:"NONE",number:3}]},{name:"MessageEncoding",value:[{name:"MESSAGE_ENCODING_UNKNOWN",number:0},{name:"LENGTH_PREFIXED",number:1},{name:"DELIMITED",number:2}]},{name:"JsonFormat",value:[{name:"JSON_FORMAT_UNKNOWN",number:0},{name:"ALLOW",number:1},{name:"LEGACY_BEST_EFFORT",number:2}]},{name:"EnforceNamingStyle",value:[{name:"ENFORCE_NAMING_STYLE_UNKNOWN",number:0},{name:"STYLE2024",number:1},{name:"STYLE_LEGACY",number:2},{name:"STYLE2026",number:3}]}],extensionRange:[{start:1e3,end:9995},{start:9995,end:1e4},{start:1e4,end:10001}]},{name:"FeatureSetDefaults",field:[{name:"defaults",number:1,type:11,label:3,typeName:".google.protobuf.FeatureSetDefaults.FeatureSetEditionDefault"},{name:"minimum_edition",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"maximum_edition",number:5,type:14,label:1,typeName:".google.protobuf.Edition"}],nestedType:[{name:"FeatureSetEditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"overridable_features",number:4,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"fixed_features",number:5,type:11,label:1,typeName:".google.protobuf.FeatureSet"}]}]},{name:"SourceCodeInfo",field:[{name:"location",number:1,type:11,label:3,typeName:".google.protobuf.SourceCodeInfo.Location"}],nestedType:[{name:"Location",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"span",number:2,type:5,label:3,options:{packed:!0}},{name:"leading_comments",number:3,type:9,label:1},{name:"trailing_comments",number:4,type:9,label:1},{name:"leading_detached_comments",number:6,type:9,label:3}]}],extensionRange:[{start:536e6,end:536000001}]},{name:"GeneratedCodeInfo",field:[{name:"annotation",number:1,type:11,label:3,typeName:".google.protobuf.GeneratedCodeInfo.Annotation"}],nestedType:[{name:"Annotation",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"source_file",number:2,type:9,label:1},{name:"begin",number:3,type:5,label:1},{name:"end",number:4,type:5,label:1},{name:"semantic",number:5,type:14,label:1,typeName:".google.protobuf.GeneratedCodeInfo.Annotation.Semantic"}],enumType:[{name:"Semantic",value:[{name:"NONE",number:0},{name:"SET",number:1},{name:"ALIAS",number:2}]}]}]}],enumType:[{name:"Edition",value:[{name:"EDITION_UNKNOWN",number:0},{name:"EDITION_LEGACY",number:900},{name:"EDITION_PROTO2",number:998},{name:"EDITION_PROTO3",number:999},{name:"EDITION_2023",number:1e3},{name:"EDITION_2024",number:1001},{name:"EDITION_2026",number:1002},{name:"EDITION_UNSTABLE",number:9999},{name:"EDITION_1_TEST_ONLY",number:1},{name:"EDITION_2_TEST_ONLY",number:2},{name:"EDITION_99997_TEST_ONLY",number:99997},{name:"EDITION_99998_TEST_ONLY",number:99998},{name:"EDITION_99999_TEST_ONLY",number:99999},{name:"EDITION_MAX",number:2147483647}]},{name:"SymbolVisibility",value:[{name:"VISIBILITY_UNSET",number:0},{name:"VISIBILITY_LOCAL",number:1},{name:"VISIBILITY_EXPORT",number:2}]}]});var _0=N(Dt,1);var n0;(function(e){e[e.DECLARATION=0]="DECLARATION",e[e.UNVERIFIED=1]="UNVERIFIED"})(n0||(n0={}));var u0;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.GROUP=10]="GROUP",e[e.MESSAGE=11]="MESSAGE",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.ENUM=14]="ENUM",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(u0||(u0={}));var s0;(function(e){e[e.OPTIONAL=1]="OPTIONAL",e[e.REPEATED=3]="REPEATED",e[e.REQUIRED=2]="REQUIRED"})(s0||(s0={}));var o0;(function(e){e[e.SPEED=1]="SPEED",e[e.CODE_SIZE=2]="CODE_SIZE",e[e.LITE_RUNTIME=3]="LITE_RUNTIME"})(o0||(o0={}));var a0;(function(e){e[e.STRING=0]="STRING",e[e.CORD=1]="CORD",e[e.STRING_PIECE=2]="STRING_PIECE"})(a0||(a0={}));var r0;(function(e){e[e.JS_NORMAL=0]="JS_NORMAL",e[e.JS_STRING=1]="JS_STRING",e[e.JS_NUMBER=2]="JS_NUMBER"})(r0||(r0={}));var i0;(function(e){e[e.RETENTION_UNKNOWN=0]="RETENTION_UNKNOWN",e[e.RETENTION_RUNTIME=1]="RETENTION_RUNTIME",e[e.RETENTION_SOURCE=2]="RETENTION_SOURCE"})(i0||(i0={}));var c0;(function(e){e[e.TARGET_TYPE_UNKNOWN=0]="TARGET_TYPE_UNKNOWN",e[e.TARGET_TYPE_FILE=1]="TARGET_TYPE_FILE",e[e.TARGET_TYPE_EXTENSION_RANGE=2]="TARGET_TYPE_EXTENSION_RANGE",e[e.TARGET_TYPE_MESSAGE=3]="TARGET_TYPE_MESSAGE",e[e.TARGET_TYPE_FIELD=4]="TARGET_TYPE_FIELD",e[e.TARGET_TYPE_ONEOF=5]="TARGET_TYPE_ONEOF",e[e.TARGET_TYPE_ENUM=6]="TARGET_TYPE_ENUM",e[e.TARGET_TYPE_ENUM_ENTRY=7]="TARGET_TYPE_ENUM_ENTRY",e[e.TARGET_TYPE_SERVICE=8]="TARGET_TYPE_SERVICE",e[e.TARGET_TYPE_METHOD=9]="TARGET_TYPE_METHOD"})(c0||(c0={}));var p0;(function(e){e[e.IDEMPOTENCY_UNKNOWN=0]="IDEMPOTENCY_UNKNOWN",e[e.NO_SIDE_EFFECTS=1]="NO_SIDE_EFFECTS",e[e.IDEMPOTENT=2]="IDEMPOTENT"})(p0||(p0={}));var m0;(function(e){e[e.DEFAULT_SYMBOL_VISIBILITY_UNKNOWN=0]="DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",e[e.EXPORT_ALL=1]="EXPORT_ALL",e[e.EXPORT_TOP_LEVEL=2]="EXPORT_TOP_LEVEL",e[e.LOCAL_ALL=3]="LOCAL_ALL",e[e.STRICT=4]="STRICT"})(m0||(m0={}));var d0;(function(e){e[e.PROTO_LIMITS_UNKNOWN=0]="PROTO_LIMITS_UNKNOWN",e[e.LEGACY_NO_EXPLICIT_LIMITS=1]="LEGACY_NO_EXPLICIT_LIMITS",e[e.PROTO_LIMITS2026=2]="PROTO_LIMITS2026"})(d0||(d0={}));var l0;(function(e){e[e.FIELD_PRESENCE_UNKNOWN=0]="FIELD_PRESENCE_UNKNOWN",e[e.EXPLICIT=1]="EXPLICIT",e[e.IMPLICIT=2]="IMPLICIT",e[e.LEGACY_REQUIRED=3]="LEGACY_REQUIRED"})(l0||(l0={}));var f0;(function(e){e[e.ENUM_TYPE_UNKNOWN=0]="ENUM_TYPE_UNKNOWN",e[e.OPEN=1]="OPEN",e[e.CLOSED=2]="CLOSED"})(f0||(f0={}));var g0;(function(e){e[e.REPEATED_FIELD_ENCODING_UNKNOWN=0]="REPEATED_FIELD_ENCODING_UNKNOWN",e[e.PACKED=1]="PACKED",e[e.EXPANDED=2]="EXPANDED"})(g0||(g0={}));var h0;(function(e){e[e.UTF8_VALIDATION_UNKNOWN=0]="UTF8_VALIDATION_UNKNOWN",e[e.VERIFY=2]="VERIFY",e[e.NONE=3]="NONE"})(h0||(h0={}));var R0;(function(e){e[e.MESSAGE_ENCODING_UNKNOWN=0]="MESSAGE_ENCODING_UNKNOWN",e[e.LENGTH_PREFIXED=1]="LENGTH_PREFIXED",e[e.DELIMITED=2]="DELIMITED"})(R0||(R0={}));var b0;(function(e){e[e.JSON_FORMAT_UNKNOWN=0]="JSON_FORMAT_UNKNOWN",e[e.ALLOW=1]="ALLOW",e[e.LEGACY_BEST_EFFORT=2]="LEGACY_BEST_EFFORT"})(b0||(b0={}));var y0;(function(e){e[e.ENFORCE_NAMING_STYLE_UNKNOWN=0]="ENFORCE_NAMING_STYLE_UNKNOWN",e[e.STYLE2024=1]="STYLE2024",e[e.STYLE_LEGACY=2]="STYLE_LEGACY",e[e.STYLE2026=3]="STYLE2026"})(y0||(y0={}));var v0;(function(e){e[e.NONE=0]="NONE",e[e.SET=1]="SET",e[e.ALIAS=2]="ALIAS"})(v0||(v0={}));var S0;(function(e){e[e.EDITION_UNKNOWN=0]="EDITION_UNKNOWN",e[e.EDITION_LEGACY=900]="EDITION_LEGACY",e[e.EDITION_PROTO2=998]="EDITION_PROTO2",e[e.EDITION_PROTO3=999]="EDITION_PROTO3",e[e.EDITION_2023=1e3]="EDITION_2023",e[e.EDITION_2024=1001]="EDITION_2024",e[e.EDITION_2026=1002]="EDITION_2026",e[e.EDITION_UNSTABLE=9999]="EDITION_UNSTABLE",e[e.EDITION_1_TEST_ONLY=1]="EDITION_1_TEST_ONLY",e[e.EDITION_2_TEST_ONLY=2]="EDITION_2_TEST_ONLY",e[e.EDITION_99997_TEST_ONLY=99997]="EDITION_99997_TEST_ONLY",e[e.EDITION_99998_TEST_ONLY=99998]="EDITION_99998_TEST_ONLY",e[e.EDITION_99999_TEST_ONLY=99999]="EDITION_99999_TEST_ONLY",e[e.EDITION_MAX=2147483647]="EDITION_MAX"})(S0||(S0={}));var E0;(function(e){e[e.VISIBILITY_UNSET=0]="VISIBILITY_UNSET",e[e.VISIBILITY_LOCAL=1]="VISIBILITY_LOCAL",e[e.VISIBILITY_EXPORT=2]="VISIBILITY_EXPORT"})(E0||(E0={}));function Gt(e){return Object.assign(Object.assign({readUnknownFields:!0,recursionLimit:100},e),{depth:0})}function $(e,t,u){let n=q(e);return be(e).read(n,new D(t),Gt(u),t.byteLength),n}var x0=new WeakMap;function be(e){let t=x0.get(e);return t===void 0&&(t=Ot(e)),t}function Ot(e){let t=String(e),u=new Map,n={read:wt(t,u),readGroup:kt(t,u)};x0.set(e,n);for(let s of e.fields)u.set(s.number,Ut(s));return n}function wt(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r=n.pos+o,c=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<r;){let[i,p]=n.tag(),f=t.get(i);if(f===void 0){let g=n.skip(p,i,s.recursionLimit-s.depth);s.readUnknownFields&&c.push({no:i,wireType:p,data:g});continue}f(u,n,s,p)}c.length>0&&(u.$unknown=c),s.depth--}}function kt(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r,c,i=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<n.len&&([r,c]=n.tag(),c!=y.EndGroup);){let p=t.get(r);if(p===void 0){let f=n.skip(c,r,s.recursionLimit-s.depth);s.readUnknownFields&&i.push({no:r,wireType:c,data:f});continue}p(u,n,s,c)}if(c!=y.EndGroup||r!==o)throw new Error("invalid end group tag");i.length>0&&(u.$unknown=i),s.depth--}}function Ut(e){switch(e.fieldKind){case"scalar":return Pt(e);case"enum":return Ct(e);case"message":return Bt(e);case"list":return Ft(e);case"map":return Kt(e)}}function Pt(e){let t=ne(e.scalar,e.utf8Validation,e.longAsString),u=e.localName;if(e.oneof){let n=e.oneof.localName;return(s,o)=>{s[n]={case:u,value:t(o)}}}return(n,s)=>{n[u]=t(s)}}function Ct(e){var t;let u=e.localName,n=(t=e.oneof)===null||t===void 0?void 0:t.localName;if(e.enum.open)return n!==void 0?(a,r)=>{a[n]={case:u,value:r.int32()}}:(a,r)=>{a[u]=r.int32()};let s=e.enum.values,o=e.number;return(a,r,c,i)=>{var p;let f=r.int32();if(s.some(g=>g.number===f))n!==void 0?a[n]={case:u,value:f}:a[u]=f;else if(c.readUnknownFields){let g=[];xe(f,g);let d=(p=a.$unknown)!==null&&p!==void 0?p:[];d.push({no:o,wireType:i,data:new Uint8Array(g)}),a.$unknown=d}}}function Bt(e){let t=e.localName,{toMessage:u,toLocal:n}=J(e),s=M0(e);if(e.oneof){let o=e.oneof.localName;return(a,r,c)=>{let i=a[o],p=u(i.case===t?i.value:void 0);s(p,r,c),a[o]={case:t,value:n(p)}}}return(o,a,r)=>{let c=u(o[t]);s(c,a,r),o[t]=n(c)}}function M0(e){let t=be(e.message);if(e.delimitedEncoding){let u=e.number;return(n,s,o)=>t.readGroup(n,s,o,u)}return(u,n,s)=>t.read(u,n,s,n.uint32())}function Ft(e){let t=e.localName;if(e.listKind=="message"){let{toMessage:a,toLocal:r}=J(e),c=M0(e);return(i,p,f)=>{let g=a(void 0);c(g,p,f),i[t].push(r(g))}}let u=e.listKind=="enum"?m.INT32:e.scalar,n=e.listKind=="scalar"?e.longAsString:!1,s=ne(u,e.utf8Validation,n),o=u!=m.STRING&&u!=m.BYTES;return(a,r,c,i)=>{let p=a[t];if(i==y.LengthDelimited&&o){let f=r.uint32()+r.pos;for(;r.pos<f;)p.push(s(r))}else p.push(s(r))}}function Kt(e){let t=e.localName,u=ne(e.mapKey,e.utf8Validation,!1),n=C(e.mapKey,!1),s,o;switch(e.mapKind){case"scalar":{let a=e.scalar,r=ne(a,e.utf8Validation,!1);if(s=c=>r(c),a==m.BYTES)o=()=>new Uint8Array(0);else{let c=C(a,!1);o=()=>c}break}case"enum":{let a=e.enum.values[0].number;s=r=>r.int32(),o=()=>a;break}case"message":{let{toMessage:a,toLocal:r}=J(e),c=be(e.message).read;s=(i,p,f)=>{let g=a(f);return c(g,i,p,i.uint32()),r(g)},o=()=>r(a(void 0));break}}return(a,r,c)=>{let i=a[t],p,f,g=r.uint32(),d=r.pos+g;for(;r.pos<d;){let[l,h]=r.tag();switch(l){case 1:p=u(r);break;case 2:f=s(r,c,f);break;default:r.skip(h,l,c.recursionLimit-c.depth)}}p===void 0&&(p=n),f===void 0&&(f=o()),A(i,p,f)}}function ne(e,t,u){switch(e){case m.STRING:return n=>n.string(t);case m.BOOL:return n=>n.bool();case m.DOUBLE:return n=>n.double();case m.FLOAT:return n=>n.float();case m.INT32:return n=>n.int32();case m.INT64:return u?n=>String(n.int64()):n=>n.int64();case m.UINT64:return u?n=>String(n.uint64()):n=>n.uint64();case m.FIXED64:return u?n=>String(n.fixed64()):n=>n.fixed64();case m.BYTES:return n=>n.bytes();case m.FIXED32:return n=>n.fixed32();case m.SFIXED32:return n=>n.sfixed32();case m.SFIXED64:return u?n=>String(n.sfixed64()):n=>n.sfixed64();case m.SINT64:return u?n=>String(n.sint64()):n=>n.sint64();case m.UINT32:return n=>n.uint32();case m.SINT32:return n=>n.sint32()}}function b(e,t){var u;let n=$(_0,Ke(e));return n.messageType.forEach(K),n.dependency=(u=t?.map(o=>o.proto.name))!==null&&u!==void 0?u:[],ee(n,o=>t?.find(a=>a.proto.name===o)).getFile(n.name)}var _=b("Ch9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiKwoJVGltZXN0YW1wEg8KB3NlY29uZHMYASABKAMSDQoFbmFub3MYAiABKAVChQEKE2NvbS5nb29nbGUucHJvdG9idWZCDlRpbWVzdGFtcFByb3RvUAFaMmdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL3RpbWVzdGFtcHBi+AEBogIDR1BCqgIeR29vZ2xlLlByb3RvYnVmLldlbGxLbm93blR5cGVzYgZwcm90bzM");var I=b("Ch5nb29nbGUvcHJvdG9idWYvZHVyYXRpb24ucHJvdG8SD2dvb2dsZS5wcm90b2J1ZiIqCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDEg0KBW5hbm9zGAIgASgFQoMBChNjb20uZ29vZ2xlLnByb3RvYnVmQg1EdXJhdGlvblByb3RvUAFaMWdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL2R1cmF0aW9ucGL4AQGiAgNHUEKqAh5Hb29nbGUuUHJvdG9idWYuV2VsbEtub3duVHlwZXNiBnByb3RvMw");function ye(e){let t=S[e];return typeof t!="string"?e.toString():t[0].toLowerCase()+t.substring(1).replace(/[A-Z]/g,u=>"_"+u.toLowerCase())}var H=class e extends Error{constructor(t,u=S.Unknown,n,s,o){super(Vt(t,u)),this.name="ConnectError",this.isWireError=!1,Object.setPrototypeOf(this,new.target.prototype),this.rawMessage=t,this.code=u,this.metadata=new Headers(n??{}),this.details=s??[],this.cause=o}static from(t,u=S.Unknown){return t instanceof e?t:t instanceof Error?t.name=="AbortError"||t.name=="TimeoutError"?new e(t.message,S.Canceled):new e(t.message,u,void 0,void 0,t):new e(String(t),u,void 0,void 0,t)}static[Symbol.hasInstance](t){return t instanceof Error?Object.getPrototypeOf(t)===e.prototype?!0:t.name==="ConnectError"&&"code"in t&&typeof t.code=="number"&&"metadata"in t&&"details"in t&&Array.isArray(t.details)&&"rawMessage"in t&&typeof t.rawMessage=="string"&&"cause"in t:!1}findDetails(t){let u=t.kind==="message"?{getMessage:s=>s===t.typeName?t:void 0}:t,n=[];for(let s of this.details){if("desc"in s){u.getMessage(s.desc.typeName)&&n.push(q(s.desc,s.value));continue}let o=u.getMessage(s.type);if(o)try{n.push($(o,s.value))}catch{}}return n}};function Vt(e,t){return e.length?`[${ye(t)}] ${e}`:`[${ye(t)}]`}function N0(e,t){let u={};for(let n of e.methods){let s=t(n);s!=null&&(u[n.localName]=s)}return u}var Yt=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},W=function(e){return this instanceof W?(this.v=e,this):new W(e)},$t=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(d){return function(l){return Promise.resolve(l).then(d,f)}}function r(d,l){n[d]&&(s[d]=function(h){return new Promise(function(R,x){o.push([d,h,R,x])>1||c(d,h)})},l&&(s[d]=l(s[d])))}function c(d,l){try{i(n[d](l))}catch(h){g(o[0][3],h)}}function i(d){d.value instanceof W?Promise.resolve(d.value.v).then(p,f):g(o[0][2],d)}function p(d){c("next",d)}function f(d){c("throw",d)}function g(d,l){d(l),o.shift(),o.length&&c(o[0][0],o[0][1])}},Ht=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:W(e[s](a)),done:!1}:o?o(a):a}:o}};function I0(e){return $t(this,arguments,function*(){yield W(yield*Ht(Yt(e)))})}var T0=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},U=function(e){return this instanceof U?(this.v=e,this):new U(e)},Wt=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:U(e[s](a)),done:!1}:o?o(a):a}:o}},jt=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(d){return function(l){return Promise.resolve(l).then(d,f)}}function r(d,l){n[d]&&(s[d]=function(h){return new Promise(function(R,x){o.push([d,h,R,x])>1||c(d,h)})},l&&(s[d]=l(s[d])))}function c(d,l){try{i(n[d](l))}catch(h){g(o[0][3],h)}}function i(d){d.value instanceof U?Promise.resolve(d.value.v).then(p,f):g(o[0][2],d)}function p(d){c("next",d)}function f(d){c("throw",d)}function g(d,l){d(l),o.shift(),o.length&&c(o[0][0],o[0][1])}};function ue(e,t){return N0(e,u=>{switch(u.methodKind){case"unary":return Xt(t,u);case"server_streaming":return zt(t,u);case"client_streaming":return Jt(t,u);case"bidi_streaming":return Zt(t,u);default:return null}})}function Xt(e,t){return async(u,n)=>{var s,o;let a=await e.unary(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);return(s=n?.onHeader)===null||s===void 0||s.call(n,a.header),(o=n?.onTrailer)===null||o===void 0||o.call(n,a.trailer),a.message}}function zt(e,t){return(u,n)=>L0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,I0([u]),n?.contextValues),n)}function Jt(e,t){return async(u,n)=>{var s,o,a,r,c,i;let p=await e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);(c=n?.onHeader)===null||c===void 0||c.call(n,p.header);let f,g=0;try{for(var d=!0,l=T0(p.message),h;h=await l.next(),s=h.done,!s;d=!0)r=h.value,d=!1,f=r,g++}catch(R){o={error:R}}finally{try{!d&&!s&&(a=l.return)&&await a.call(l)}finally{if(o)throw o.error}}if(!f)throw new H("protocol error: missing response message",S.Unimplemented);if(g>1)throw new H("protocol error: received extra messages for client streaming method",S.Unimplemented);return(i=n?.onTrailer)===null||i===void 0||i.call(n,p.trailer),f}}function Zt(e,t){return(u,n)=>L0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues),n)}function L0(e,t){return(function(){return jt(this,arguments,function*(){var u,n;let s=yield U(e);(u=t?.onHeader)===null||u===void 0||u.call(t,s.header),yield U(yield*Wt(T0(s.message))),(n=t?.onTrailer)===null||n===void 0||n.call(t,s.trailer)})})()}function T(e,t,...u){if(u.length>0)throw new Error;return e.services[t]}var P=b(btoa(`
-chat/v1/message.proto\x07chat.v1"\xAC
+var S;(function(e){e[e.Canceled=1]="Canceled",e[e.Unknown=2]="Unknown",e[e.InvalidArgument=3]="InvalidArgument",e[e.DeadlineExceeded=4]="DeadlineExceeded",e[e.NotFound=5]="NotFound",e[e.AlreadyExists=6]="AlreadyExists",e[e.PermissionDenied=7]="PermissionDenied",e[e.ResourceExhausted=8]="ResourceExhausted",e[e.FailedPrecondition=9]="FailedPrecondition",e[e.Aborted=10]="Aborted",e[e.OutOfRange=11]="OutOfRange",e[e.Unimplemented=12]="Unimplemented",e[e.Internal=13]="Internal",e[e.Unavailable=14]="Unavailable",e[e.DataLoss=15]="DataLoss",e[e.Unauthenticated=16]="Unauthenticated"})(S||(S={}));function re(e,t){return e!==null&&typeof e=="object"&&"$typeName"in e&&typeof e.$typeName=="string"?t===void 0?!0:t.typeName===e.$typeName:!1}var m;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(m||(m={}));function Se(){let e=this.buf,t=this.pos,u=0,n=0;for(let o=0;o<28;o+=7){let a=e[t++];if(u|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}let s=e[t++];if(u|=(s&15)<<28,n=(s&112)>>4,(s&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}for(let o=3;o<=31;o+=7){let a=e[t++];if(n|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}throw new Error("invalid varint")}var W=4294967296;function ie(e){let t=e[0]==="-";t&&(e=e.slice(1));let u=1e6,n=0,s=0;function o(a,r){let c=Number(e.slice(a,r));s*=u,n=n*u+c,n>=W&&(s=s+(n/W|0),n=n%W)}return o(-24,-18),o(-18,-12),o(-12,-6),o(-6),t?_e(n,s):pe(n,s)}function Ee(e,t){let u=pe(e,t),n=u.hi&2147483648;n&&(u=_e(u.lo,u.hi));let s=ce(u.lo,u.hi);return n?"-"+s:s}function ce(e,t){if({lo:e,hi:t}=G0(e,t),t<=2097151)return String(W*t+e);let u=e&16777215,n=(e>>>24|t<<8)&16777215,s=t>>16&65535,o=u+n*6777216+s*6710656,a=n+s*8147497,r=s*2,c=1e7;return o>=c&&(a+=Math.floor(o/c),o%=c),a>=c&&(r+=Math.floor(a/c),a%=c),r.toString()+ve(a)+ve(o)}function G0(e,t){return{lo:e>>>0,hi:t>>>0}}function pe(e,t){return{lo:e|0,hi:t|0}}function _e(e,t){return t=~t,e?e=~e+1:t+=1,pe(e,t)}var ve=e=>{let t=String(e);return"0000000".slice(t.length)+t};function xe(e,t){if(e>>>0<128){t.push(e);return}if(e>=0){for(;e>127;)t.push(e&127|128),e=e>>>7;t.push(e)}else{for(let u=0;u<9;u++)t.push(e&127|128),e=e>>7;t.push(1)}}function Me(){let e=this.buf[this.pos++];if((e&128)===0)return this.assertBounds(),e;let t=e&127;if(e=this.buf[this.pos++],t|=(e&127)<<7,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<14,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<21,(e&128)===0)return this.assertBounds(),t;e=this.buf[this.pos++],t|=(e&15)<<28;for(let u=5;(e&128)!==0&&u<10;u++)e=this.buf[this.pos++];if((e&128)!==0)throw new Error("invalid varint");return this.assertBounds(),t>>>0}var v=O0();function O0(){let e=new DataView(new ArrayBuffer(8));if(typeof BigInt=="function"&&typeof e.getBigInt64=="function"&&typeof e.getBigUint64=="function"&&typeof e.setBigInt64=="function"&&typeof e.setBigUint64=="function"&&(!!globalThis.Deno||!!globalThis.Bun||typeof process!="object"||typeof process.env!="object"||process.env.BUF_BIGINT_DISABLE!=="1")){let u=BigInt("-9223372036854775808"),n=BigInt("9223372036854775807"),s=BigInt("0"),o=BigInt("18446744073709551615");return{zero:BigInt(0),supported:!0,parse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>n||r<u)throw new Error(`invalid int64: ${a}`);return r},uParse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>o||r<s)throw new Error(`invalid uint64: ${a}`);return r},enc(a){return e.setBigInt64(0,this.parse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},uEnc(a){return e.setBigInt64(0,this.uParse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},dec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigInt64(0,!0)},uDec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigUint64(0,!0)}}}return{zero:"0",supported:!1,parse(u){return typeof u!="string"&&(u=u.toString()),Ne(u),u},uParse(u){return typeof u!="string"&&(u=u.toString()),Ie(u),u},enc(u){return typeof u!="string"&&(u=u.toString()),Ne(u),ie(u)},uEnc(u){return typeof u!="string"&&(u=u.toString()),Ie(u),ie(u)},dec(u,n){return Ee(u,n)},uDec(u,n){return ce(u,n)}}}function Ne(e){if(!/^-?[0-9]+$/.test(e))throw new Error("invalid int64: "+e)}function Ie(e){if(!/^[0-9]+$/.test(e))throw new Error("invalid uint64: "+e)}function C(e,t){switch(e){case m.STRING:return"";case m.BOOL:return!1;case m.DOUBLE:case m.FLOAT:return 0;case m.INT64:case m.UINT64:case m.SFIXED64:case m.FIXED64:case m.SINT64:return t?"0":v.zero;case m.BYTES:return new Uint8Array(0);default:return 0}}function L(e,t){return Object.prototype.hasOwnProperty.call(e,t)&&e[t]!==void 0}function A(e,t,u){t==="__proto__"?Object.defineProperty(e,"__proto__",{value:u,writable:!0,enumerable:!0,configurable:!0}):e[t]=u}function B(e){return e!==null&&typeof e=="object"&&!Array.isArray(e)}function X(e){let t=e.fields[0];return k0(e.typeName)&&t!==void 0&&t.fieldKind=="scalar"&&t.name=="value"&&t.number==1}var w0=new Set(["google.protobuf.DoubleValue","google.protobuf.FloatValue","google.protobuf.Int64Value","google.protobuf.UInt64Value","google.protobuf.Int32Value","google.protobuf.UInt32Value","google.protobuf.BoolValue","google.protobuf.StringValue","google.protobuf.BytesValue"]);function k0(e){return w0.has(e)}var P0=999,U0=998,Le=2;function q(e,t){return re(t,e)?t:Ae(e)(t)}var Te=new WeakMap;function Ae(e){let t=Te.get(e);return t===void 0&&(t=C0(e),Te.set(e,t)),t}var me=0,qe=1,De=2,Ge=3;function C0(e){let t=e.typeName,{properties:u,prototype:n}=B0(e);return s=>{let o;n!==void 0?(o=Object.create(n),o.$typeName=t):o={$typeName:t};for(let a=0;a<u.length;a++){let r=u[a],c=r.name,i=s?.[c];switch(r.kind){case me:i!=null?o[c]=r.convert!==void 0?r.convert(i):i:r.constant!==void 0&&(o[c]=r.constant);break;case qe:o[c]=r.convert!==void 0&&Array.isArray(i)?i.map(r.convert):i??[];break;case De:if(r.convert===void 0||!B(i))o[c]=i??{};else{let p={},d=Object.keys(i);for(let g=0;g<d.length;g++)A(p,d[g],r.convert(i[d[g]]));o[c]=p}break;case Ge:{let p=i;if(p?.case!=null){let d=r.convert.get(p.case);if(d!==void 0){o[c]={case:p.case,value:d(p.value)};break}}o[c]={case:void 0};break}}}return o}}function B0(e){var t,u;let n=[],s={},o=V0(e);for(let a of e.members){let r=a.localName;if(a.kind=="oneof"){n.push({name:r,kind:Ge,constant:void 0,convert:F0(a)});continue}switch(a.fieldKind){case"message":{n.push({name:r,kind:me,constant:void 0,convert:z(a)});break}case"list":{n.push({name:r,kind:qe,constant:void 0,convert:a.listKind=="message"?(t=z(a))!==null&&t!==void 0?t:(c=>c):a.scalar==m.BYTES?F:void 0});break}case"map":{n.push({name:r,kind:De,constant:void 0,convert:a.mapKind=="message"?(u=z(a))!==null&&u!==void 0?u:(c=>c):a.scalar==m.BYTES?F:void 0});break}default:{let c=K0(a);n.push({name:r,kind:me,constant:a.presence==Le?c:void 0,convert:a.fieldKind=="scalar"&&a.scalar==m.BYTES?F:void 0}),o&&(s[r]=c);break}}}return{properties:n,prototype:o?s:void 0}}function F0(e){let t=new Map;for(let u of e.fields){let n;u.fieldKind=="message"?n=z(u):u.fieldKind=="scalar"&&u.scalar==m.BYTES&&(n=F),t.set(u.localName,n??(s=>s))}return t}function z(e){if(e.fieldKind=="message"&&!e.oneof&&X(e.message))return e.message.fields[0].scalar==m.BYTES?F:void 0;if(e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!=="google.protobuf.Value")return;let t=e.message,u;return n=>!B(n)||re(n,t)?n:(u??(u=Ae(t)),u(n))}function F(e){return Array.isArray(e)?new Uint8Array(e):e}function V0(e){switch(e.file.edition){case P0:return!1;case U0:return!0;default:return e.fields.some(t=>t.presence!=Le&&t.fieldKind!="message"&&!t.oneof)}}function K0(e){let t=e.getDefaultValue();return t!==void 0?e.fieldKind=="scalar"&&e.longAsString?t.toString():t:e.fieldKind=="scalar"?C(e.scalar,e.longAsString):e.enum.values[0].number}var fe;function Y0(e){var t;fe=Object.assign(Object.assign({},e),{encodeUtf8Into:(t=e.encodeUtf8Into)!==null&&t!==void 0?t:we(e.encodeUtf8.bind(e))})}function Oe(){if(!fe){let e=globalThis;if(!e.TextEncoder||!e.TextDecoder)throw new Error("encoding API missing: install TextEncoder and TextDecoder on globalThis");let t=new e.TextEncoder,u=new e.TextDecoder("utf-8",{ignoreBOM:!0}),n,s={encodeUtf8(a){return t.encode(a)},decodeUtf8(a,r){return r?(n||(n=new e.TextDecoder("utf-8",{fatal:!0,ignoreBOM:!0})),n.decode(a)):u.decode(a)},checkUtf8(a){try{return encodeURIComponent(a),!0}catch{return!1}}};t.encodeInto&&(s.encodeUtf8Into=t.encodeInto.bind(t));let o=String.prototype.isWellFormed;o&&(s.checkUtf8=a=>o.call(a)),Y0(s)}return fe}function we(e){return(t,u)=>{let n=e(t);return u.set(n),{written:n.byteLength}}}var y;(function(e){e[e.Varint=0]="Varint",e[e.Bit64=1]="Bit64",e[e.LengthDelimited=2]="LengthDelimited",e[e.StartGroup=3]="StartGroup",e[e.EndGroup=4]="EndGroup",e[e.Bit32=5]="Bit32"})(y||(y={}));var $0=new Uint8Array(0),Mn=new DataView($0.buffer),H0=32;var D=class{constructor(t,u=Oe().decodeUtf8){this.decodeUtf8=u,this.varint64Lo=0,this.varint64Hi=0,this.varint64=Se,this.uint32=Me,this.buf=t,this.len=t.length,this.pos=0,this.view=new DataView(t.buffer,t.byteOffset,t.byteLength)}tag(){let t=this.pos,u=this.uint32(),n=this.pos-t;if(n>5||n==5&&this.buf[this.pos-1]>15)throw new Error("illegal tag: varint overflows uint32");let s=u>>>3,o=u&7;if(s<=0||o>5)throw new Error("illegal tag: field no "+s+" wire type "+o);return[s,o]}skip(t,u,n=100){let s=this.pos;switch(t){case y.Varint:for(;this.buf[this.pos++]&128;);break;case y.Bit64:this.pos+=4;case y.Bit32:this.pos+=4;break;case y.LengthDelimited:let o=this.uint32();this.pos+=o;break;case y.StartGroup:if(n<=0)throw new Error("maximum recursion depth reached");for(;;){let[a,r]=this.tag();if(r===y.EndGroup){if(u!==void 0&&a!==u)throw new Error("invalid end group tag");break}this.skip(r,a,n-1)}break;default:throw new Error("cant skip wire type "+t)}return this.assertBounds(),this.buf.subarray(s,this.pos)}assertBounds(){if(this.pos>this.len)throw new RangeError("premature EOF")}int32(){return this.uint32()|0}sint32(){let t=this.uint32();return t>>>1^-(t&1)}int64(){return this.varint64(),v.dec(this.varint64Lo,this.varint64Hi)}uint64(){return this.varint64(),v.uDec(this.varint64Lo,this.varint64Hi)}sint64(){this.varint64();let t=this.varint64Lo,u=this.varint64Hi,n=-(t&1);return t=(t>>>1|(u&1)<<31)^n,u=u>>>1^n,v.dec(t,u)}bool(){let t=this.buf[this.pos];return t<128?(this.pos++,t!==0):(this.varint64(),this.varint64Lo!==0||this.varint64Hi!==0)}fixed32(){return this.view.getUint32((this.pos+=4)-4,!0)}sfixed32(){return this.view.getInt32((this.pos+=4)-4,!0)}fixed64(){return v.uDec(this.sfixed32(),this.sfixed32())}sfixed64(){return v.dec(this.sfixed32(),this.sfixed32())}float(){return this.view.getFloat32((this.pos+=4)-4,!0)}double(){return this.view.getFloat64((this.pos+=8)-8,!0)}bytes(){let t=this.uint32(),u=this.pos;return this.pos+=t,this.assertBounds(),this.buf.subarray(u,u+t)}string(t){let u=this.uint32(),n=this.pos;this.pos+=u,this.assertBounds();let s=this.buf;if(u<=H0){let o=new Array(u);for(let a=0;a<u;a++){let r=s[n+a];if(r>127)return this.decodeUtf8(s.subarray(n,this.pos),t);o[a]=r}return String.fromCharCode.apply(String,o)}return this.decodeUtf8(s.subarray(n,this.pos),t)}};var j0=0;function J(e){if(W0(e))return{toMessage:u=>ke(u),toLocal:u=>Pe(u)};if(e.fieldKind=="message"&&!e.oneof&&X(e.message)){let u=e.message,n=u.fields[0].localName;return{toMessage:s=>{let o=q(u);return s!==void 0&&(o[n]=s),o},toLocal:s=>s[n]}}let t=e.message;return{toMessage:u=>u===void 0?q(t):u,toLocal:u=>u}}function W0(e){return e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!="google.protobuf.Value"}function ke(e){let t={$typeName:"google.protobuf.Struct",fields:{}};if(B(e))for(let u of Object.keys(e))A(t.fields,u,Ce(e[u]));return t}function Pe(e){let t={};for(let u of Object.keys(e.fields))A(t,u,Ue(e.fields[u]));return t}function Ue(e){switch(e.kind.case){case"structValue":return Pe(e.kind.value);case"listValue":return e.kind.value.values.map(Ue);case"nullValue":case void 0:return null;default:return e.kind.value}}function Ce(e){let t={$typeName:"google.protobuf.Value",kind:{case:void 0}};switch(typeof e){case"number":t.kind={case:"numberValue",value:e};break;case"string":t.kind={case:"stringValue",value:e};break;case"boolean":t.kind={case:"boolValue",value:e};break;case"object":if(e===null)t.kind={case:"nullValue",value:j0};else if(Array.isArray(e)){let u={$typeName:"google.protobuf.ListValue",values:[]};if(Array.isArray(e))for(let n of e)u.values.push(Ce(n));t.kind={case:"listValue",value:u}}else t.kind={case:"structValue",value:ke(e)};break}return t}var Be=Uint8Array.prototype.setFromBase64;function Ve(e){let t=e.length,u=t-(t+3>>2);(t&3)==0&&e[t-1]=="="&&(u-=e[t-2]=="="?2:1);let n=new Uint8Array(u),s=-1;if(Be)try{let o=Be.call(n,e);o.read==t&&(s=o.written)}catch{}return s<0&&(s=X0(n,e)),s==u?n:n.subarray(0,s)}function X0(e,t){let u=J0(),n=0,s=0,o,a=0;for(let r=0;r<t.length;r++){if(o=u[t.charCodeAt(r)],o===void 0)switch(t[r]){case"=":s=0;case`
+`:case"\r":case"	":case" ":continue;default:throw Error("invalid base64 string")}switch(s){case 0:a=o,s=1;break;case 1:e[n++]=a<<2|(o&48)>>4,a=o,s=2;break;case 2:e[n++]=(a&15)<<4|(o&60)>>2,a=o,s=3;break;case 3:e[n++]=(a&3)<<6|o,s=0;break}}if(s==1)throw Error("invalid base64 string");return n}var Dn=Uint8Array.prototype.toBase64;var Z,Fe,O;function z0(e){return Z||(Z="ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".split(""),Fe=Z.slice(0,-2).concat("-","_")),e=="url"?Fe:Z}function J0(){if(!O){O=[];let e=z0("std");for(let t=0;t<e.length;t++)O[e[t].charCodeAt(0)]=t;O[45]=e.indexOf("+"),O[95]=e.indexOf("/")}return O}function w(e){let t=!1,u=[];for(let n=0;n<e.length;n++){let s=e.charAt(n);switch(s){case"_":t=!0;break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":case"8":case"9":u.push(s),t=!1;break;default:t&&(t=!1,s=s.toUpperCase()),u.push(s);break}}return u.join("")}var Z0=new Set(["constructor","toString","toJSON","valueOf"]);function k(e){return Z0.has(e)?e+"$":e}function V(e){for(let t of e.field)L(t,"jsonName")||(t.jsonName=w(t.name));e.nestedType.forEach(V)}function Ke(e,t){let u=e.values.find(n=>n.name===t);if(!u)throw new Error(`cannot parse ${e} default value: ${t}`);return u.number}function Ye(e,t){switch(e){case m.STRING:return t;case m.BYTES:{let u=Q0(t);if(u===!1)throw new Error(`cannot parse ${m[e]} default value: ${t}`);return u}case m.INT64:case m.SFIXED64:case m.SINT64:return v.parse(t);case m.UINT64:case m.FIXED64:return v.uParse(t);case m.DOUBLE:case m.FLOAT:switch(t){case"inf":return Number.POSITIVE_INFINITY;case"-inf":return Number.NEGATIVE_INFINITY;case"nan":return Number.NaN;default:return parseFloat(t)}case m.BOOL:return t==="true";case m.INT32:case m.UINT32:case m.SINT32:case m.FIXED32:case m.SFIXED32:return parseInt(t,10)}}function Q0(e){let t=[],u={tail:e,c:"",next(){return this.tail.length==0?!1:(this.c=this.tail[0],this.tail=this.tail.substring(1),!0)},take(n){if(this.tail.length>=n){let s=this.tail.substring(0,n);return this.tail=this.tail.substring(n),s}return!1}};for(;u.next();)switch(u.c){case"\\":if(u.next())switch(u.c){case"\\":t.push(u.c.charCodeAt(0));break;case"b":t.push(8);break;case"f":t.push(12);break;case"n":t.push(10);break;case"r":t.push(13);break;case"t":t.push(9);break;case"v":t.push(11);break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,8);if(Number.isNaN(o))return!1;t.push(o);break}case"x":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;t.push(o);break}case"u":{let n=u.c,s=u.take(4);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;let a=new Uint8Array(4);new DataView(a.buffer).setInt32(0,o,!0),t.push(a[0],a[1],a[2],a[3]);break}case"U":{let n=u.c,s=u.take(8);if(s===!1)return!1;let o=v.uEnc(n+s),a=new Uint8Array(8),r=new DataView(a.buffer);r.setInt32(0,o.lo,!0),r.setInt32(4,o.hi,!0),t.push(a[0],a[1],a[2],a[3],a[4],a[5],a[6],a[7]);break}}break;default:t.push(u.c.charCodeAt(0))}return new Uint8Array(t)}function*Q(e){switch(e.kind){case"file":for(let t of e.messages)yield t,yield*Q(t);yield*e.enums,yield*e.services,yield*e.extensions;break;case"message":for(let t of e.nestedMessages)yield t,yield*Q(t);yield*e.nestedEnums,yield*e.nestedExtensions;break}}function ee(e,t){return et([e,t])}function et(e,t){let u=tt();if(!e.length)return u;if("$typeName"in e[0]&&e[0].$typeName=="google.protobuf.FileDescriptorSet"){for(let n of e[0].file)t?.(n),We(n,u);return u}if("$typeName"in e[0]){let a=function(r){let c=[];for(let i of r.dependency){if(u.getFile(i)!=null||o.has(i))continue;let p=s(i);if(!p)throw new Error(`Unable to resolve ${i}, imported by ${r.name}`);"kind"in p?u.addFile(p,!1,!0):(o.add(p.name),c.push(p))}return c.concat(...c.map(a))},n=e[0],s=e[1],o=new Set;for(let r of[n,...a(n)].reverse())t?.(r),We(r,u)}else for(let n of e)for(let s of n.files)u.addFile(s);return u}function tt(){let e=new Map,t=new Map,u=new Map;return{kind:"registry",types:e,extendees:t,[Symbol.iterator](){return e.values()},get files(){return u.values()},addFile(n,s,o){if(u.set(n.proto.name,n),!s)for(let a of Q(n))this.add(a);if(o)for(let a of n.dependencies)this.addFile(a,s,o)},add(n){if(n.kind=="extension"){let s=t.get(n.extendee.typeName);s||t.set(n.extendee.typeName,s=new Map),s.set(n.number,n)}e.set(n.typeName,n)},get(n){return e.get(n)},getFile(n){return u.get(n)},getMessage(n){let s=e.get(n);return s?.kind=="message"?s:void 0},getEnum(n){let s=e.get(n);return s?.kind=="enum"?s:void 0},getExtension(n){let s=e.get(n);return s?.kind=="extension"?s:void 0},getExtensionFor(n,s){var o;return(o=t.get(n.typeName))===null||o===void 0?void 0:o.get(s)},getService(n){let s=e.get(n);return s?.kind=="service"?s:void 0}}}var nt=998,ut=999,st=9999,ot=9,Y=10,K=11,at=12,$e=14,Re=3,rt=2,He=1,it=0,le=1,je=2,ct=3,pt=1,mt=2,ft=1,lt=2;var dt=1002,ze={998:{fieldPresence:1,enumType:2,repeatedFieldEncoding:2,utf8Validation:3,messageEncoding:1,jsonFormat:2,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},999:{fieldPresence:2,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1e3:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1001:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:1,defaultSymbolVisibility:2,enforceProtoLimits:1},1002:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:3,defaultSymbolVisibility:4,enforceProtoLimits:2}};function We(e,t){var u,n;let s={kind:"file",proto:e,deprecated:(n=(u=e.options)===null||u===void 0?void 0:u.deprecated)!==null&&n!==void 0?n:!1,edition:bt(e),name:e.name.replace(/\.proto$/,""),dependencies:yt(e,t),enums:[],messages:[],extensions:[],services:[],toString(){return`file ${e.name}`}},o=new Map,a={get(r){return o.get(r)},add(r){var c;E(((c=r.proto.options)===null||c===void 0?void 0:c.mapEntry)===!0),o.set(r.typeName,r)}};for(let r of e.enumType)Je(r,s,void 0,t);for(let r of e.messageType)Ze(r,s,void 0,t,a);for(let r of e.service)gt(r,s,t);de(s,t);for(let r of o.values())ge(r,t,a);for(let r of s.messages)ge(r,t,a),de(r,t);t.addFile(s,!0)}function de(e,t){switch(e.kind){case"file":for(let u of e.proto.extension){let n=he(u,e,t);e.extensions.push(n),t.add(n)}break;case"message":for(let u of e.proto.extension){let n=he(u,e,t);e.nestedExtensions.push(n),t.add(n)}for(let u of e.nestedMessages)de(u,t);break}}function ge(e,t,u){let n=e.proto.oneofDecl.map(o=>Rt(o,e)),s=new Set;for(let o of e.proto.field){let a=_t(o,n),r=he(o,e,t,a,u);e.fields.push(r),e.field[r.localName]=r,a===void 0?e.members.push(r):(a.fields.push(r),s.has(a)||(s.add(a),e.members.push(a)))}for(let o of n.filter(a=>s.has(a)))e.oneofs.push(o);for(let o of e.nestedMessages)ge(o,t,u)}function Je(e,t,u,n){var s,o,a,r,c,i,p,d,g;let f=vt(e.name,e.value),l={kind:"enum",proto:e,deprecated:(o=(s=e.options)===null||s===void 0?void 0:s.deprecated)!==null&&o!==void 0?o:!1,file:t,parent:u,open:!0,name:e.name,typeName:te(e,u,t),value:{},values:[],sharedPrefix:f,toString(){return`enum ${this.typeName}`}};l.open=It(l),n.add(l);for(let h of e.value){let R=h.name,x={kind:"enum_value",proto:h,deprecated:(r=(a=h.options)===null||a===void 0?void 0:a.deprecated)!==null&&r!==void 0?r:!1,parent:l,name:R,localName:k(f==null?R:R.substring(f.length)),number:h.number,jsonName:(c=St(h))!==null&&c!==void 0?c:R,toString(){return`enum value ${l.typeName}.${R}`}};l.values.push(x),(i=(d=l.value)[g=h.number])!==null&&i!==void 0||(d[g]=x)}((p=u?.nestedEnums)!==null&&p!==void 0?p:t.enums).push(l)}function Ze(e,t,u,n,s){var o,a,r,c;let i={kind:"message",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,file:t,parent:u,name:e.name,typeName:te(e,u,t),fields:[],field:{},oneofs:[],members:[],nestedEnums:[],nestedMessages:[],nestedExtensions:[],toString(){return`message ${this.typeName}`}};((r=e.options)===null||r===void 0?void 0:r.mapEntry)===!0?s.add(i):(((c=u?.nestedMessages)!==null&&c!==void 0?c:t.messages).push(i),n.add(i));for(let p of e.enumType)Je(p,t,i,n);for(let p of e.nestedType)Ze(p,t,i,n,s)}function gt(e,t,u){var n,s;let o={kind:"service",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,file:t,name:e.name,typeName:te(e,void 0,t),methods:[],method:{},toString(){return`service ${this.typeName}`}};t.services.push(o),u.add(o);for(let a of e.method){let r=ht(a,o,u);o.methods.push(r),o.method[r.localName]=r}}function ht(e,t,u){var n,s,o,a;let r;e.clientStreaming&&e.serverStreaming?r="bidi_streaming":e.clientStreaming?r="client_streaming":e.serverStreaming?r="server_streaming":r="unary";let c=u.getMessage(M(e.inputType)),i=u.getMessage(M(e.outputType));E(c,`invalid MethodDescriptorProto: input_type ${e.inputType} not found`),E(i,`invalid MethodDescriptorProto: output_type ${e.inputType} not found`);let p=e.name;return{kind:"rpc",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,parent:t,name:p,localName:k(p.length?k(p[0].toLowerCase()+p.substring(1)):p),methodKind:r,input:c,output:i,idempotency:(a=(o=e.options)===null||o===void 0?void 0:o.idempotencyLevel)!==null&&a!==void 0?a:it,toString(){return`rpc ${t.typeName}.${p}`}}}function Rt(e,t){return{kind:"oneof",proto:e,deprecated:!1,parent:t,fields:[],name:e.name,localName:k(w(e.name)),toString(){return`oneof ${t.typeName}.${this.name}`}}}function he(e,t,u,n,s){var o,a,r;let c=s===void 0,i={kind:"field",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,name:e.name,number:e.number,scalar:void 0,message:void 0,enum:void 0,presence:xt(e,n,c,t),utf8Validation:Tt(e,t),listKind:void 0,mapKind:void 0,mapKey:void 0,delimitedEncoding:void 0,packed:void 0,longAsString:!1,getDefaultValue:void 0},p;if(c){let l=t.kind=="file"?t:t.file,h=t.kind=="file"?void 0:t,R=te(e,h,l);i.kind="extension",i.file=l,i.parent=h,i.oneof=void 0,i.typeName=R,i.jsonName=`[${R}]`,p=()=>`extension ${R}`;let x=u.getMessage(M(e.extendee));E(x,`invalid FieldDescriptorProto: extendee ${e.extendee} not found`),i.extendee=x}else{let l=t;E(l.kind=="message"),i.parent=l,i.oneof=n,i.localName=n?w(e.name):k(w(e.name)),i.jsonName=e.jsonName,p=()=>`field ${l.typeName}.${e.name}`}Object.defineProperty(i,"toString",{value:p,writable:!0,enumerable:!0,configurable:!0});let d=e.label,g=e.type,f=(r=e.options)===null||r===void 0?void 0:r.jstype;if(d===Re){let l=g==K?s?.get(M(e.typeName)):void 0;if(l){i.fieldKind="map";let{key:h,value:R}=Nt(l);return i.mapKey=h.scalar,i.mapKind=R.fieldKind,i.message=R.message,i.delimitedEncoding=!1,i.enum=R.enum,i.scalar=R.scalar,i}switch(i.fieldKind="list",g){case K:case Y:i.listKind="message",i.message=u.getMessage(M(e.typeName)),E(i.message),i.delimitedEncoding=Xe(e,t);break;case $e:i.listKind="enum",i.enum=u.getEnum(M(e.typeName)),E(i.enum);break;default:i.listKind="scalar",i.scalar=g,i.longAsString=f==He;break}return i.packed=Mt(e,t),i}switch(g){case K:case Y:i.fieldKind="message",i.message=u.getMessage(M(e.typeName)),E(i.message,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.delimitedEncoding=Xe(e,t),i.getDefaultValue=()=>{};break;case $e:{let l=u.getEnum(M(e.typeName));E(l!==void 0,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.fieldKind="enum",i.enum=u.getEnum(M(e.typeName)),i.getDefaultValue=()=>L(e,"defaultValue")?Ke(l,e.defaultValue):void 0;break}default:{i.fieldKind="scalar",i.scalar=g,i.longAsString=f==He,i.getDefaultValue=()=>L(e,"defaultValue")?Ye(g,e.defaultValue):void 0;break}}return i}function bt(e){switch(e.syntax){case"":case"proto2":return nt;case"proto3":return ut;case"editions":if(e.edition===st)return dt;if(e.edition in ze)return e.edition;throw new Error(`${e.name}: unsupported edition`);default:throw new Error(`${e.name}: unsupported syntax "${e.syntax}"`)}}function yt(e,t){return e.dependency.map(u=>{let n=t.getFile(u);if(!n)throw new Error(`Cannot find ${u}, imported by ${e.name}`);return n})}function vt(e,t){let u=Et(e)+"_";for(let n of t){if(!n.name.toLowerCase().startsWith(u))return;let s=n.name.substring(u.length);if(s.length==0||/^\d/.test(s))return}return u}function St(e){var t,u;let o;for(let a of(u=(t=e.options)===null||t===void 0?void 0:t.$unknown)!==null&&u!==void 0?u:[]){if(a.no!==998||a.wireType!==y.LengthDelimited)continue;let r=new D(new D(a.data).bytes());for(;r.pos<r.len;){let[c,i]=r.tag();c===1&&i===y.LengthDelimited?o=r.string():r.skip(i,c)}}return o}function Et(e){return(e.substring(0,1)+e.substring(1).replace(/[A-Z]/g,t=>"_"+t)).toLowerCase()}function te(e,t,u){let n;return t?n=`${t.typeName}.${e.name}`:u.proto.package.length>0?n=`${u.proto.package}.${e.name}`:n=`${e.name}`,n}function M(e){return e.startsWith(".")?e.substring(1):e}function _t(e,t){if(!L(e,"oneofIndex")||e.proto3Optional)return;let u=t[e.oneofIndex];return E(u,`invalid FieldDescriptorProto: oneof #${e.oneofIndex} for field #${e.number} not found`),u}function xt(e,t,u,n){if(e.label==rt)return ct;if(e.label==Re)return je;if(t||e.proto3Optional||u)return le;let s=G("fieldPresence",{proto:e,parent:n});return s==je&&(e.type==K||e.type==Y)?le:s}function Mt(e,t){if(e.label!=Re)return!1;switch(e.type){case ot:case at:case Y:case K:return!1}let u=e.options;return u&&L(u,"packed")?u.packed:pt==G("repeatedFieldEncoding",{proto:e,parent:t})}function Nt(e){let t=e.fields.find(n=>n.number===1),u=e.fields.find(n=>n.number===2);return E(t&&t.fieldKind=="scalar"&&t.scalar!=m.BYTES&&t.scalar!=m.FLOAT&&t.scalar!=m.DOUBLE&&u&&u.fieldKind!="list"&&u.fieldKind!="map"),{key:t,value:u}}function It(e){var t;return ft==G("enumType",{proto:e.proto,parent:(t=e.parent)!==null&&t!==void 0?t:e.file})}function Xe(e,t){return e.type==Y?!0:mt==G("messageEncoding",{proto:e,parent:t})}function Tt(e,t){return lt==G("utf8Validation",{proto:e,parent:t})}function G(e,t){var u,n;let s=(u=t.proto.options)===null||u===void 0?void 0:u.features;if(s){let o=s[e];if(o!=0)return o}if("kind"in t){if(t.kind=="message")return G(e,(n=t.parent)!==null&&n!==void 0?n:t.file);let o=ze[t.edition];if(!o)throw new Error(`feature default for edition ${t.edition} not found`);return o[e]}return G(e,t.parent)}function E(e,t){if(!e)throw new Error(t)}function Qe(e){let t=Lt(e);return t.messageType.forEach(V),ee(t,()=>{}).getFile(t.name)}function Lt(e){return Object.assign(Object.create({syntax:"",edition:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FileDescriptorProto",dependency:[],publicDependency:[],weakDependency:[],optionDependency:[],service:[],extension:[]},e),{messageType:e.messageType.map(e0),enumType:e.enumType.map(t0)}))}function e0(e){var t,u,n,s,o,a,r,c;return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.DescriptorProto",name:e.name,field:(u=(t=e.field)===null||t===void 0?void 0:t.map(At))!==null&&u!==void 0?u:[],extension:[],nestedType:(s=(n=e.nestedType)===null||n===void 0?void 0:n.map(e0))!==null&&s!==void 0?s:[],enumType:(a=(o=e.enumType)===null||o===void 0?void 0:o.map(t0))!==null&&a!==void 0?a:[],extensionRange:(c=(r=e.extensionRange)===null||r===void 0?void 0:r.map(p=>Object.assign({$typeName:"google.protobuf.DescriptorProto.ExtensionRange"},p)))!==null&&c!==void 0?c:[],oneofDecl:[],reservedRange:[],reservedName:[]})}function At(e){return Object.assign(Object.create({label:1,typeName:"",extendee:"",defaultValue:"",oneofIndex:0,jsonName:"",proto3Optional:!1}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldDescriptorProto"},e),{options:e.options?qt(e.options):void 0}))}function qt(e){var t,u,n;return Object.assign(Object.create({ctype:0,packed:!1,jstype:0,lazy:!1,unverifiedLazy:!1,deprecated:!1,weak:!1,debugRedact:!1,retention:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldOptions"},e),{targets:(t=e.targets)!==null&&t!==void 0?t:[],editionDefaults:(n=(u=e.editionDefaults)===null||u===void 0?void 0:u.map(o=>Object.assign({$typeName:"google.protobuf.FieldOptions.EditionDefault"},o)))!==null&&n!==void 0?n:[],uninterpretedOption:[]}))}function t0(e){return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.EnumDescriptorProto",name:e.name,reservedName:[],reservedRange:[],value:e.value.map(u=>Object.assign({$typeName:"google.protobuf.EnumValueDescriptorProto"},u))})}function N(e,t,...u){return u.reduce((n,s)=>n.nestedMessages[s],e.messages[t])}var Dt=Qe({name:"google/protobuf/descriptor.proto",package:"google.protobuf",messageType:[{name:"FileDescriptorSet",field:[{name:"file",number:1,type:11,label:3,typeName:".google.protobuf.FileDescriptorProto"}],extensionRange:[{start:536e6,end:536000001}]},{name:"FileDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"package",number:2,type:9,label:1},{name:"dependency",number:3,type:9,label:3},{name:"public_dependency",number:10,type:5,label:3},{name:"weak_dependency",number:11,type:5,label:3},{name:"option_dependency",number:15,type:9,label:3},{name:"message_type",number:4,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:5,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"service",number:6,type:11,label:3,typeName:".google.protobuf.ServiceDescriptorProto"},{name:"extension",number:7,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FileOptions"},{name:"source_code_info",number:9,type:11,label:1,typeName:".google.protobuf.SourceCodeInfo"},{name:"syntax",number:12,type:9,label:1},{name:"edition",number:14,type:14,label:1,typeName:".google.protobuf.Edition"}]},{name:"DescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"field",number:2,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"extension",number:6,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"nested_type",number:3,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"extension_range",number:5,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ExtensionRange"},{name:"oneof_decl",number:8,type:11,label:3,typeName:".google.protobuf.OneofDescriptorProto"},{name:"options",number:7,type:11,label:1,typeName:".google.protobuf.MessageOptions"},{name:"reserved_range",number:9,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ReservedRange"},{name:"reserved_name",number:10,type:9,label:3},{name:"visibility",number:11,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"ExtensionRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ExtensionRangeOptions"}]},{name:"ReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"ExtensionRangeOptions",field:[{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"},{name:"declaration",number:2,type:11,label:3,typeName:".google.protobuf.ExtensionRangeOptions.Declaration",options:{retention:2}},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"verification",number:3,type:14,label:1,typeName:".google.protobuf.ExtensionRangeOptions.VerificationState",defaultValue:"UNVERIFIED",options:{retention:2}}],nestedType:[{name:"Declaration",field:[{name:"number",number:1,type:5,label:1},{name:"full_name",number:2,type:9,label:1},{name:"type",number:3,type:9,label:1},{name:"reserved",number:5,type:8,label:1},{name:"repeated",number:6,type:8,label:1}]}],enumType:[{name:"VerificationState",value:[{name:"DECLARATION",number:0},{name:"UNVERIFIED",number:1}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:3,type:5,label:1},{name:"label",number:4,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Label"},{name:"type",number:5,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Type"},{name:"type_name",number:6,type:9,label:1},{name:"extendee",number:2,type:9,label:1},{name:"default_value",number:7,type:9,label:1},{name:"oneof_index",number:9,type:5,label:1},{name:"json_name",number:10,type:9,label:1},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FieldOptions"},{name:"proto3_optional",number:17,type:8,label:1}],enumType:[{name:"Type",value:[{name:"TYPE_DOUBLE",number:1},{name:"TYPE_FLOAT",number:2},{name:"TYPE_INT64",number:3},{name:"TYPE_UINT64",number:4},{name:"TYPE_INT32",number:5},{name:"TYPE_FIXED64",number:6},{name:"TYPE_FIXED32",number:7},{name:"TYPE_BOOL",number:8},{name:"TYPE_STRING",number:9},{name:"TYPE_GROUP",number:10},{name:"TYPE_MESSAGE",number:11},{name:"TYPE_BYTES",number:12},{name:"TYPE_UINT32",number:13},{name:"TYPE_ENUM",number:14},{name:"TYPE_SFIXED32",number:15},{name:"TYPE_SFIXED64",number:16},{name:"TYPE_SINT32",number:17},{name:"TYPE_SINT64",number:18}]},{name:"Label",value:[{name:"LABEL_OPTIONAL",number:1},{name:"LABEL_REPEATED",number:3},{name:"LABEL_REQUIRED",number:2}]}]},{name:"OneofDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"options",number:2,type:11,label:1,typeName:".google.protobuf.OneofOptions"}]},{name:"EnumDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"value",number:2,type:11,label:3,typeName:".google.protobuf.EnumValueDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumOptions"},{name:"reserved_range",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto.EnumReservedRange"},{name:"reserved_name",number:5,type:9,label:3},{name:"visibility",number:6,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"EnumReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"EnumValueDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumValueOptions"}]},{name:"ServiceDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"method",number:2,type:11,label:3,typeName:".google.protobuf.MethodDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ServiceOptions"}]},{name:"MethodDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"input_type",number:2,type:9,label:1},{name:"output_type",number:3,type:9,label:1},{name:"options",number:4,type:11,label:1,typeName:".google.protobuf.MethodOptions"},{name:"client_streaming",number:5,type:8,label:1,defaultValue:"false"},{name:"server_streaming",number:6,type:8,label:1,defaultValue:"false"}]},{name:"FileOptions",field:[{name:"java_package",number:1,type:9,label:1},{name:"java_outer_classname",number:8,type:9,label:1},{name:"java_multiple_files",number:10,type:8,label:1,defaultValue:"false",options:{}},{name:"java_generate_equals_and_hash",number:20,type:8,label:1,options:{deprecated:!0}},{name:"java_string_check_utf8",number:27,type:8,label:1,defaultValue:"false"},{name:"optimize_for",number:9,type:14,label:1,typeName:".google.protobuf.FileOptions.OptimizeMode",defaultValue:"SPEED"},{name:"go_package",number:11,type:9,label:1},{name:"cc_generic_services",number:16,type:8,label:1,defaultValue:"false"},{name:"java_generic_services",number:17,type:8,label:1,defaultValue:"false"},{name:"py_generic_services",number:18,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:23,type:8,label:1,defaultValue:"false"},{name:"cc_enable_arenas",number:31,type:8,label:1,defaultValue:"true",options:{}},{name:"objc_class_prefix",number:36,type:9,label:1},{name:"csharp_namespace",number:37,type:9,label:1},{name:"swift_prefix",number:39,type:9,label:1},{name:"php_class_prefix",number:40,type:9,label:1},{name:"php_namespace",number:41,type:9,label:1},{name:"php_metadata_namespace",number:44,type:9,label:1},{name:"ruby_package",number:45,type:9,label:1},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"OptimizeMode",value:[{name:"SPEED",number:1},{name:"CODE_SIZE",number:2},{name:"LITE_RUNTIME",number:3}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MessageOptions",field:[{name:"message_set_wire_format",number:1,type:8,label:1,defaultValue:"false"},{name:"no_standard_descriptor_accessor",number:2,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"map_entry",number:7,type:8,label:1},{name:"deprecated_legacy_json_field_conflicts",number:11,type:8,label:1,options:{deprecated:!0}},{name:"features",number:12,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldOptions",field:[{name:"ctype",number:1,type:14,label:1,typeName:".google.protobuf.FieldOptions.CType",defaultValue:"STRING"},{name:"packed",number:2,type:8,label:1},{name:"jstype",number:6,type:14,label:1,typeName:".google.protobuf.FieldOptions.JSType",defaultValue:"JS_NORMAL"},{name:"lazy",number:5,type:8,label:1,defaultValue:"false"},{name:"unverified_lazy",number:15,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"weak",number:10,type:8,label:1,defaultValue:"false",options:{deprecated:!0}},{name:"debug_redact",number:16,type:8,label:1,defaultValue:"false"},{name:"retention",number:17,type:14,label:1,typeName:".google.protobuf.FieldOptions.OptionRetention"},{name:"targets",number:19,type:14,label:3,typeName:".google.protobuf.FieldOptions.OptionTargetType"},{name:"edition_defaults",number:20,type:11,label:3,typeName:".google.protobuf.FieldOptions.EditionDefault"},{name:"features",number:21,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"feature_support",number:22,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],nestedType:[{name:"EditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"value",number:2,type:9,label:1}]},{name:"FeatureSupport",field:[{name:"edition_introduced",number:1,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"edition_deprecated",number:2,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"deprecation_warning",number:3,type:9,label:1},{name:"edition_removed",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"removal_error",number:5,type:9,label:1}]}],enumType:[{name:"CType",value:[{name:"STRING",number:0},{name:"CORD",number:1},{name:"STRING_PIECE",number:2}]},{name:"JSType",value:[{name:"JS_NORMAL",number:0},{name:"JS_STRING",number:1},{name:"JS_NUMBER",number:2}]},{name:"OptionRetention",value:[{name:"RETENTION_UNKNOWN",number:0},{name:"RETENTION_RUNTIME",number:1},{name:"RETENTION_SOURCE",number:2}]},{name:"OptionTargetType",value:[{name:"TARGET_TYPE_UNKNOWN",number:0},{name:"TARGET_TYPE_FILE",number:1},{name:"TARGET_TYPE_EXTENSION_RANGE",number:2},{name:"TARGET_TYPE_MESSAGE",number:3},{name:"TARGET_TYPE_FIELD",number:4},{name:"TARGET_TYPE_ONEOF",number:5},{name:"TARGET_TYPE_ENUM",number:6},{name:"TARGET_TYPE_ENUM_ENTRY",number:7},{name:"TARGET_TYPE_SERVICE",number:8},{name:"TARGET_TYPE_METHOD",number:9}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"OneofOptions",field:[{name:"features",number:1,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumOptions",field:[{name:"allow_alias",number:2,type:8,label:1},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"deprecated_legacy_json_field_conflicts",number:6,type:8,label:1,options:{deprecated:!0}},{name:"features",number:7,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumValueOptions",field:[{name:"deprecated",number:1,type:8,label:1,defaultValue:"false"},{name:"features",number:2,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"debug_redact",number:3,type:8,label:1,defaultValue:"false"},{name:"feature_support",number:4,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"ServiceOptions",field:[{name:"features",number:34,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MethodOptions",field:[{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"idempotency_level",number:34,type:14,label:1,typeName:".google.protobuf.MethodOptions.IdempotencyLevel",defaultValue:"IDEMPOTENCY_UNKNOWN"},{name:"features",number:35,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"IdempotencyLevel",value:[{name:"IDEMPOTENCY_UNKNOWN",number:0},{name:"NO_SIDE_EFFECTS",number:1},{name:"IDEMPOTENT",number:2}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"UninterpretedOption",field:[{name:"name",number:2,type:11,label:3,typeName:".google.protobuf.UninterpretedOption.NamePart"},{name:"identifier_value",number:3,type:9,label:1},{name:"positive_int_value",number:4,type:4,label:1},{name:"negative_int_value",number:5,type:3,label:1},{name:"double_value",number:6,type:1,label:1},{name:"string_value",number:7,type:12,label:1},{name:"aggregate_value",number:8,type:9,label:1}],nestedType:[{name:"NamePart",field:[{name:"name_part",number:1,type:9,label:2},{name:"is_extension",number:2,type:8,label:2}]}]},{name:"FeatureSet",field:[{name:"field_presence",number:1,type:14,label:1,typeName:".google.protobuf.FeatureSet.FieldPresence",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPLICIT",edition:900},{value:"IMPLICIT",edition:999},{value:"EXPLICIT",edition:1e3}]}},{name:"enum_type",number:2,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnumType",options:{retention:1,targets:[6,1],editionDefaults:[{value:"CLOSED",edition:900},{value:"OPEN",edition:999}]}},{name:"repeated_field_encoding",number:3,type:14,label:1,typeName:".google.protobuf.FeatureSet.RepeatedFieldEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPANDED",edition:900},{value:"PACKED",edition:999}]}},{name:"utf8_validation",number:4,type:14,label:1,typeName:".google.protobuf.FeatureSet.Utf8Validation",options:{retention:1,targets:[4,1],editionDefaults:[{value:"NONE",edition:900},{value:"VERIFY",edition:999}]}},{name:"message_encoding",number:5,type:14,label:1,typeName:".google.protobuf.FeatureSet.MessageEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"LENGTH_PREFIXED",edition:900}]}},{name:"json_format",number:6,type:14,label:1,typeName:".google.protobuf.FeatureSet.JsonFormat",options:{retention:1,targets:[3,6,1],editionDefaults:[{value:"LEGACY_BEST_EFFORT",edition:900},{value:"ALLOW",edition:999}]}},{name:"enforce_naming_style",number:7,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnforceNamingStyle",options:{retention:2,targets:[1,2,3,4,5,6,7,8,9],editionDefaults:[{value:"STYLE_LEGACY",edition:900},{value:"STYLE2024",edition:1001},{value:"STYLE2026",edition:1002}]}},{name:"default_symbol_visibility",number:8,type:14,label:1,typeName:".google.protobuf.FeatureSet.VisibilityFeature.DefaultSymbolVisibility",options:{retention:2,targets:[1],editionDefaults:[{value:"EXPORT_ALL",edition:900},{value:"EXPORT_TOP_LEVEL",edition:1001},{value:"STRICT",edition:1002}]}},{name:"enforce_proto_limits",number:9,type:14,label:1,typeName:".google.protobuf.FeatureSet.ProtoLimitsFeature.EnforceProtoLimits",options:{retention:2,targets:[6,3,4,5],editionDefaults:[{value:"LEGACY_NO_EXPLICIT_LIMITS",edition:900},{value:"PROTO_LIMITS2026",edition:1002}]}}],nestedType:[{name:"VisibilityFeature",enumType:[{name:"DefaultSymbolVisibility",value:[{name:"DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",number:0},{name:"EXPORT_ALL",number:1},{name:"EXPORT_TOP_LEVEL",number:2},{name:"LOCAL_ALL",number:3},{name:"STRICT",number:4}]}]},{name:"ProtoLimitsFeature",enumType:[{name:"EnforceProtoLimits",value:[{name:"PROTO_LIMITS_UNKNOWN",number:0},{name:"LEGACY_NO_EXPLICIT_LIMITS",number:1},{name:"PROTO_LIMITS2026",number:2}]}]}],enumType:[{name:"FieldPresence",value:[{name:"FIELD_PRESENCE_UNKNOWN",number:0},{name:"EXPLICIT",number:1},{name:"IMPLICIT",number:2},{name:"LEGACY_REQUIRED",number:3}]},{name:"EnumType",value:[{name:"ENUM_TYPE_UNKNOWN",number:0},{name:"OPEN",number:1},{name:"CLOSED",number:2}]},{name:"RepeatedFieldEncoding",value:[{name:"REPEATED_FIELD_ENCODING_UNKNOWN",number:0},{name:"PACKED",number:1},{name:"EXPANDED",number:2}]},{name:"Utf8Validation",value:[{name:"UTF8_VALIDATION_UNKNOWN",number:0},{name:"VERIFY",number:2},{name:"NONE",number:3}]},{name:"MessageEncoding",value:[{name:"MESSAGE_ENCODING_UNKNOWN",number:0},{name:"LENGTH_PREFIXED",number:1},{name:"DELIMITED",number:2}]},{name:"JsonFormat",value:[{name:"JSON_FORMAT_UNKNOWN",number:0},{name:"ALLOW",number:1},{name:"LEGACY_BEST_EFFORT",number:2}]},{name:"EnforceNamingStyle",value:[{name:"ENFORCE_NAMING_STYLE_UNKNOWN",number:0},{name:"STYLE2024",number:1},{name:"STYLE_LEGACY",number:2},{name:"STYLE2026",number:3}]}],extensionRange:[{start:1e3,end:9995},{start:9995,end:1e4},{start:1e4,end:10001}]},{name:"FeatureSetDefaults",field:[{name:"defaults",number:1,type:11,label:3,typeName:".google.protobuf.FeatureSetDefaults.FeatureSetEditionDefault"},{name:"minimum_edition",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"maximum_edition",number:5,type:14,label:1,typeName:".google.protobuf.Edition"}],nestedType:[{name:"FeatureSetEditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"overridable_features",number:4,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"fixed_features",number:5,type:11,label:1,typeName:".google.protobuf.FeatureSet"}]}]},{name:"SourceCodeInfo",field:[{name:"location",number:1,type:11,label:3,typeName:".google.protobuf.SourceCodeInfo.Location"}],nestedType:[{name:"Location",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"span",number:2,type:5,label:3,options:{packed:!0}},{name:"leading_comments",number:3,type:9,label:1},{name:"trailing_comments",number:4,type:9,label:1},{name:"leading_detached_comments",number:6,type:9,label:3}]}],extensionRange:[{start:536e6,end:536000001}]},{name:"GeneratedCodeInfo",field:[{name:"annotation",number:1,type:11,label:3,typeName:".google.protobuf.GeneratedCodeInfo.Annotation"}],nestedType:[{name:"Annotation",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"source_file",number:2,type:9,label:1},{name:"begin",number:3,type:5,label:1},{name:"end",number:4,type:5,label:1},{name:"semantic",number:5,type:14,label:1,typeName:".google.protobuf.GeneratedCodeInfo.Annotation.Semantic"}],enumType:[{name:"Semantic",value:[{name:"NONE",number:0},{name:"SET",number:1},{name:"ALIAS",number:2}]}]}]}],enumType:[{name:"Edition",value:[{name:"EDITION_UNKNOWN",number:0},{name:"EDITION_LEGACY",number:900},{name:"EDITION_PROTO2",number:998},{name:"EDITION_PROTO3",number:999},{name:"EDITION_2023",number:1e3},{name:"EDITION_2024",number:1001},{name:"EDITION_2026",number:1002},{name:"EDITION_UNSTABLE",number:9999},{name:"EDITION_1_TEST_ONLY",number:1},{name:"EDITION_2_TEST_ONLY",number:2},{name:"EDITION_99997_TEST_ONLY",number:99997},{name:"EDITION_99998_TEST_ONLY",number:99998},{name:"EDITION_99999_TEST_ONLY",number:99999},{name:"EDITION_MAX",number:2147483647}]},{name:"SymbolVisibility",value:[{name:"VISIBILITY_UNSET",number:0},{name:"VISIBILITY_LOCAL",number:1},{name:"VISIBILITY_EXPORT",number:2}]}]});var _0=N(Dt,1);var n0;(function(e){e[e.DECLARATION=0]="DECLARATION",e[e.UNVERIFIED=1]="UNVERIFIED"})(n0||(n0={}));var u0;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.GROUP=10]="GROUP",e[e.MESSAGE=11]="MESSAGE",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.ENUM=14]="ENUM",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(u0||(u0={}));var s0;(function(e){e[e.OPTIONAL=1]="OPTIONAL",e[e.REPEATED=3]="REPEATED",e[e.REQUIRED=2]="REQUIRED"})(s0||(s0={}));var o0;(function(e){e[e.SPEED=1]="SPEED",e[e.CODE_SIZE=2]="CODE_SIZE",e[e.LITE_RUNTIME=3]="LITE_RUNTIME"})(o0||(o0={}));var a0;(function(e){e[e.STRING=0]="STRING",e[e.CORD=1]="CORD",e[e.STRING_PIECE=2]="STRING_PIECE"})(a0||(a0={}));var r0;(function(e){e[e.JS_NORMAL=0]="JS_NORMAL",e[e.JS_STRING=1]="JS_STRING",e[e.JS_NUMBER=2]="JS_NUMBER"})(r0||(r0={}));var i0;(function(e){e[e.RETENTION_UNKNOWN=0]="RETENTION_UNKNOWN",e[e.RETENTION_RUNTIME=1]="RETENTION_RUNTIME",e[e.RETENTION_SOURCE=2]="RETENTION_SOURCE"})(i0||(i0={}));var c0;(function(e){e[e.TARGET_TYPE_UNKNOWN=0]="TARGET_TYPE_UNKNOWN",e[e.TARGET_TYPE_FILE=1]="TARGET_TYPE_FILE",e[e.TARGET_TYPE_EXTENSION_RANGE=2]="TARGET_TYPE_EXTENSION_RANGE",e[e.TARGET_TYPE_MESSAGE=3]="TARGET_TYPE_MESSAGE",e[e.TARGET_TYPE_FIELD=4]="TARGET_TYPE_FIELD",e[e.TARGET_TYPE_ONEOF=5]="TARGET_TYPE_ONEOF",e[e.TARGET_TYPE_ENUM=6]="TARGET_TYPE_ENUM",e[e.TARGET_TYPE_ENUM_ENTRY=7]="TARGET_TYPE_ENUM_ENTRY",e[e.TARGET_TYPE_SERVICE=8]="TARGET_TYPE_SERVICE",e[e.TARGET_TYPE_METHOD=9]="TARGET_TYPE_METHOD"})(c0||(c0={}));var p0;(function(e){e[e.IDEMPOTENCY_UNKNOWN=0]="IDEMPOTENCY_UNKNOWN",e[e.NO_SIDE_EFFECTS=1]="NO_SIDE_EFFECTS",e[e.IDEMPOTENT=2]="IDEMPOTENT"})(p0||(p0={}));var m0;(function(e){e[e.DEFAULT_SYMBOL_VISIBILITY_UNKNOWN=0]="DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",e[e.EXPORT_ALL=1]="EXPORT_ALL",e[e.EXPORT_TOP_LEVEL=2]="EXPORT_TOP_LEVEL",e[e.LOCAL_ALL=3]="LOCAL_ALL",e[e.STRICT=4]="STRICT"})(m0||(m0={}));var f0;(function(e){e[e.PROTO_LIMITS_UNKNOWN=0]="PROTO_LIMITS_UNKNOWN",e[e.LEGACY_NO_EXPLICIT_LIMITS=1]="LEGACY_NO_EXPLICIT_LIMITS",e[e.PROTO_LIMITS2026=2]="PROTO_LIMITS2026"})(f0||(f0={}));var l0;(function(e){e[e.FIELD_PRESENCE_UNKNOWN=0]="FIELD_PRESENCE_UNKNOWN",e[e.EXPLICIT=1]="EXPLICIT",e[e.IMPLICIT=2]="IMPLICIT",e[e.LEGACY_REQUIRED=3]="LEGACY_REQUIRED"})(l0||(l0={}));var d0;(function(e){e[e.ENUM_TYPE_UNKNOWN=0]="ENUM_TYPE_UNKNOWN",e[e.OPEN=1]="OPEN",e[e.CLOSED=2]="CLOSED"})(d0||(d0={}));var g0;(function(e){e[e.REPEATED_FIELD_ENCODING_UNKNOWN=0]="REPEATED_FIELD_ENCODING_UNKNOWN",e[e.PACKED=1]="PACKED",e[e.EXPANDED=2]="EXPANDED"})(g0||(g0={}));var h0;(function(e){e[e.UTF8_VALIDATION_UNKNOWN=0]="UTF8_VALIDATION_UNKNOWN",e[e.VERIFY=2]="VERIFY",e[e.NONE=3]="NONE"})(h0||(h0={}));var R0;(function(e){e[e.MESSAGE_ENCODING_UNKNOWN=0]="MESSAGE_ENCODING_UNKNOWN",e[e.LENGTH_PREFIXED=1]="LENGTH_PREFIXED",e[e.DELIMITED=2]="DELIMITED"})(R0||(R0={}));var b0;(function(e){e[e.JSON_FORMAT_UNKNOWN=0]="JSON_FORMAT_UNKNOWN",e[e.ALLOW=1]="ALLOW",e[e.LEGACY_BEST_EFFORT=2]="LEGACY_BEST_EFFORT"})(b0||(b0={}));var y0;(function(e){e[e.ENFORCE_NAMING_STYLE_UNKNOWN=0]="ENFORCE_NAMING_STYLE_UNKNOWN",e[e.STYLE2024=1]="STYLE2024",e[e.STYLE_LEGACY=2]="STYLE_LEGACY",e[e.STYLE2026=3]="STYLE2026"})(y0||(y0={}));var v0;(function(e){e[e.NONE=0]="NONE",e[e.SET=1]="SET",e[e.ALIAS=2]="ALIAS"})(v0||(v0={}));var S0;(function(e){e[e.EDITION_UNKNOWN=0]="EDITION_UNKNOWN",e[e.EDITION_LEGACY=900]="EDITION_LEGACY",e[e.EDITION_PROTO2=998]="EDITION_PROTO2",e[e.EDITION_PROTO3=999]="EDITION_PROTO3",e[e.EDITION_2023=1e3]="EDITION_2023",e[e.EDITION_2024=1001]="EDITION_2024",e[e.EDITION_2026=1002]="EDITION_2026",e[e.EDITION_UNSTABLE=9999]="EDITION_UNSTABLE",e[e.EDITION_1_TEST_ONLY=1]="EDITION_1_TEST_ONLY",e[e.EDITION_2_TEST_ONLY=2]="EDITION_2_TEST_ONLY",e[e.EDITION_99997_TEST_ONLY=99997]="EDITION_99997_TEST_ONLY",e[e.EDITION_99998_TEST_ONLY=99998]="EDITION_99998_TEST_ONLY",e[e.EDITION_99999_TEST_ONLY=99999]="EDITION_99999_TEST_ONLY",e[e.EDITION_MAX=2147483647]="EDITION_MAX"})(S0||(S0={}));var E0;(function(e){e[e.VISIBILITY_UNSET=0]="VISIBILITY_UNSET",e[e.VISIBILITY_LOCAL=1]="VISIBILITY_LOCAL",e[e.VISIBILITY_EXPORT=2]="VISIBILITY_EXPORT"})(E0||(E0={}));function Gt(e){return Object.assign(Object.assign({readUnknownFields:!0,recursionLimit:100},e),{depth:0})}function $(e,t,u){let n=q(e);return be(e).read(n,new D(t),Gt(u),t.byteLength),n}var x0=new WeakMap;function be(e){let t=x0.get(e);return t===void 0&&(t=Ot(e)),t}function Ot(e){let t=String(e),u=new Map,n={read:wt(t,u),readGroup:kt(t,u)};x0.set(e,n);for(let s of e.fields)u.set(s.number,Pt(s));return n}function wt(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r=n.pos+o,c=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<r;){let[i,p]=n.tag(),d=t.get(i);if(d===void 0){let g=n.skip(p,i,s.recursionLimit-s.depth);s.readUnknownFields&&c.push({no:i,wireType:p,data:g});continue}d(u,n,s,p)}c.length>0&&(u.$unknown=c),s.depth--}}function kt(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r,c,i=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<n.len&&([r,c]=n.tag(),c!=y.EndGroup);){let p=t.get(r);if(p===void 0){let d=n.skip(c,r,s.recursionLimit-s.depth);s.readUnknownFields&&i.push({no:r,wireType:c,data:d});continue}p(u,n,s,c)}if(c!=y.EndGroup||r!==o)throw new Error("invalid end group tag");i.length>0&&(u.$unknown=i),s.depth--}}function Pt(e){switch(e.fieldKind){case"scalar":return Ut(e);case"enum":return Ct(e);case"message":return Bt(e);case"list":return Ft(e);case"map":return Vt(e)}}function Ut(e){let t=ne(e.scalar,e.utf8Validation,e.longAsString),u=e.localName;if(e.oneof){let n=e.oneof.localName;return(s,o)=>{s[n]={case:u,value:t(o)}}}return(n,s)=>{n[u]=t(s)}}function Ct(e){var t;let u=e.localName,n=(t=e.oneof)===null||t===void 0?void 0:t.localName;if(e.enum.open)return n!==void 0?(a,r)=>{a[n]={case:u,value:r.int32()}}:(a,r)=>{a[u]=r.int32()};let s=e.enum.values,o=e.number;return(a,r,c,i)=>{var p;let d=r.int32();if(s.some(g=>g.number===d))n!==void 0?a[n]={case:u,value:d}:a[u]=d;else if(c.readUnknownFields){let g=[];xe(d,g);let f=(p=a.$unknown)!==null&&p!==void 0?p:[];f.push({no:o,wireType:i,data:new Uint8Array(g)}),a.$unknown=f}}}function Bt(e){let t=e.localName,{toMessage:u,toLocal:n}=J(e),s=M0(e);if(e.oneof){let o=e.oneof.localName;return(a,r,c)=>{let i=a[o],p=u(i.case===t?i.value:void 0);s(p,r,c),a[o]={case:t,value:n(p)}}}return(o,a,r)=>{let c=u(o[t]);s(c,a,r),o[t]=n(c)}}function M0(e){let t=be(e.message);if(e.delimitedEncoding){let u=e.number;return(n,s,o)=>t.readGroup(n,s,o,u)}return(u,n,s)=>t.read(u,n,s,n.uint32())}function Ft(e){let t=e.localName;if(e.listKind=="message"){let{toMessage:a,toLocal:r}=J(e),c=M0(e);return(i,p,d)=>{let g=a(void 0);c(g,p,d),i[t].push(r(g))}}let u=e.listKind=="enum"?m.INT32:e.scalar,n=e.listKind=="scalar"?e.longAsString:!1,s=ne(u,e.utf8Validation,n),o=u!=m.STRING&&u!=m.BYTES;return(a,r,c,i)=>{let p=a[t];if(i==y.LengthDelimited&&o){let d=r.uint32()+r.pos;for(;r.pos<d;)p.push(s(r))}else p.push(s(r))}}function Vt(e){let t=e.localName,u=ne(e.mapKey,e.utf8Validation,!1),n=C(e.mapKey,!1),s,o;switch(e.mapKind){case"scalar":{let a=e.scalar,r=ne(a,e.utf8Validation,!1);if(s=c=>r(c),a==m.BYTES)o=()=>new Uint8Array(0);else{let c=C(a,!1);o=()=>c}break}case"enum":{let a=e.enum.values[0].number;s=r=>r.int32(),o=()=>a;break}case"message":{let{toMessage:a,toLocal:r}=J(e),c=be(e.message).read;s=(i,p,d)=>{let g=a(d);return c(g,i,p,i.uint32()),r(g)},o=()=>r(a(void 0));break}}return(a,r,c)=>{let i=a[t],p,d,g=r.uint32(),f=r.pos+g;for(;r.pos<f;){let[l,h]=r.tag();switch(l){case 1:p=u(r);break;case 2:d=s(r,c,d);break;default:r.skip(h,l,c.recursionLimit-c.depth)}}p===void 0&&(p=n),d===void 0&&(d=o()),A(i,p,d)}}function ne(e,t,u){switch(e){case m.STRING:return n=>n.string(t);case m.BOOL:return n=>n.bool();case m.DOUBLE:return n=>n.double();case m.FLOAT:return n=>n.float();case m.INT32:return n=>n.int32();case m.INT64:return u?n=>String(n.int64()):n=>n.int64();case m.UINT64:return u?n=>String(n.uint64()):n=>n.uint64();case m.FIXED64:return u?n=>String(n.fixed64()):n=>n.fixed64();case m.BYTES:return n=>n.bytes();case m.FIXED32:return n=>n.fixed32();case m.SFIXED32:return n=>n.sfixed32();case m.SFIXED64:return u?n=>String(n.sfixed64()):n=>n.sfixed64();case m.SINT64:return u?n=>String(n.sint64()):n=>n.sint64();case m.UINT32:return n=>n.uint32();case m.SINT32:return n=>n.sint32()}}function b(e,t){var u;let n=$(_0,Ve(e));return n.messageType.forEach(V),n.dependency=(u=t?.map(o=>o.proto.name))!==null&&u!==void 0?u:[],ee(n,o=>t?.find(a=>a.proto.name===o)).getFile(n.name)}var _=b("Ch9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiKwoJVGltZXN0YW1wEg8KB3NlY29uZHMYASABKAMSDQoFbmFub3MYAiABKAVChQEKE2NvbS5nb29nbGUucHJvdG9idWZCDlRpbWVzdGFtcFByb3RvUAFaMmdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL3RpbWVzdGFtcHBi+AEBogIDR1BCqgIeR29vZ2xlLlByb3RvYnVmLldlbGxLbm93blR5cGVzYgZwcm90bzM");var I=b("Ch5nb29nbGUvcHJvdG9idWYvZHVyYXRpb24ucHJvdG8SD2dvb2dsZS5wcm90b2J1ZiIqCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDEg0KBW5hbm9zGAIgASgFQoMBChNjb20uZ29vZ2xlLnByb3RvYnVmQg1EdXJhdGlvblByb3RvUAFaMWdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL2R1cmF0aW9ucGL4AQGiAgNHUEKqAh5Hb29nbGUuUHJvdG9idWYuV2VsbEtub3duVHlwZXNiBnByb3RvMw");function ye(e){let t=S[e];return typeof t!="string"?e.toString():t[0].toLowerCase()+t.substring(1).replace(/[A-Z]/g,u=>"_"+u.toLowerCase())}var H=class e extends Error{constructor(t,u=S.Unknown,n,s,o){super(Kt(t,u)),this.name="ConnectError",this.isWireError=!1,Object.setPrototypeOf(this,new.target.prototype),this.rawMessage=t,this.code=u,this.metadata=new Headers(n??{}),this.details=s??[],this.cause=o}static from(t,u=S.Unknown){return t instanceof e?t:t instanceof Error?t.name=="AbortError"||t.name=="TimeoutError"?new e(t.message,S.Canceled):new e(t.message,u,void 0,void 0,t):new e(String(t),u,void 0,void 0,t)}static[Symbol.hasInstance](t){return t instanceof Error?Object.getPrototypeOf(t)===e.prototype?!0:t.name==="ConnectError"&&"code"in t&&typeof t.code=="number"&&"metadata"in t&&"details"in t&&Array.isArray(t.details)&&"rawMessage"in t&&typeof t.rawMessage=="string"&&"cause"in t:!1}findDetails(t){let u=t.kind==="message"?{getMessage:s=>s===t.typeName?t:void 0}:t,n=[];for(let s of this.details){if("desc"in s){u.getMessage(s.desc.typeName)&&n.push(q(s.desc,s.value));continue}let o=u.getMessage(s.type);if(o)try{n.push($(o,s.value))}catch{}}return n}};function Kt(e,t){return e.length?`[${ye(t)}] ${e}`:`[${ye(t)}]`}function N0(e,t){let u={};for(let n of e.methods){let s=t(n);s!=null&&(u[n.localName]=s)}return u}var Yt=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},j=function(e){return this instanceof j?(this.v=e,this):new j(e)},$t=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(f){return function(l){return Promise.resolve(l).then(f,d)}}function r(f,l){n[f]&&(s[f]=function(h){return new Promise(function(R,x){o.push([f,h,R,x])>1||c(f,h)})},l&&(s[f]=l(s[f])))}function c(f,l){try{i(n[f](l))}catch(h){g(o[0][3],h)}}function i(f){f.value instanceof j?Promise.resolve(f.value.v).then(p,d):g(o[0][2],f)}function p(f){c("next",f)}function d(f){c("throw",f)}function g(f,l){f(l),o.shift(),o.length&&c(o[0][0],o[0][1])}},Ht=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:j(e[s](a)),done:!1}:o?o(a):a}:o}};function I0(e){return $t(this,arguments,function*(){yield j(yield*Ht(Yt(e)))})}var T0=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},P=function(e){return this instanceof P?(this.v=e,this):new P(e)},jt=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:P(e[s](a)),done:!1}:o?o(a):a}:o}},Wt=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(f){return function(l){return Promise.resolve(l).then(f,d)}}function r(f,l){n[f]&&(s[f]=function(h){return new Promise(function(R,x){o.push([f,h,R,x])>1||c(f,h)})},l&&(s[f]=l(s[f])))}function c(f,l){try{i(n[f](l))}catch(h){g(o[0][3],h)}}function i(f){f.value instanceof P?Promise.resolve(f.value.v).then(p,d):g(o[0][2],f)}function p(f){c("next",f)}function d(f){c("throw",f)}function g(f,l){f(l),o.shift(),o.length&&c(o[0][0],o[0][1])}};function ue(e,t){return N0(e,u=>{switch(u.methodKind){case"unary":return Xt(t,u);case"server_streaming":return zt(t,u);case"client_streaming":return Jt(t,u);case"bidi_streaming":return Zt(t,u);default:return null}})}function Xt(e,t){return async(u,n)=>{var s,o;let a=await e.unary(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);return(s=n?.onHeader)===null||s===void 0||s.call(n,a.header),(o=n?.onTrailer)===null||o===void 0||o.call(n,a.trailer),a.message}}function zt(e,t){return(u,n)=>L0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,I0([u]),n?.contextValues),n)}function Jt(e,t){return async(u,n)=>{var s,o,a,r,c,i;let p=await e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);(c=n?.onHeader)===null||c===void 0||c.call(n,p.header);let d,g=0;try{for(var f=!0,l=T0(p.message),h;h=await l.next(),s=h.done,!s;f=!0)r=h.value,f=!1,d=r,g++}catch(R){o={error:R}}finally{try{!f&&!s&&(a=l.return)&&await a.call(l)}finally{if(o)throw o.error}}if(!d)throw new H("protocol error: missing response message",S.Unimplemented);if(g>1)throw new H("protocol error: received extra messages for client streaming method",S.Unimplemented);return(i=n?.onTrailer)===null||i===void 0||i.call(n,p.trailer),d}}function Zt(e,t){return(u,n)=>L0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues),n)}function L0(e,t){return(function(){return Wt(this,arguments,function*(){var u,n;let s=yield P(e);(u=t?.onHeader)===null||u===void 0||u.call(t,s.header),yield P(yield*jt(T0(s.message))),(n=t?.onTrailer)===null||n===void 0||n.call(t,s.trailer)})})()}function T(e,t,...u){if(u.length>0)throw new Error;return e.services[t]}var U=b(btoa(`
+raftchat/v1/message.proto\vraftchat.v1"\xB8
 \x07Message
 \x07room_id (	\v
 seq (
@@ -20,18 +20,18 @@ var S;(function(e){e[e.Canceled=1]="Canceled",e[e.Unknown=2]="Unknown",e[e.Inval
 \bmentions
  (	
 mentions_everyone\v (\b
-silent\f (\b(
-\vattachments\r (\v2.chat.v1.Attachment\f
-data (	$
-	reactions (\v2.chat.v1.Reaction,
+silent\f (\b,
+\vattachments\r (\v2.raftchat.v1.Attachment\f
+data (	(
+	reactions (\v2.raftchat.v1.Reaction,
 \bpin_time (\v2.google.protobuf.Timestamp
 \rown_reactions (	
 	thread_id (	
 thread_replies (5
 thread_reply_time (\v2.google.protobuf.Timestamp\f
 type- (	
-system. (\b*
-\fstream_state/ (2.chat.v1.StreamState
+system. (\b.
+\fstream_state/ (2.raftchat.v1.StreamState
 \x07choices0 (	
 	requester1 (	")
 	MessageId
@@ -55,28 +55,28 @@ size_bytes (
 count ("+
 \rUserReactions\f
 user (	\f
-keys (	"p
+keys (	"t
 Target
 \x07room_id (	H\0
-user (	H\0)
-\vthread_root (\v2.chat.v1.MessageIdH\0
+user (	H\0-
+\vthread_root (\v2.raftchat.v1.MessageIdH\0
 \broom_key- (	H\0B
-to"\x88
+to"\x90
 \vSendRequest
-\foperation_id (	
-target (\v2.chat.v1.Target\f
+\foperation_id (	#
+target (\v2.raftchat.v1.Target\f
 text (	
 \breply_to (
 \bmentions (	
 mentions_everyone (\b
-silent\x07 (\b(
-\vattachments\b (\v2.chat.v1.Attachment\f
+silent\x07 (\b,
+\vattachments\b (\v2.raftchat.v1.Attachment\f
 data	 (	\f
 type- (	
 stream. (\b
-\x07choices/ (	"1
-\fSendResponse!
-\x07receipt (\v2.chat.v1.Receipt"\x9C
+\x07choices/ (	"5
+\fSendResponse%
+\x07receipt (\v2.raftchat.v1.Receipt"\x9C
 AppendMessageRequest
 \x07room_id (	\v
 seq (
@@ -96,28 +96,28 @@ size_bytes (
 \x07room_id (	\v
 seq (/
 \vcreate_time (\v2.google.protobuf.Timestamp
-	duplicate (\b"\xCB
-ListMessagesRequest
-target (\v2.chat.v1.Target
+	duplicate (\b"\xD7
+ListMessagesRequest#
+target (\v2.raftchat.v1.Target
 	page_size (
 
-page_token (	
-order (2.chat.v1.Order
+page_token (	!
+order (2.raftchat.v1.Order
 	after_seq (
 
-before_seq (&
-filter\x07 (2.chat.v1.MessageFilter"~
-ListMessagesResponse"
-\bmessages (\v2.chat.v1.Message
-next_page_token (	)
-quoted_messages (\v2.chat.v1.Message"8
+before_seq (*
+filter\x07 (2.raftchat.v1.MessageFilter"\x86
+ListMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
+next_page_token (	-
+quoted_messages (\v2.raftchat.v1.Message"8
 BatchGetMessagesRequest
 \x07room_id (	\f
-seqs (">
-BatchGetMessagesResponse"
-\bmessages (\v2.chat.v1.Message"\xDC
-SearchMessagesRequest
-target (\v2.chat.v1.Target\r
+seqs ("B
+BatchGetMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message"\xE0
+SearchMessagesRequest#
+target (\v2.raftchat.v1.Target\r
 words (	
 sender (	.
 
@@ -125,31 +125,31 @@ start_time (\v2.google.protobuf.Timestamp,
 \bend_time (\v2.google.protobuf.Timestamp
 	page_size (
 
-page_token\x07 (	"~
-SearchMessagesResponse"
-\bmessages (\v2.chat.v1.Message
-next_page_token (	'
+page_token\x07 (	"\x86
+SearchMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
+next_page_token (	+
 
-highlights (\v2.chat.v1.Highlights"0
+highlights (\v2.raftchat.v1.Highlights"4
 
-Highlights"
-ranges (\v2.chat.v1.TextRange"'
+Highlights&
+ranges (\v2.raftchat.v1.TextRange"'
 	TextRange\r
 start (\r\v
-end (\r"\xE1
+end (\r"\xE5
 UpdateMessageRequest
 \foperation_id (	
 \x07room_id (	\v
 seq (\f
 text (	
 \bmentions (	
-mentions_everyone (\b(
-\vattachments\x07 (\v2.chat.v1.Attachment\f
+mentions_everyone (\b,
+\vattachments\x07 (\v2.raftchat.v1.Attachment\f
 data\b (	
 \brevision	 (\rH\0\x88B\v
-	_revision":
-UpdateMessageResponse!
-\x07message (\v2.chat.v1.Message"L
+	_revision">
+UpdateMessageResponse%
+\x07message (\v2.raftchat.v1.Message"L
 DeleteMessagesRequest
 \foperation_id (	
 \x07room_id (	\f
@@ -161,17 +161,17 @@ Highlights"
 seq (\v
 key (	
 remove (\b
-	everybody (\b"2
-\rReactResponse!
-\x07message (\v2.chat.v1.Message"[
+	everybody (\b"6
+\rReactResponse%
+\x07message (\v2.raftchat.v1.Message"[
 ListReactionsRequest
 \x07room_id (	\v
 seq (
 	page_size (
 
-page_token (	"W
-ListReactionsResponse%
-users (\v2.chat.v1.UserReactions
+page_token (	"[
+ListReactionsResponse)
+users (\v2.raftchat.v1.UserReactions
 next_page_token (	"W
 PinMessageRequest
 \foperation_id (	
@@ -190,20 +190,20 @@ page_token (	"W
 \x07room_id (	\v
 seq (
 reason (	"
-ReportMessageResponse"|
+ReportMessageResponse"\x84
 Report
 
 id (	
 \breporter (	
-reason (	!
-\x07message (\v2.chat.v1.Message!
-\x07context (\v2.chat.v1.Message"A
+reason (	%
+\x07message (\v2.raftchat.v1.Message%
+\x07context (\v2.raftchat.v1.Message"A
 ListSavedMessagesRequest
 	page_size (
 
-page_token (	"X
-ListSavedMessagesResponse"
-\bmessages (\v2.chat.v1.Message
+page_token (	"\\
+ListSavedMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
 next_page_token (	"J
 HideMessagesRequest
 \foperation_id (	
@@ -228,30 +228,31 @@ page_token (	"X
 Order
 ORDER_UNSPECIFIED\0
 ORDER_NEWEST_FIRST
-ORDER_OLDEST_FIRST2\xCE	
-MessageService3
-Send.chat.v1.SendRequest.chat.v1.SendResponseN
-\rAppendMessage.chat.v1.AppendMessageRequest.chat.v1.AppendMessageResponseH
-\vStopMessage\x1B.chat.v1.StopMessageRequest.chat.v1.StopMessageResponseK
-\fListMessages.chat.v1.ListMessagesRequest.chat.v1.ListMessagesResponseW
-BatchGetMessages .chat.v1.BatchGetMessagesRequest!.chat.v1.BatchGetMessagesResponseQ
-SearchMessages.chat.v1.SearchMessagesRequest.chat.v1.SearchMessagesResponseN
-\rUpdateMessage.chat.v1.UpdateMessageRequest.chat.v1.UpdateMessageResponseQ
-DeleteMessages.chat.v1.DeleteMessagesRequest.chat.v1.DeleteMessagesResponse6
-React.chat.v1.ReactRequest.chat.v1.ReactResponseN
-\rListReactions.chat.v1.ListReactionsRequest.chat.v1.ListReactionsResponseE
+ORDER_OLDEST_FIRST2\xCE
 
-PinMessage.chat.v1.PinMessageRequest\x1B.chat.v1.PinMessageResponseH
-\vSaveMessage\x1B.chat.v1.SaveMessageRequest.chat.v1.SaveMessageResponseZ
-ListSavedMessages!.chat.v1.ListSavedMessagesRequest".chat.v1.ListSavedMessagesResponseN
-\rReportMessage.chat.v1.ReportMessageRequest.chat.v1.ReportMessageResponseK
-\fHideMessages.chat.v1.HideMessagesRequest.chat.v1.HideMessagesResponse?
-\bMarkRead.chat.v1.MarkReadRequest.chat.v1.MarkReadResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[_]);var oe=b(btoa(`
-chat/v1/room.proto\x07chat.v1"\xEA
+MessageService;
+Send.raftchat.v1.SendRequest.raftchat.v1.SendResponseV
+\rAppendMessage!.raftchat.v1.AppendMessageRequest".raftchat.v1.AppendMessageResponseP
+\vStopMessage.raftchat.v1.StopMessageRequest .raftchat.v1.StopMessageResponseS
+\fListMessages .raftchat.v1.ListMessagesRequest!.raftchat.v1.ListMessagesResponse_
+BatchGetMessages$.raftchat.v1.BatchGetMessagesRequest%.raftchat.v1.BatchGetMessagesResponseY
+SearchMessages".raftchat.v1.SearchMessagesRequest#.raftchat.v1.SearchMessagesResponseV
+\rUpdateMessage!.raftchat.v1.UpdateMessageRequest".raftchat.v1.UpdateMessageResponseY
+DeleteMessages".raftchat.v1.DeleteMessagesRequest#.raftchat.v1.DeleteMessagesResponse>
+React.raftchat.v1.ReactRequest.raftchat.v1.ReactResponseV
+\rListReactions!.raftchat.v1.ListReactionsRequest".raftchat.v1.ListReactionsResponseM
+
+PinMessage.raftchat.v1.PinMessageRequest.raftchat.v1.PinMessageResponseP
+\vSaveMessage.raftchat.v1.SaveMessageRequest .raftchat.v1.SaveMessageResponseb
+ListSavedMessages%.raftchat.v1.ListSavedMessagesRequest&.raftchat.v1.ListSavedMessagesResponseV
+\rReportMessage!.raftchat.v1.ReportMessageRequest".raftchat.v1.ReportMessageResponseS
+\fHideMessages .raftchat.v1.HideMessagesRequest!.raftchat.v1.HideMessagesResponseG
+\bMarkRead.raftchat.v1.MarkReadRequest.raftchat.v1.MarkReadResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[_]);var oe=b(btoa(`
+raftchat/v1/room.proto\vraftchat.v1"\x82
 Room
 
-id (	
-kind (2.chat.v1.RoomKind\f
+id (	#
+kind (2.raftchat.v1.RoomKind\f
 name (	\f
 peer (	/
 \vcreate_time (\v2.google.protobuf.Timestamp
@@ -263,59 +264,59 @@ PinMessage.chat.v1.PinMessageRequest\x1B.chat.v1.PinMessageResponseH
  (	
 
 avatar_uri\v (	\f
-data\f (	
-rules (\v2.chat.v1.Rules
+data\f (	!
+rules (\v2.raftchat.v1.Rules
 	first_seq (/
-\vdelete_time (\v2.google.protobuf.Timestamp!
-role (2.chat.v1.MemberRole
+\vdelete_time (\v2.google.protobuf.Timestamp%
+role (2.raftchat.v1.MemberRole
 unread_mentions (
-\fdisplay_name (	&
-\flast_message (\v2.chat.v1.Message
-\x07inviter (	'
-\vthread_root (\v2.chat.v1.MessageId<
-notification_settings (\v2.chat.v1.NotificationSettings\v
+\fdisplay_name (	*
+\flast_message (\v2.raftchat.v1.Message
+\x07inviter (	+
+\vthread_root (\v2.raftchat.v1.MessageId@
+notification_settings (\v2!.raftchat.v1.NotificationSettings\v
 key- (	
-\barchived2 (\b"\x9D
-NotificationSettings)
-level (2.chat.v1.NotificationLevel1
+\barchived2 (\b"\xA1
+NotificationSettings-
+level (2.raftchat.v1.NotificationLevel1
 \rmute_end_time (\v2.google.protobuf.Timestamp
 \rmarked_unread (\b
-\bfavorite (\b"\x9E
-Rules!
-send (2.chat.v1.MemberRole#
-invite (2.chat.v1.MemberRole#
-update (2.chat.v1.MemberRole"
-react (2.chat.v1.MemberRole-
-mention_everyone (2.chat.v1.MemberRole 
-pin (2.chat.v1.MemberRole,
+\bfavorite (\b"\xBA
+Rules%
+send (2.raftchat.v1.MemberRole'
+invite (2.raftchat.v1.MemberRole'
+update (2.raftchat.v1.MemberRole&
+react (2.raftchat.v1.MemberRole1
+mention_everyone (2.raftchat.v1.MemberRole$
+pin (2.raftchat.v1.MemberRole,
 	slow_mode\x07 (\v2.google.protobuf.Duration
 \fhide_history\b (\b,
-	retention	 (\v2.google.protobuf.Duration)
+	retention	 (\v2.google.protobuf.Duration-
 \fthread_reply
- (2.chat.v1.MemberRole
+ (2.raftchat.v1.MemberRole
 guests_allowed\v (\b";
 OpenDirectRoomRequest
 \foperation_id (	\f
-name (	"5
-OpenDirectRoomResponse\x1B
-room (\v2\r.chat.v1.Room"\xBE
+name (	"9
+OpenDirectRoomResponse
+room (\v2.raftchat.v1.Room"\xC6
 CreateRoomRequest
 \foperation_id (	\f
-name (	
-kind (2.chat.v1.RoomKind\r
+name (	#
+kind (2.raftchat.v1.RoomKind\r
 topic (	
 
 avatar_uri (	\f
-data (	
-rules\x07 (\v2.chat.v1.Rules
-\fdisplay_name\b (	"1
-CreateRoomResponse\x1B
-room (\v2\r.chat.v1.Room"3
+data (	!
+rules\x07 (\v2.raftchat.v1.Rules
+\fdisplay_name\b (	"5
+CreateRoomResponse
+room (\v2.raftchat.v1.Room"3
 GetRoomRequest
 \x07room_id (	
-\broom_key- (	".
-GetRoomResponse\x1B
-room (\v2\r.chat.v1.Room"\x83
+\broom_key- (	"2
+GetRoomResponse
+room (\v2.raftchat.v1.Room"\x87
 UpdateRoomRequest
 \foperation_id (	
 \x07room_id (	
@@ -323,21 +324,21 @@ avatar_uri (	\f
 topic (	H\x88
 
 avatar_uri (	H\x88
-data (	H\x88
-rules\x07 (\v2.chat.v1.Rules
+data (	H\x88!
+rules\x07 (\v2.raftchat.v1.Rules
 \fdisplay_name\b (	H\x88B\x07
 _nameB\b
 _topicB\r
 \v_avatar_uriB\x07
 _dataB
-\r_display_name"1
-UpdateRoomResponse\x1B
-room (\v2\r.chat.v1.Room"y
+\r_display_name"5
+UpdateRoomResponse
+room (\v2.raftchat.v1.Room"}
 SetRoleRequest
 \foperation_id (	
 \x07room_id (	\f
-user (	!
-role (2.chat.v1.MemberRole
+user (	%
+role (2.raftchat.v1.MemberRole
 \x07end_ban (\b"
 SetRoleResponse":
 DeleteRoomRequest
@@ -348,9 +349,9 @@ avatar_uri (	H\x88
 \foperation_id (	
 \x07room_id (	H\0
 name (	H\0B
-room"/
-JoinRoomResponse\x1B
-room (\v2\r.chat.v1.Room"9
+room"3
+JoinRoomResponse
+room (\v2.raftchat.v1.Room"9
 LeaveRoomRequest
 \foperation_id (	
 \x07room_id (	"
@@ -367,47 +368,47 @@ avatar_uri (	H\x88
 	page_size (
 
 page_token (	
-\barchived (\b"J
-ListRoomsResponse
-rooms (\v2\r.chat.v1.Room
+\barchived (\b"N
+ListRoomsResponse 
+rooms (\v2.raftchat.v1.Room
 next_page_token (	"L
 SearchRoomsRequest
 \x07pattern (	
 	page_size (
 
-page_token (	"L
-SearchRoomsResponse
-rooms (\v2\r.chat.v1.Room
-next_page_token (	"\x80
+page_token (	"P
+SearchRoomsResponse 
+rooms (\v2.raftchat.v1.Room
+next_page_token (	"\x84
 ListMembersRequest
 \x07room_id (	
 	page_size (
 
-page_token (	!
-role (2.chat.v1.MemberRole
-\x07pattern (	"P
-ListMembersResponse 
-\x07members (\v2.chat.v1.Member
+page_token (	%
+role (2.raftchat.v1.MemberRole
+\x07pattern (	"T
+ListMembersResponse$
+\x07members (\v2.raftchat.v1.Member
 next_page_token (	"c
 ListThreadsRequest
 \x07room_id (	
 	page_size (
 
 page_token (	
-\ronly_followed (\b"N
-ListThreadsResponse
-\x07threads (\v2\r.chat.v1.Room
-next_page_token (	"\x88
+\ronly_followed (\b"R
+ListThreadsResponse"
+\x07threads (\v2.raftchat.v1.Room
+next_page_token (	"\x8C
 !UpdateNotificationSettingsRequest
 \foperation_id (	
-\x07room_id (	<
-notification_settings (\v2.chat.v1.NotificationSettings"A
-"UpdateNotificationSettingsResponse\x1B
-room (\v2\r.chat.v1.Room"K
+\x07room_id (	@
+notification_settings (\v2!.raftchat.v1.NotificationSettings"E
+"UpdateNotificationSettingsResponse
+room (\v2.raftchat.v1.Room"O
 Member\f
 name (	
-\bread_seq (!
-role (2.chat.v1.MemberRole*\x91
+\bread_seq (%
+role (2.raftchat.v1.MemberRole*\x91
 NotificationLevel"
 NOTIFICATION_LEVEL_UNSPECIFIED\0
 NOTIFICATION_LEVEL_ALL
@@ -429,27 +430,27 @@ MemberRole\x1B
 MEMBER_ROLE_MEMBER
 MEMBER_ROLE_MODERATOR
 MEMBER_ROLE_OWNER\x07
-MEMBER_ROLE_NOBODY\b2\xEC\b
-\vRoomServiceQ
-OpenDirectRoom.chat.v1.OpenDirectRoomRequest.chat.v1.OpenDirectRoomResponseE
+MEMBER_ROLE_NOBODY\b2\xE4	
+\vRoomServiceY
+OpenDirectRoom".raftchat.v1.OpenDirectRoomRequest#.raftchat.v1.OpenDirectRoomResponseM
 
-CreateRoom.chat.v1.CreateRoomRequest\x1B.chat.v1.CreateRoomResponse<
-\x07GetRoom.chat.v1.GetRoomRequest.chat.v1.GetRoomResponseE
+CreateRoom.raftchat.v1.CreateRoomRequest.raftchat.v1.CreateRoomResponseD
+\x07GetRoom\x1B.raftchat.v1.GetRoomRequest.raftchat.v1.GetRoomResponseM
 
-UpdateRoom.chat.v1.UpdateRoomRequest\x1B.chat.v1.UpdateRoomResponseE
+UpdateRoom.raftchat.v1.UpdateRoomRequest.raftchat.v1.UpdateRoomResponseM
 
-DeleteRoom.chat.v1.DeleteRoomRequest\x1B.chat.v1.DeleteRoomResponse?
-\bJoinRoom.chat.v1.JoinRoomRequest.chat.v1.JoinRoomResponseB
-	LeaveRoom.chat.v1.LeaveRoomRequest.chat.v1.LeaveRoomResponseH
-\vArchiveRoom\x1B.chat.v1.ArchiveRoomRequest.chat.v1.ArchiveRoomResponse<
-\x07SetRole.chat.v1.SetRoleRequest.chat.v1.SetRoleResponseB
-	ListRooms.chat.v1.ListRoomsRequest.chat.v1.ListRoomsResponseQ
-GetUnreadCount.chat.v1.GetUnreadCountRequest.chat.v1.GetUnreadCountResponseH
-\vSearchRooms\x1B.chat.v1.SearchRoomsRequest.chat.v1.SearchRoomsResponseH
-\vListMembers\x1B.chat.v1.ListMembersRequest.chat.v1.ListMembersResponseH
-\vListThreads\x1B.chat.v1.ListThreadsRequest.chat.v1.ListThreadsResponseu
-UpdateNotificationSettings*.chat.v1.UpdateNotificationSettingsRequest+.chat.v1.UpdateNotificationSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[P,I,_]);var A0=b(btoa(`
-chat/v1/account.proto\x07chat.v1"\xD7
+DeleteRoom.raftchat.v1.DeleteRoomRequest.raftchat.v1.DeleteRoomResponseG
+\bJoinRoom.raftchat.v1.JoinRoomRequest.raftchat.v1.JoinRoomResponseJ
+	LeaveRoom.raftchat.v1.LeaveRoomRequest.raftchat.v1.LeaveRoomResponseP
+\vArchiveRoom.raftchat.v1.ArchiveRoomRequest .raftchat.v1.ArchiveRoomResponseD
+\x07SetRole\x1B.raftchat.v1.SetRoleRequest.raftchat.v1.SetRoleResponseJ
+	ListRooms.raftchat.v1.ListRoomsRequest.raftchat.v1.ListRoomsResponseY
+GetUnreadCount".raftchat.v1.GetUnreadCountRequest#.raftchat.v1.GetUnreadCountResponseP
+\vSearchRooms.raftchat.v1.SearchRoomsRequest .raftchat.v1.SearchRoomsResponseP
+\vListMembers.raftchat.v1.ListMembersRequest .raftchat.v1.ListMembersResponseP
+\vListThreads.raftchat.v1.ListThreadsRequest .raftchat.v1.ListThreadsResponse}
+UpdateNotificationSettings..raftchat.v1.UpdateNotificationSettingsRequest/.raftchat.v1.UpdateNotificationSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[I,_,U]);var A0=b(btoa(`
+raftchat/v1/account.proto\vraftchat.v1"\xDF
 \x07Account\f
 name (	/
 \vcreate_time (\v2.google.protobuf.Timestamp.
@@ -458,9 +459,9 @@ login_time (\v2.google.protobuf.Timestamp
 \fdisplay_name (	
 
 avatar_uri (	\f
-data (	!
-\x07privacy\x07 (\v2.chat.v1.Privacy"
-kind\b (2.chat.v1.AccountKind
+data (	%
+\x07privacy\x07 (\v2.raftchat.v1.Privacy&
+kind\b (2.raftchat.v1.AccountKind
 \boperator	 (\b
 
 name_is_id
@@ -480,22 +481,22 @@ name_is_id
 RegisterRequest
 \foperation_id (	\f
 name (	
-\bpassword (	"5
-RegisterResponse!
-\x07account (\v2.chat.v1.Account".
+\bpassword (	"9
+RegisterResponse%
+\x07account (\v2.raftchat.v1.Account".
 \fLoginRequest\f
 name (	
-\bpassword (	"\x8C
+\bpassword (	"\x90
 \rLoginResponse\r
-token (	!
-\x07account (\v2.chat.v1.Account/
+token (	%
+\x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp
 replaced_session (\b"*
 CreateGuestRequest
-\fdisplay_name (	"x
+\fdisplay_name (	"|
 CreateGuestResponse\r
-token (	!
-\x07account (\v2.chat.v1.Account/
+token (	%
+\x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp"F
 \rLogoutRequest
 \foperation_id (	\v
@@ -516,45 +517,45 @@ session_id (	"
 DeleteAccountResponse"*
 ExportAccountRequest
 
-page_token (	"X
-ExportAccountResponse&
-\x07records (\v2.chat.v1.ExportRecord
-next_page_token (	"\xF3
-\fExportRecord#
-\x07account (\v2.chat.v1.AccountH\0#
-\x07session (\v2.chat.v1.SessionH\0
-room (\v2\r.chat.v1.RoomH\0#
-\x07message (\v2.chat.v1.MessageH\0/
-	reactions (\v2.chat.v1.ExportedReactionsH\0+
-\rsaved_message (\v2.chat.v1.MessageIdH\0,
-hidden_message\x07 (\v2.chat.v1.MessageIdH\0
-\fblocked_user\b (	H\0)
-report	 (\v2.chat.v1.ExportedReportH\0B
-kind"I
-ExportedReactions&
+page_token (	"\\
+ExportAccountResponse*
+\x07records (\v2.raftchat.v1.ExportRecord
+next_page_token (	"\x93
+\fExportRecord'
+\x07account (\v2.raftchat.v1.AccountH\0'
+\x07session (\v2.raftchat.v1.SessionH\0!
+room (\v2.raftchat.v1.RoomH\0'
+\x07message (\v2.raftchat.v1.MessageH\03
+	reactions (\v2.raftchat.v1.ExportedReactionsH\0/
+\rsaved_message (\v2.raftchat.v1.MessageIdH\00
+hidden_message\x07 (\v2.raftchat.v1.MessageIdH\0
+\fblocked_user\b (	H\0-
+report	 (\v2\x1B.raftchat.v1.ExportedReportH\0B
+kind"M
+ExportedReactions*
 
-message_id (\v2.chat.v1.MessageId\f
-keys (	"y
-ExportedReport&
+message_id (\v2.raftchat.v1.MessageId\f
+keys (	"}
+ExportedReport*
 
-message_id (\v2.chat.v1.MessageId
+message_id (\v2.raftchat.v1.MessageId
 reason (	/
 \vcreate_time (\v2.google.protobuf.Timestamp"M
 ListAccountsRequest
 \x07pattern (	
 	page_size (
 
-page_token (	"S
-ListAccountsResponse"
-\baccounts (\v2.chat.v1.Account
+page_token (	"W
+ListAccountsResponse&
+\baccounts (\v2.raftchat.v1.Account
 next_page_token (	"
-GetOwnAccountRequest":
-GetOwnAccountResponse!
-\x07account (\v2.chat.v1.Account"(
+GetOwnAccountRequest">
+GetOwnAccountResponse%
+\x07account (\v2.raftchat.v1.Account"(
 BatchGetAccountsRequest\r
-names (	">
-BatchGetAccountsResponse"
-\baccounts (\v2.chat.v1.Account"\xBA
+names (	"B
+BatchGetAccountsResponse&
+\baccounts (\v2.raftchat.v1.Account"\xBA
 UpdateAccountRequest
 \foperation_id (	
 \fdisplay_name (	H\0\x88
@@ -569,9 +570,9 @@ avatar_uri (	H\x88
 _dataB
 _hide_presenceB
 _hide_read_markersB
-_refuse_new_contacts":
-UpdateAccountResponse!
-\x07account (\v2.chat.v1.Account"I
+_refuse_new_contacts">
+UpdateAccountResponse%
+\x07account (\v2.raftchat.v1.Account"I
 BlockAccountRequest
 \foperation_id (	\f
 user (	
@@ -580,9 +581,9 @@ avatar_uri (	H\x88
 ListBlockedAccountsRequest",
 \x1BListBlockedAccountsResponse\r
 users (	"
-ListSessionsRequest":
-ListSessionsResponse"
-\bsessions (\v2.chat.v1.Session"r
+ListSessionsRequest">
+ListSessionsResponse&
+\bsessions (\v2.raftchat.v1.Session"r
 UpdateSessionRequest
 \foperation_id (	
 label (	H\0\x88
@@ -592,12 +593,12 @@ push_token (	H\x88B\b
 \v_push_token"
 UpdateSessionResponse")
 BatchGetPresencesRequest\r
-users (	"A
-BatchGetPresencesResponse$
-	presences (\v2.chat.v1.Presence"w
+users (	"E
+BatchGetPresencesResponse(
+	presences (\v2.raftchat.v1.Presence"{
 \bPresence\f
-user (	%
-state (2.chat.v1.PresenceState6
+user (	)
+state (2.raftchat.v1.PresenceState6
 last_activity_time (\v2.google.protobuf.Timestamp*r
 \vAccountKind
 ACCOUNT_KIND_UNSPECIFIED\0
@@ -608,40 +609,41 @@ push_token (	H\x88B\b
 PRESENCE_STATE_UNSPECIFIED\0
 PRESENCE_STATE_OFFLINE
 PRESENCE_STATE_AWAY
-PRESENCE_STATE_ONLINE2\xEF	
-AccountService?
-\bRegister.chat.v1.RegisterRequest.chat.v1.RegisterResponse6
-Login.chat.v1.LoginRequest.chat.v1.LoginResponseH
-\vCreateGuest\x1B.chat.v1.CreateGuestRequest.chat.v1.CreateGuestResponse9
-Logout.chat.v1.LogoutRequest.chat.v1.LogoutResponseQ
-ChangePassword.chat.v1.ChangePasswordRequest.chat.v1.ChangePasswordResponseN
-\rDeleteAccount.chat.v1.DeleteAccountRequest.chat.v1.DeleteAccountResponseN
-\rExportAccount.chat.v1.ExportAccountRequest.chat.v1.ExportAccountResponseK
-\fListAccounts.chat.v1.ListAccountsRequest.chat.v1.ListAccountsResponseN
-\rGetOwnAccount.chat.v1.GetOwnAccountRequest.chat.v1.GetOwnAccountResponseW
-BatchGetAccounts .chat.v1.BatchGetAccountsRequest!.chat.v1.BatchGetAccountsResponseZ
-BatchGetPresences!.chat.v1.BatchGetPresencesRequest".chat.v1.BatchGetPresencesResponseN
-\rUpdateAccount.chat.v1.UpdateAccountRequest.chat.v1.UpdateAccountResponseK
-\fBlockAccount.chat.v1.BlockAccountRequest.chat.v1.BlockAccountResponse\`
-ListBlockedAccounts#.chat.v1.ListBlockedAccountsRequest$.chat.v1.ListBlockedAccountsResponseK
-\fListSessions.chat.v1.ListSessionsRequest.chat.v1.ListSessionsResponseN
-\rUpdateSession.chat.v1.UpdateSessionRequest.chat.v1.UpdateSessionResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[P,oe,_]);var ae=b(btoa(`
-chat/v1/cluster.proto\x07chat.v1"
-GetStatusRequest"\xCE
+PRESENCE_STATE_ONLINE2\xEF
+
+AccountServiceG
+\bRegister.raftchat.v1.RegisterRequest.raftchat.v1.RegisterResponse>
+Login.raftchat.v1.LoginRequest.raftchat.v1.LoginResponseP
+\vCreateGuest.raftchat.v1.CreateGuestRequest .raftchat.v1.CreateGuestResponseA
+Logout.raftchat.v1.LogoutRequest\x1B.raftchat.v1.LogoutResponseY
+ChangePassword".raftchat.v1.ChangePasswordRequest#.raftchat.v1.ChangePasswordResponseV
+\rDeleteAccount!.raftchat.v1.DeleteAccountRequest".raftchat.v1.DeleteAccountResponseV
+\rExportAccount!.raftchat.v1.ExportAccountRequest".raftchat.v1.ExportAccountResponseS
+\fListAccounts .raftchat.v1.ListAccountsRequest!.raftchat.v1.ListAccountsResponseV
+\rGetOwnAccount!.raftchat.v1.GetOwnAccountRequest".raftchat.v1.GetOwnAccountResponse_
+BatchGetAccounts$.raftchat.v1.BatchGetAccountsRequest%.raftchat.v1.BatchGetAccountsResponseb
+BatchGetPresences%.raftchat.v1.BatchGetPresencesRequest&.raftchat.v1.BatchGetPresencesResponseV
+\rUpdateAccount!.raftchat.v1.UpdateAccountRequest".raftchat.v1.UpdateAccountResponseS
+\fBlockAccount .raftchat.v1.BlockAccountRequest!.raftchat.v1.BlockAccountResponseh
+ListBlockedAccounts'.raftchat.v1.ListBlockedAccountsRequest(.raftchat.v1.ListBlockedAccountsResponseS
+\fListSessions .raftchat.v1.ListSessionsRequest!.raftchat.v1.ListSessionsResponseV
+\rUpdateSession!.raftchat.v1.UpdateSessionRequest".raftchat.v1.UpdateSessionResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[_,U,oe]);var ae=b(btoa(`
+raftchat/v1/cluster.proto\vraftchat.v1"
+GetStatusRequest"\xD6
 GetStatusResponse
-\x07node_id (	\x1B
-role (2\r.chat.v1.Role\f
+\x07node_id (	
+role (2.raftchat.v1.Role\f
 term (
 	leader_id (	
 \rapplied_index (\r
 ready (\b
-detail\x07 (	 
-\x07servers\b (\v2.chat.v1.Server
+detail\x07 (	$
+\x07servers\b (\v2.raftchat.v1.Server
 
 cluster_id	 (	"
-GetSettingsRequest"\xBB
-GetSettingsResponse#
-\bsettings (\v2.chat.v1.Settings!
+GetSettingsRequest"\xBF
+GetSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings!
 host_starts_conversations (\b
 max_text_bytes (
 max_attachments (
@@ -671,13 +673,13 @@ cluster_id	 (	"
 \rROLE_FOLLOWER
 ROLE_CANDIDATE
 \vROLE_LEADER
-\vROLE_FAILED2\x9E
-ClusterServiceB
-	GetStatus.chat.v1.GetStatusRequest.chat.v1.GetStatusResponseH
-\vGetSettings\x1B.chat.v1.GetSettingsRequest.chat.v1.GetSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[I]);var Qt=b(btoa(`
-chat/admin/v1/admin.proto\rchat.admin.v1"\xCD
-ManagedAccount!
-\x07account (\v2.chat.v1.Account
+\vROLE_FAILED2\xAE
+ClusterServiceJ
+	GetStatus.raftchat.v1.GetStatusRequest.raftchat.v1.GetStatusResponseP
+\vGetSettings.raftchat.v1.GetSettingsRequest .raftchat.v1.GetSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[I]);var Qt=b(btoa(`
+raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
+ManagedAccount%
+\x07account (\v2.raftchat.v1.Account
 \bdisabled (\b
 \fstored_bytes (
 \vquota_bytes (H\0\x88
@@ -685,11 +687,11 @@ cluster_id	 (	"
 file_bytes (
 file_quota_bytes (H\x88B
 \f_quota_bytesB
-_file_quota_bytes"\xEF
-\rManagedReport
-report (\v2.chat.v1.Report/
-\vcreate_time (\v2.google.protobuf.Timestamp\x1B
-room (\v2\r.chat.v1.Room
+_file_quota_bytes"\xF7
+\rManagedReport#
+report (\v2.raftchat.v1.Report/
+\vcreate_time (\v2.google.protobuf.Timestamp
+room (\v2.raftchat.v1.Room
 message_deleted (\b0
 \fresolve_time (\v2.google.protobuf.Timestamp
 \bresolver (	
@@ -703,26 +705,26 @@ resolution\x07 (	"h
 \x07pattern (	
 	page_size (
 
-page_token (	"\`
-ListAccountsResponse/
-\baccounts (\v2.chat.admin.v1.ManagedAccount
+page_token (	"d
+ListAccountsResponse3
+\baccounts (\v2!.raftchat.admin.v1.ManagedAccount
 next_page_token (	"/
 ListLargestAccountsRequest
-	page_size ("N
-\x1BListLargestAccountsResponse/
-\baccounts (\v2.chat.admin.v1.ManagedAccount"\x82
+	page_size ("R
+\x1BListLargestAccountsResponse3
+\baccounts (\v2!.raftchat.admin.v1.ManagedAccount"\x86
 CreateAccountRequest
 \foperation_id (	\f
-name (	"
-kind (2.chat.v1.AccountKind
+name (	&
+kind (2.raftchat.v1.AccountKind
 \bpassword (	
-\boperator (\b"G
-CreateAccountResponse.
-\x07account (\v2.chat.admin.v1.ManagedAccount"\xAC
+\boperator (\b"K
+CreateAccountResponse2
+\x07account (\v2!.raftchat.admin.v1.ManagedAccount"\xB0
 UpdateAccountRequest
 \foperation_id (	\f
-user (	"
-kind (2.chat.v1.AccountKind
+user (	&
+kind (2.raftchat.v1.AccountKind
 \bpassword (	
 \boperator (\bH\0\x88
 \bdisabled (\bH\x88
@@ -732,9 +734,9 @@ page_token (	"\`
 	_operatorB\v
 	_disabledB
 \f_quota_bytesB
-_file_quota_bytes"G
-UpdateAccountResponse.
-\x07account (\v2.chat.admin.v1.ManagedAccount"1
+_file_quota_bytes"K
+UpdateAccountResponse2
+\x07account (\v2!.raftchat.admin.v1.ManagedAccount"1
 CreateTokenRequest\f
 user (	\r
 label (	"$
@@ -754,24 +756,24 @@ page_token (	"\`
 	page_size (
 
 page_token (	\f
-user (	"J
-ListRoomsResponse
-rooms (\v2\r.chat.v1.Room
-next_page_token (	"o
+user (	"N
+ListRoomsResponse 
+rooms (\v2.raftchat.v1.Room
+next_page_token (	"s
 ListMembersRequest
 \x07room_id (	
 	page_size (
 
-page_token (	!
-role (2.chat.v1.MemberRole"P
-ListMembersResponse 
-\x07members (\v2.chat.v1.Member
-next_page_token (	"y
+page_token (	%
+role (2.raftchat.v1.MemberRole"T
+ListMembersResponse$
+\x07members (\v2.raftchat.v1.Member
+next_page_token (	"}
 SetRoleRequest
 \foperation_id (	
 \x07room_id (	\f
-user (	!
-role (2.chat.v1.MemberRole
+user (	%
+role (2.raftchat.v1.MemberRole
 \x07end_ban (\b"
 SetRoleResponse":
 DeleteRoomRequest
@@ -788,9 +790,9 @@ page_token (	!
 	page_size (
 
 page_token (	
-\bresolved (\b"]
-ListReportsResponse-
-\x07reports (\v2.chat.admin.v1.ManagedReport
+\bresolved (\b"a
+ListReportsResponse1
+\x07reports (\v2 .raftchat.admin.v1.ManagedReport
 next_page_token (	"S
 ResolveReportRequest
 \foperation_id (	
@@ -798,9 +800,9 @@ page_token (	
 
 resolution (	"
 ResolveReportResponse"
-GetSettingsRequest":
-GetSettingsResponse#
-\bsettings (\v2.chat.v1.Settings"\xB9
+GetSettingsRequest">
+GetSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings"\xB9
 UpdateSettingsRequest
 \foperation_id (	.
 \vedit_window (\v2.google.protobuf.Duration0
@@ -820,38 +822,38 @@ resolution (	"
 \f_quota_bytesB
 _max_file_bytesB
 _file_quota_bytesB
-_guest_file_quota_bytes"=
-UpdateSettingsResponse#
-\bsettings (\v2.chat.v1.Settings"
-ListSinksRequest"7
-ListSinksResponse"
-sinks (\v2.chat.admin.v1.Sink2\xEE\v
-\fAdminServiceW
-\fListAccounts".chat.admin.v1.ListAccountsRequest#.chat.admin.v1.ListAccountsResponsel
-ListLargestAccounts).chat.admin.v1.ListLargestAccountsRequest*.chat.admin.v1.ListLargestAccountsResponseZ
-\rCreateAccount#.chat.admin.v1.CreateAccountRequest$.chat.admin.v1.CreateAccountResponseZ
-\rUpdateAccount#.chat.admin.v1.UpdateAccountRequest$.chat.admin.v1.UpdateAccountResponseT
-\vCreateToken!.chat.admin.v1.CreateTokenRequest".chat.admin.v1.CreateTokenResponseZ
-\rDeleteAccount#.chat.admin.v1.DeleteAccountRequest$.chat.admin.v1.DeleteAccountResponseT
-\vReleaseName!.chat.admin.v1.ReleaseNameRequest".chat.admin.v1.ReleaseNameResponseN
-	ListRooms.chat.admin.v1.ListRoomsRequest .chat.admin.v1.ListRoomsResponseT
-\vListMembers!.chat.admin.v1.ListMembersRequest".chat.admin.v1.ListMembersResponseH
-\x07SetRole.chat.admin.v1.SetRoleRequest.chat.admin.v1.SetRoleResponseQ
+_guest_file_quota_bytes"A
+UpdateSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings"
+ListSinksRequest";
+ListSinksResponse&
+sinks (\v2.raftchat.admin.v1.Sink2\xF6\f
+\fAdminService_
+\fListAccounts&.raftchat.admin.v1.ListAccountsRequest'.raftchat.admin.v1.ListAccountsResponset
+ListLargestAccounts-.raftchat.admin.v1.ListLargestAccountsRequest..raftchat.admin.v1.ListLargestAccountsResponseb
+\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponseb
+\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse\\
+\vCreateToken%.raftchat.admin.v1.CreateTokenRequest&.raftchat.admin.v1.CreateTokenResponseb
+\rDeleteAccount'.raftchat.admin.v1.DeleteAccountRequest(.raftchat.admin.v1.DeleteAccountResponse\\
+\vReleaseName%.raftchat.admin.v1.ReleaseNameRequest&.raftchat.admin.v1.ReleaseNameResponseV
+	ListRooms#.raftchat.admin.v1.ListRoomsRequest$.raftchat.admin.v1.ListRoomsResponse\\
+\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponseP
+\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponseY
 
-DeleteRoom .chat.admin.v1.DeleteRoomRequest!.chat.admin.v1.DeleteRoomResponse]
-DeleteMessages$.chat.admin.v1.DeleteMessagesRequest%.chat.admin.v1.DeleteMessagesResponseT
-\vListReports!.chat.admin.v1.ListReportsRequest".chat.admin.v1.ListReportsResponseZ
-\rResolveReport#.chat.admin.v1.ResolveReportRequest$.chat.admin.v1.ResolveReportResponseT
-\vGetSettings!.chat.admin.v1.GetSettingsRequest".chat.admin.v1.GetSettingsResponse]
-UpdateSettings$.chat.admin.v1.UpdateSettingsRequest%.chat.admin.v1.UpdateSettingsResponseN
-	ListSinks.chat.admin.v1.ListSinksRequest .chat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[A0,ae,P,oe,I,_]);var q0=T(Qt,0);var en=b(btoa(`
-\x1Bchat/admin/v1/cluster.proto\rchat.admin.v1"\x93
+DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponsee
+DeleteMessages(.raftchat.admin.v1.DeleteMessagesRequest).raftchat.admin.v1.DeleteMessagesResponse\\
+\vListReports%.raftchat.admin.v1.ListReportsRequest&.raftchat.admin.v1.ListReportsResponseb
+\rResolveReport'.raftchat.admin.v1.ResolveReportRequest(.raftchat.admin.v1.ResolveReportResponse\\
+\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponsee
+UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponseV
+	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[I,_,A0,ae,U,oe]);var q0=T(Qt,0);var en=b(btoa(`
+raftchat/admin/v1/cluster.protoraftchat.admin.v1"\xA3
 \rClusterStatus
 \x07node_id (	
 
 cluster_id (	
-	leader_id (	\x1B
-role (2\r.chat.v1.Role\r
+	leader_id (	
+role (2.raftchat.v1.Role\r
 ready (\b
 detail (	\f
 term\x07 (
@@ -861,22 +863,22 @@ cluster_id (	
  (\r
 level\v (\r
 voters\f (
-failures_tolerated\r (&
-\x07servers (\v2.chat.admin.v1.Server(
-\bfindings (\v2.chat.admin.v1.Finding+
-backup (\v2\x1B.chat.admin.v1.BackupStatus"\xBB
+failures_tolerated\r (*
+\x07servers (\v2.raftchat.admin.v1.Server,
+\bfindings (\v2.raftchat.admin.v1.Finding/
+backup (\v2.raftchat.admin.v1.BackupStatus"\xBB
 \fBackupStatus)
 window (\v2.google.protobuf.Duration&
 age (\v2.google.protobuf.Duration/
 \voldest_time (\v2.google.protobuf.Timestamp
 
 base_bytes (
-\vstate_bytes ("\xB1
+\vstate_bytes ("\xB5
 Server
 
 id (	
-\x07address (	'
-role (2.chat.admin.v1.ServerRole\r
+\x07address (	+
+role (2.raftchat.admin.v1.ServerRole\r
 alive (\b
 \x07leaving (\b\v
 lag (4
@@ -886,22 +888,22 @@ base_bytes (
 \x07node_id (	
 \bcritical (\b\f
 text (	\v
-fix (	"^
-Step)
-action (2.chat.admin.v1.StepAction
+fix (	"b
+Step-
+action (2.raftchat.admin.v1.StepAction
 \x07node_id (	
 failures_tolerated ("
-GetStatusRequest"A
-GetStatusResponse,
-status (\v2.chat.admin.v1.ClusterStatus"
-DiagnoseRequest"@
-DiagnoseResponse,
-status (\v2.chat.admin.v1.ClusterStatus";
+GetStatusRequest"E
+GetStatusResponse0
+status (\v2 .raftchat.admin.v1.ClusterStatus"
+DiagnoseRequest"D
+DiagnoseResponse0
+status (\v2 .raftchat.admin.v1.ClusterStatus";
 RemoveServersRequest
 \bnode_ids (	
-	plan_only (\b";
-RemoveServersResponse"
-steps (\v2.chat.admin.v1.Step"&
+	plan_only (\b"?
+RemoveServersResponse&
+steps (\v2.raftchat.admin.v1.Step"&
 KeepServersRequest
 \bnode_ids (	"
 KeepServersResponse",
@@ -920,10 +922,10 @@ StepAction\x1B
 STEP_ACTION_BECOME_VOTER
 STEP_ACTION_BECOME_STANDBY
 STEP_ACTION_BECOME_LEADER
-STEP_ACTION_LEAVE_CLUSTER2\xCA
-ClusterServiceN
-	GetStatus.chat.admin.v1.GetStatusRequest .chat.admin.v1.GetStatusResponseK
-\bDiagnose.chat.admin.v1.DiagnoseRequest.chat.admin.v1.DiagnoseResponseZ
-\rRemoveServers#.chat.admin.v1.RemoveServersRequest$.chat.admin.v1.RemoveServersResponseT
-\vKeepServers!.chat.admin.v1.KeepServersRequest".chat.admin.v1.KeepServersResponsei
-TransferLeadership(.chat.admin.v1.TransferLeadershipRequest).chat.admin.v1.TransferLeadershipResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[ae,I,_]);var D0=T(en,0);function Is(e){let{getStatus:t,diagnose:u}=ue(D0,e.transport);return{...ue(q0,e.transport),getStatus:t,diagnose:u}}export{Is as createAdminClient};
+STEP_ACTION_LEAVE_CLUSTER2\xF2
+ClusterServiceV
+	GetStatus#.raftchat.admin.v1.GetStatusRequest$.raftchat.admin.v1.GetStatusResponseS
+\bDiagnose".raftchat.admin.v1.DiagnoseRequest#.raftchat.admin.v1.DiagnoseResponseb
+\rRemoveServers'.raftchat.admin.v1.RemoveServersRequest(.raftchat.admin.v1.RemoveServersResponse\\
+\vKeepServers%.raftchat.admin.v1.KeepServersRequest&.raftchat.admin.v1.KeepServersResponseq
+TransferLeadership,.raftchat.admin.v1.TransferLeadershipRequest-.raftchat.admin.v1.TransferLeadershipResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[I,_,ae]);var D0=T(en,0);function Is(e){let{getStatus:t,diagnose:u}=ue(D0,e.transport);return{...ue(q0,e.transport),getStatus:t,diagnose:u}}export{Is as createAdminClient};

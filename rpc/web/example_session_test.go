@@ -68,7 +68,7 @@ func ExampleNewHandler() {
 
 	for _, cookie := range []string{"cookie-of-alice", "forged"} {
 		message := strings.NewReader(`{"target":{"user":"alice"},"text":"buy milk"}`)
-		request, err := http.NewRequest("POST", server.URL+"/chat/chat.v1.MessageService/Send", message)
+		request, err := http.NewRequest("POST", server.URL+"/chat/raftchat.v1.MessageService/Send", message)
 		if err != nil {
 			log.Fatal(err)
 		}

@@ -99,7 +99,7 @@ func uriOf(path string) string { return strings.Replace(path, "files/", "chat-fi
 // call calls a method that must succeed.
 func (h *fileHost) call(user []string, method, format string, args ...any) string {
 	h.t.Helper()
-	res := h.do(h.client, "POST", h.url("chat.v1."+method), strings.NewReader(fmt.Sprintf(format, args...)),
+	res := h.do(h.client, "POST", h.url("raftchat.v1."+method), strings.NewReader(fmt.Sprintf(format, args...)),
 		append([]string{"Content-Type", "application/json"}, user...)...)
 	body := readAll(h.t, res.Body)
 	if res.StatusCode != http.StatusOK {

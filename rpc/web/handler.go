@@ -24,7 +24,7 @@
 //
 // # Paths
 //
-//	POST /chat.v1.SERVICE/METHOD  the methods of the schema chat.v1
+//	POST /raftchat.v1.SERVICE/METHOD  the methods of the schema raftchat.v1
 //	GET  /events                  the events of the caller
 //	GET  /socket                  calls and events on one WebSocket
 //	PUT  /files                   stores a file; POST works too
@@ -44,7 +44,7 @@
 //	curl -H 'Content-Type: application/json' \
 //	  -H "Authorization: Bearer $TOKEN" \
 //	  -d '{"target":{"user":"bob"},"text":"hello"}' \
-//	  http://localhost:8080/chat/chat.v1.MessageService/Send
+//	  http://localhost:8080/chat/raftchat.v1.MessageService/Send
 //
 // A JSON request with an unknown field or an unknown name of an enum value
 // fails with INVALID, so that a misspelling has no surprising effect. A request
@@ -94,7 +94,7 @@
 //	curl -OJ -H "Authorization: Bearer $TOKEN" \
 //	  http://localhost:8080/chat/files/ID
 //
-// FileService in the schema chat.v1 documents the routes. The stream
+// FileService in the schema raftchat.v1 documents the routes. The stream
 // interceptor sees them as calls of UploadFile and DownloadFile.
 //
 // An <img> sends no token, so BatchGetFileURLs returns URLs that work for 10 to
@@ -113,13 +113,13 @@
 // The JavaScript client makes its calls and receives its events on one
 // WebSocket, which costs a node less than half of what HTTP does. Where a
 // socket cannot be opened, the client uses HTTP. SocketRequest in the schema
-// chat.v1 documents the protocol. A proxy must pass on the headers Upgrade,
+// raftchat.v1 documents the protocol. A proxy must pass on the headers Upgrade,
 // Connection and Host.
 //
 // The interceptors and the Authenticator see each call on a socket, with its
 // token. Middleware and proxies see only the handshake. So rules for single
 // methods belong into an interceptor or into chat.Options.Authorizer, and a
-// socket does not serve chat.admin.v1. If a cookie identifies the user, the
+// socket does not serve raftchat.admin.v1. If a cookie identifies the user, the
 // socket carries only the events. The calls then use HTTP, so that a logout
 // takes effect at once. To find that out, the handler passes each handshake to
 // the Authenticator without a token, as if it were a call of GetOwnAccount.
@@ -221,7 +221,7 @@ const maxRequestSize = 256 << 10
 // Registrar is the part of a chat node that [NewHandler] needs: it registers
 // the services for clients. *chat.Node implements it.
 type Registrar interface {
-	// RegisterClients adds the services of chat.v1 to a server.
+	// RegisterClients adds the services of raftchat.v1 to a server.
 	RegisterClients(grpc.ServiceRegistrar)
 }
 
@@ -233,9 +233,9 @@ type Options struct {
 	// because they cannot make calls with cookies. nil allows no other origin.
 	AllowOrigin func(origin string) bool
 
-	// RegisterAdmin adds the methods of chat.admin.v1, which only operators may
-	// call. Set it to the method RegisterAdmin of the chat.Node. If it is nil,
-	// the handler does not serve these methods.
+	// RegisterAdmin adds the methods of raftchat.admin.v1, which only operators
+	// may call. Set it to the method RegisterAdmin of the chat.Node. If it is
+	// nil, the handler does not serve these methods.
 	RegisterAdmin func(grpc.ServiceRegistrar)
 
 	// UI serves the components for web pages, such as <chat-room>. Set it to
@@ -403,7 +403,7 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 
 func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
 	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
-		"There are POST /chat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
+		"There are POST /raftchat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
 		"GET /client.js and GET /openapi.yaml, which describes all methods. "+
 		"Only gRPC has EventService.Connect and FileService.UploadFile.", r.Method, r.URL.Path)
 }

@@ -226,7 +226,7 @@ func (h *testHost) do(c *http.Client, method, url string, body io.Reader, header
 // post calls a method with JSON, like curl.
 func (h *testHost) post(method, body string, header ...string) (status int, response string) {
 	h.t.Helper()
-	res := h.do(h.newHTTPClient(1), http.MethodPost, h.url("chat.v1."+method), strings.NewReader(body), append([]string{"Content-Type", "application/json"}, header...)...)
+	res := h.do(h.newHTTPClient(1), http.MethodPost, h.url("raftchat.v1."+method), strings.NewReader(body), append([]string{"Content-Type", "application/json"}, header...)...)
 	return res.StatusCode, readAll(h.t, res.Body)
 }
 

@@ -36,7 +36,7 @@ func TestHandler_SlowCalls(t *testing.T) {
 				body, w := io.Pipe()
 				defer w.Close()
 				calls.Go(func() {
-					res, err := c.Post(h.url("chat.v1.RoomService/ListRooms"), "application/json", body)
+					res, err := c.Post(h.url("raftchat.v1.RoomService/ListRooms"), "application/json", body)
 					if ended.Add(1); err == nil {
 						_ = res.Body.Close() // only read
 					}

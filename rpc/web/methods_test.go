@@ -77,7 +77,7 @@ func (h *testHost) callGRPC(conn *grpc.ClientConn) callFunc {
 // call is a callFunc.
 func (s testSocket) call(m protoreflect.MethodDescriptor, request proto.Message, header []string) outcome {
 	s.t.Helper()
-	s.start(strings.TrimPrefix(methodPath(m), "chat.v1."), request, withToken(header[1]))
+	s.start(strings.TrimPrefix(methodPath(m), "raftchat.v1."), request, withToken(header[1]))
 	r, response := s.receive(), newMessage(s.t, m.Output())
 	if f := r.GetFailure(); f != nil {
 		return outcome{code: connect.Code(f.Code).String(), reason: f.Reason, message: f.Message}
@@ -190,11 +190,11 @@ func requests(room string) []proto.Message {
 	}
 }
 
-// unaryMethods returns the methods of chat.v1 with one response, by the names
-// of their requests.
+// unaryMethods returns the methods of raftchat.v1 with one response, by the
+// names of their requests.
 func unaryMethods() map[protoreflect.FullName]protoreflect.MethodDescriptor {
 	methods := map[protoreflect.FullName]protoreflect.MethodDescriptor{}
-	protoregistry.GlobalFiles.RangeFilesByPackage("chat.v1", func(f protoreflect.FileDescriptor) bool {
+	protoregistry.GlobalFiles.RangeFilesByPackage("raftchat.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			for j := range f.Services().Get(i).Methods().Len() {
 				if m := f.Services().Get(i).Methods().Get(j); !m.IsStreamingServer() && !m.IsStreamingClient() {
@@ -242,7 +242,7 @@ func TestHandler_Methods(t *testing.T) {
 		}
 		methods := unaryMethods()
 		alice := h.login("alice")
-		created := want(methods["chat.v1.CreateRoomRequest"], &chatpb.CreateRoomRequest{Name: "lobby"}, alice)
+		created := want(methods["raftchat.v1.CreateRoomRequest"], &chatpb.CreateRoomRequest{Name: "lobby"}, alice)
 		leavers := 0
 		for _, request := range requests(created.response.(*chatpb.CreateRoomResponse).Room.Id) {
 			m := methods[request.ProtoReflect().Descriptor().FullName()]
@@ -337,18 +337,18 @@ func TestHandler_Mistakes(t *testing.T) {
 			want                            string
 		}
 		calls := []call{
-			{"GET", "chat.v1.AccountService/Login", "", "", 405, "call this method with POST, the header Content-Type: application/json and a JSON object"},
-			{"POST", "chat.v1.AccountService/Login", "application/x-www-form-urlencoded", "{}", 415, "application/json"},
-			{"POST", "chat.v1.AccountService/Login", "", "{}", 415, "application/json"},
-			{"POST", "chat.v1.AccountService/Login", "application/json", `{"name`, 400, "request cannot be decoded"},
-			{"POST", "chat.v1.AccountService/Login", "application/json", `{"name":1}`, 400, "request cannot be decoded"},
-			{"POST", "chat.v1.AccountService/Login", "application/json", "", 401, "wrong name or password"},
-			{"POST", "chat.v1.RoomService/CreateRoom", "application/json", `{"kind":"PRIVATE"}`, 400, `"PRIVATE"`},
-			{"POST", "chat.v1.RoomService/CreateRoom", "application/json", `{"private":true}`, 400, `"private"`},
-			{"POST", "chat.v1.RoomService/CreateRoom", "application/json", `{"rules":{"invite":"OWNER"}}`, 400, `"OWNER"`},
-			{"POST", "chat.v1.AccountService/LogIn", "application/json", "{}", 404, "GET /openapi.yaml"},
-			{"POST", "chat.v1.EventService/Subscribe", "application/json", "{}", 415, "GET /events"},
-			{"POST", "chat.v1.EventService/Connect", "application/connect+json", "{}", 404, "Only gRPC has EventService.Connect"},
+			{"GET", "raftchat.v1.AccountService/Login", "", "", 405, "call this method with POST, the header Content-Type: application/json and a JSON object"},
+			{"POST", "raftchat.v1.AccountService/Login", "application/x-www-form-urlencoded", "{}", 415, "application/json"},
+			{"POST", "raftchat.v1.AccountService/Login", "", "{}", 415, "application/json"},
+			{"POST", "raftchat.v1.AccountService/Login", "application/json", `{"name`, 400, "request cannot be decoded"},
+			{"POST", "raftchat.v1.AccountService/Login", "application/json", `{"name":1}`, 400, "request cannot be decoded"},
+			{"POST", "raftchat.v1.AccountService/Login", "application/json", "", 401, "wrong name or password"},
+			{"POST", "raftchat.v1.RoomService/CreateRoom", "application/json", `{"kind":"PRIVATE"}`, 400, `"PRIVATE"`},
+			{"POST", "raftchat.v1.RoomService/CreateRoom", "application/json", `{"private":true}`, 400, `"private"`},
+			{"POST", "raftchat.v1.RoomService/CreateRoom", "application/json", `{"rules":{"invite":"OWNER"}}`, 400, `"OWNER"`},
+			{"POST", "raftchat.v1.AccountService/LogIn", "application/json", "{}", 404, "GET /openapi.yaml"},
+			{"POST", "raftchat.v1.EventService/Subscribe", "application/json", "{}", 415, "GET /events"},
+			{"POST", "raftchat.v1.EventService/Connect", "application/connect+json", "{}", 404, "Only gRPC has EventService.Connect"},
 			{"POST", "events", "application/json", "{}", 404, "GET /events"},
 			{"GET", "", "", "", 404, "GET /events"},
 			{"GET", "events", "", "", 401, "not logged in"},

@@ -2,11 +2,11 @@ swagger: "2.0"
 info:
   title: chat
   description: |-
-    These are the methods of chat.v1 that return one response. The live events of a user are at GET /events beside this
+    These are the methods of raftchat.v1 that return one response. The live events of a user are at GET /events beside this
     file, as text/event-stream.
 
         curl -H 'Content-Type: application/json' -H "Authorization: Bearer $TOKEN" \
-          -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/chat.v1.MessageService/Send
+          -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/raftchat.v1.MessageService/Send
 
     Users: Login returns the token for the header Authorization of other calls. If the host program authenticates the
     users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
@@ -33,8 +33,9 @@ tags:
     description: |-
       AccountService manages accounts and sessions.
 
-      The rest of this comment applies to all services of chat.v1. Clients can send
-      each call to any node. The host program is the program that embeds the nodes.
+      The rest of this comment applies to all services of raftchat.v1. Clients can
+      send each call to any node. The host program is the program that embeds the
+      nodes.
 
       First steps: A new client knows only the addresses in its configuration, so
       it should have the addresses of several nodes. After Login, GetStatus returns
@@ -270,7 +271,7 @@ consumes:
 produces:
   - application/json
 paths:
-  /chat.v1.AccountService/Register:
+  /raftchat.v1.AccountService/Register:
     post:
       summary: Register creates an account. It does not log in.
       description: |-
@@ -328,7 +329,7 @@ paths:
       tags:
         - AccountService
       security: []
-  /chat.v1.AccountService/Login:
+  /raftchat.v1.AccountService/Login:
     post:
       summary: |-
         Login checks a password and creates a session. An account has at most 32
@@ -369,7 +370,7 @@ paths:
       tags:
         - AccountService
       security: []
-  /chat.v1.AccountService/CreateGuest:
+  /raftchat.v1.AccountService/CreateGuest:
     post:
       summary: |-
         CreateGuest creates an account with a random name and without a password,
@@ -406,7 +407,7 @@ paths:
             $ref: '#/definitions/CreateGuestRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/Logout:
+  /raftchat.v1.AccountService/Logout:
     post:
       summary: |-
         Logout ends the session of the caller, another session of the account, or
@@ -444,7 +445,7 @@ paths:
             $ref: '#/definitions/LogoutRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/ChangePassword:
+  /raftchat.v1.AccountService/ChangePassword:
     post:
       summary: |-
         ChangePassword replaces the password and ends all sessions of the
@@ -487,7 +488,7 @@ paths:
             $ref: '#/definitions/ChangePasswordRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/DeleteAccount:
+  /raftchat.v1.AccountService/DeleteAccount:
     post:
       summary: |-
         DeleteAccount deletes the account of the caller, and ends all its sessions.
@@ -527,7 +528,7 @@ paths:
             $ref: '#/definitions/DeleteAccountRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/ExportAccount:
+  /raftchat.v1.AccountService/ExportAccount:
     post:
       summary: |-
         ExportAccount returns one page of the data that the cluster stores about
@@ -560,7 +561,7 @@ paths:
             $ref: '#/definitions/ExportAccountRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/ListAccounts:
+  /raftchat.v1.AccountService/ListAccounts:
     post:
       summary: |-
         ListAccounts lists the accounts whose names match a pattern, sorted by
@@ -590,7 +591,7 @@ paths:
             $ref: '#/definitions/ListAccountsRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/GetOwnAccount:
+  /raftchat.v1.AccountService/GetOwnAccount:
     post:
       summary: GetOwnAccount returns the account of the caller with its privacy settings.
       description: 'Callers: users.'
@@ -612,7 +613,7 @@ paths:
             $ref: '#/definitions/GetOwnAccountRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/BatchGetAccounts:
+  /raftchat.v1.AccountService/BatchGetAccounts:
     post:
       summary: |-
         BatchGetAccounts returns accounts by their exact names, and omits names
@@ -638,7 +639,7 @@ paths:
             $ref: '#/definitions/BatchGetAccountsRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/BatchGetPresences:
+  /raftchat.v1.AccountService/BatchGetPresences:
     post:
       summary: |-
         BatchGetPresences returns whether users are connected, as this node knows
@@ -662,7 +663,7 @@ paths:
             $ref: '#/definitions/BatchGetPresencesRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/UpdateAccount:
+  /raftchat.v1.AccountService/UpdateAccount:
     post:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
@@ -693,7 +694,7 @@ paths:
             $ref: '#/definitions/UpdateAccountRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/BlockAccount:
+  /raftchat.v1.AccountService/BlockAccount:
     post:
       summary: |-
         BlockAccount blocks a user for the caller, or ends the block. The blocked
@@ -738,7 +739,7 @@ paths:
             $ref: '#/definitions/BlockAccountRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/ListBlockedAccounts:
+  /raftchat.v1.AccountService/ListBlockedAccounts:
     post:
       summary: |-
         ListBlockedAccounts returns the names of all users whom the caller blocks,
@@ -762,7 +763,7 @@ paths:
             $ref: '#/definitions/ListBlockedAccountsRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/ListSessions:
+  /raftchat.v1.AccountService/ListSessions:
     post:
       summary: |-
         ListSessions returns all sessions of the caller's account, oldest first.
@@ -791,7 +792,7 @@ paths:
             $ref: '#/definitions/ListSessionsRequest'
       tags:
         - AccountService
-  /chat.v1.AccountService/UpdateSession:
+  /raftchat.v1.AccountService/UpdateSession:
     post:
       summary: |-
         UpdateSession changes the fields of the caller's session that are set in
@@ -823,7 +824,7 @@ paths:
             $ref: '#/definitions/UpdateSessionRequest'
       tags:
         - AccountService
-  /chat.v1.MessageService/Send:
+  /raftchat.v1.MessageService/Send:
     post:
       summary: |-
         Send adds a message to a room. If the target is a user, it adds the message
@@ -864,7 +865,7 @@ paths:
             $ref: '#/definitions/SendRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/AppendMessage:
+  /raftchat.v1.MessageService/AppendMessage:
     post:
       summary: |-
         AppendMessage adds text to a message that was sent with SendRequest.stream,
@@ -912,7 +913,7 @@ paths:
             $ref: '#/definitions/AppendMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/StopMessage:
+  /raftchat.v1.MessageService/StopMessage:
     post:
       summary: |-
         StopMessage ends an open message with STREAM_STATE_STOPPED. Its text stays,
@@ -947,7 +948,7 @@ paths:
             $ref: '#/definitions/StopMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/ListMessages:
+  /raftchat.v1.MessageService/ListMessages:
     post:
       summary: |-
         ListMessages lists the messages of a room. It omits the messages that the
@@ -980,7 +981,7 @@ paths:
             $ref: '#/definitions/ListMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/BatchGetMessages:
+  /raftchat.v1.MessageService/BatchGetMessages:
     post:
       summary: |-
         BatchGetMessages returns messages of a room in their current state. It
@@ -1008,7 +1009,7 @@ paths:
             $ref: '#/definitions/BatchGetMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/SearchMessages:
+  /raftchat.v1.MessageService/SearchMessages:
     post:
       summary: |-
         SearchMessages finds the messages that meet all conditions of the request,
@@ -1049,7 +1050,7 @@ paths:
             $ref: '#/definitions/SearchMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/UpdateMessage:
+  /raftchat.v1.MessageService/UpdateMessage:
     post:
       summary: |-
         UpdateMessage replaces the content of a message of the caller: text,
@@ -1090,7 +1091,7 @@ paths:
             $ref: '#/definitions/UpdateMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/DeleteMessages:
+  /raftchat.v1.MessageService/DeleteMessages:
     post:
       summary: |-
         DeleteMessages deletes messages for all members. Only the number, sender,
@@ -1127,7 +1128,7 @@ paths:
             $ref: '#/definitions/DeleteMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/React:
+  /raftchat.v1.MessageService/React:
     post:
       summary: |-
         React adds a reaction of the caller to a message, or removes the reaction.
@@ -1166,7 +1167,7 @@ paths:
             $ref: '#/definitions/ReactRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/ListReactions:
+  /raftchat.v1.MessageService/ListReactions:
     post:
       summary: |-
         ListReactions lists the users who reacted to a message, oldest account
@@ -1194,7 +1195,7 @@ paths:
             $ref: '#/definitions/ListReactionsRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/PinMessage:
+  /raftchat.v1.MessageService/PinMessage:
     post:
       summary: |-
         PinMessage pins a message for all members, or removes the pin. ListMessages
@@ -1230,7 +1231,7 @@ paths:
             $ref: '#/definitions/PinMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/SaveMessage:
+  /raftchat.v1.MessageService/SaveMessage:
     post:
       summary: |-
         SaveMessage adds a message to the caller's private list of saved messages,
@@ -1265,7 +1266,7 @@ paths:
             $ref: '#/definitions/SaveMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/ListSavedMessages:
+  /raftchat.v1.MessageService/ListSavedMessages:
     post:
       summary: |-
         ListSavedMessages lists the messages that the caller has saved and can
@@ -1289,7 +1290,7 @@ paths:
             $ref: '#/definitions/ListSavedMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/ReportMessage:
+  /raftchat.v1.MessageService/ReportMessage:
     post:
       summary: |-
         ReportMessage sends a complaint about a message to the operators and the
@@ -1324,7 +1325,7 @@ paths:
             $ref: '#/definitions/ReportMessageRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/HideMessages:
+  /raftchat.v1.MessageService/HideMessages:
     post:
       summary: |-
         HideMessages hides messages from the caller, in all sessions. Other members
@@ -1354,7 +1355,7 @@ paths:
             $ref: '#/definitions/HideMessagesRequest'
       tags:
         - MessageService
-  /chat.v1.MessageService/MarkRead:
+  /raftchat.v1.MessageService/MarkRead:
     post:
       summary: |-
         MarkRead moves the read marker of the caller forward. It never moves the
@@ -1386,7 +1387,7 @@ paths:
             $ref: '#/definitions/MarkReadRequest'
       tags:
         - MessageService
-  /chat.v1.RoomService/OpenDirectRoom:
+  /raftchat.v1.RoomService/OpenDirectRoom:
     post:
       summary: |-
         OpenDirectRoom returns the direct room of the caller and another user, and
@@ -1422,7 +1423,7 @@ paths:
             $ref: '#/definitions/OpenDirectRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/CreateRoom:
+  /raftchat.v1.RoomService/CreateRoom:
     post:
       summary: |-
         CreateRoom creates a public or private room, and makes the caller its
@@ -1458,7 +1459,7 @@ paths:
             $ref: '#/definitions/CreateRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/GetRoom:
+  /raftchat.v1.RoomService/GetRoom:
     post:
       summary: |-
         GetRoom returns a room of the caller, one of its threads, or a room to
@@ -1485,7 +1486,7 @@ paths:
             $ref: '#/definitions/GetRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/UpdateRoom:
+  /raftchat.v1.RoomService/UpdateRoom:
     post:
       summary: UpdateRoom changes the fields of a room that are set in the request.
       description: |-
@@ -1519,7 +1520,7 @@ paths:
             $ref: '#/definitions/UpdateRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/DeleteRoom:
+  /raftchat.v1.RoomService/DeleteRoom:
     post:
       summary: |-
         DeleteRoom deletes a room for all members. No user can read it afterwards,
@@ -1549,7 +1550,7 @@ paths:
             $ref: '#/definitions/DeleteRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/JoinRoom:
+  /raftchat.v1.RoomService/JoinRoom:
     post:
       summary: |-
         JoinRoom makes the caller a member of a public room, or accepts the
@@ -1597,7 +1598,7 @@ paths:
             $ref: '#/definitions/JoinRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/LeaveRoom:
+  /raftchat.v1.RoomService/LeaveRoom:
     post:
       summary: |-
         LeaveRoom ends the membership of the caller in a room, or declines an
@@ -1636,7 +1637,7 @@ paths:
             $ref: '#/definitions/LeaveRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/ArchiveRoom:
+  /raftchat.v1.RoomService/ArchiveRoom:
     post:
       summary: ArchiveRoom archives a room for the caller, or makes it active again.
       description: |-
@@ -1688,7 +1689,7 @@ paths:
             $ref: '#/definitions/ArchiveRoomRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/SetRole:
+  /raftchat.v1.RoomService/SetRole:
     post:
       summary: 'SetRole sets the role of a user in a room:'
       description: |-
@@ -1763,7 +1764,7 @@ paths:
             $ref: '#/definitions/SetRoleRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/ListRooms:
+  /raftchat.v1.RoomService/ListRooms:
     post:
       summary: |-
         ListRooms lists the active rooms of the caller with their unread counts and
@@ -1794,7 +1795,7 @@ paths:
             $ref: '#/definitions/ListRoomsRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/GetUnreadCount:
+  /raftchat.v1.RoomService/GetUnreadCount:
     post:
       summary: |-
         GetUnreadCount returns the number for a badge: the unread messages in the
@@ -1821,7 +1822,7 @@ paths:
             $ref: '#/definitions/GetUnreadCountRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/SearchRooms:
+  /raftchat.v1.RoomService/SearchRooms:
     post:
       summary: |-
         SearchRooms lists the public rooms whose names match a pattern, sorted by
@@ -1846,7 +1847,7 @@ paths:
             $ref: '#/definitions/SearchRoomsRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/ListMembers:
+  /raftchat.v1.RoomService/ListMembers:
     post:
       summary: ListMembers lists the members of a room, oldest account first.
       description: |-
@@ -1873,7 +1874,7 @@ paths:
             $ref: '#/definitions/ListMembersRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/ListThreads:
+  /raftchat.v1.RoomService/ListThreads:
     post:
       summary: |-
         ListThreads lists the threads of a room, in the order of their root
@@ -1902,7 +1903,7 @@ paths:
             $ref: '#/definitions/ListThreadsRequest'
       tags:
         - RoomService
-  /chat.v1.RoomService/UpdateNotificationSettings:
+  /raftchat.v1.RoomService/UpdateNotificationSettings:
     post:
       summary: |-
         UpdateNotificationSettings replaces the settings of the caller for a room,
@@ -1932,7 +1933,7 @@ paths:
             $ref: '#/definitions/UpdateNotificationSettingsRequest'
       tags:
         - RoomService
-  /chat.v1.ClusterService/GetStatus:
+  /raftchat.v1.ClusterService/GetStatus:
     post:
       summary: |-
         GetStatus returns the state of the answering node. If the caller is a user,
@@ -1958,7 +1959,7 @@ paths:
       tags:
         - ClusterService
       security: []
-  /chat.v1.ClusterService/GetSettings:
+  /raftchat.v1.ClusterService/GetSettings:
     post:
       summary: |-
         GetSettings returns the settings that operators have chosen, as the
@@ -1982,7 +1983,7 @@ paths:
             $ref: '#/definitions/GetSettingsRequest'
       tags:
         - ClusterService
-  /chat.v1.EventService/SendSignal:
+  /raftchat.v1.EventService/SendSignal:
     post:
       summary: |-
         SendSignal sends a short-lived notice, such as "typing", to the other
@@ -2023,7 +2024,7 @@ paths:
             $ref: '#/definitions/SendSignalRequest'
       tags:
         - EventService
-  /chat.v1.FileService/BatchGetFileURLs:
+  /raftchat.v1.FileService/BatchGetFileURLs:
     post:
       summary: |-
         BatchGetFileURLs returns short-lived URLs, with which a browser can load
@@ -2098,7 +2099,7 @@ definitions:
       operator:
         type: boolean
         description: |-
-          Whether the user may call chat.admin.v1. Only set for the caller's own
+          Whether the user may call raftchat.admin.v1. Only set for the caller's own
           account.
       nameIsId:
         type: boolean

@@ -28,7 +28,7 @@ func TestHandler_ClosesConnWhenStalled(t *testing.T) {
 				for range 2 {
 					trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) { reused = info.Reused }}
 					// the URL is valid
-					r, _ := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), "POST", h.url("chat.v1.ClusterService/GetSettings"), strings.NewReader("{}"))
+					r, _ := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), "POST", h.url("raftchat.v1.ClusterService/GetSettings"), strings.NewReader("{}"))
 					r.Header.Set("Content-Type", "application/json")
 					res, err := c.Do(r)
 					if err != nil {

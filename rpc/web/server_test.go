@@ -52,7 +52,7 @@ func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, ver
 		for range connCount {
 			ctx, reset := context.WithCancel(t.Context())
 			body, end := io.Pipe() // sends nothing
-			r, _ := http.NewRequestWithContext(ctx, "POST", h.url("chat.v1.RoomService/ListRooms"), body)
+			r, _ := http.NewRequestWithContext(ctx, "POST", h.url("raftchat.v1.RoomService/ListRooms"), body)
 			r.Header.Set("Content-Type", "application/json")
 			c := h.newHTTPClient(version)
 			go func() { _, _ = c.Do(r) }() // fails

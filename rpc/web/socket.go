@@ -24,7 +24,7 @@ import (
 
 const (
 	socketPath     = "/socket"
-	socketProtocol = "chat.v1"
+	socketProtocol = "raftchat.v1"
 
 	// maxSocketCalls is the number of calls that may wait for their answers on
 	// one socket, as on a connection of HTTP/2.
@@ -47,12 +47,13 @@ var (
 	errTooManyCalls = grpcerr.ToStatus(fmt.Errorf("%w: %d calls of this socket have no answer yet",
 		chaterr.ErrOverloaded, maxSocketCalls))
 	errNoSocketMethod = grpcerr.FromReason(codes.Unimplemented, "UNIMPLEMENTED",
-		"a socket has the methods of chat.v1, such as /chat.v1.MessageService/Send, except EventService.Connect", 0)
+		"a socket has the methods of raftchat.v1, such as /raftchat.v1.MessageService/Send, "+
+			"except EventService.Connect", 0)
 	errSocketClosing = status.Error(codes.Unavailable, "the socket is closing; open a new one")
 )
 
 // socket is a WebSocket with the calls and the subscription of one client.
-// SocketRequest in chat.v1 documents the protocol.
+// SocketRequest in raftchat.v1 documents the protocol.
 //
 // One goroutine runs serve until the connection ends, and each call has a
 // goroutine. The subscription has a goroutine only while it sends, unless an

@@ -267,7 +267,7 @@ func TestSocket_Calls(t *testing.T) {
 			return next(ctx, req)
 		}
 		admin := func(r grpc.ServiceRegistrar) {
-			r.RegisterService(&grpc.ServiceDesc{ServiceName: "chat.admin.v1.S", Methods: []grpc.MethodDesc{{MethodName: "M"}}}, nil)
+			r.RegisterService(&grpc.ServiceDesc{ServiceName: "raftchat.admin.v1.S", Methods: []grpc.MethodDesc{{MethodName: "M"}}}, nil)
 		}
 		h, unblock := blockingHost(t, testOptions{web: web.Options{UnaryInterceptor: panics, RegisterAdmin: admin}})
 		s := h.openSocket()
@@ -275,8 +275,8 @@ func TestSocket_Calls(t *testing.T) {
 		s.checkCall(&chatpb.SocketRequest{User: "bob"}, "UNAUTHENTICATED")
 		s.checkCall(&chatpb.SocketRequest{Consistency: "never"}, "INVALID")
 		s.checkCall(&chatpb.SocketRequest{Index: 4711}, "HOST_REFUSED")
-		s.checkCall(&chatpb.SocketRequest{Method: "/chat.v1.ClusterService/GetSettings"}, "Internal")
-		for _, method := range []string{"/chat.v1.EventService/Connect", "/chat.admin.v1.S/M", "Send"} {
+		s.checkCall(&chatpb.SocketRequest{Method: "/raftchat.v1.ClusterService/GetSettings"}, "Internal")
+		for _, method := range []string{"/raftchat.v1.EventService/Connect", "/raftchat.admin.v1.S/M", "Send"} {
 			s.checkCall(&chatpb.SocketRequest{Method: method}, "UNIMPLEMENTED")
 		}
 		subscription := s.subscribe(nil)
@@ -401,9 +401,9 @@ func TestSocket_BadInput(t *testing.T) {
 			data, _ := proto.Marshal(r)
 			return ws.NewBinaryFrame(data)
 		}
-		const getStatus = "/chat.v1.ClusterService/GetStatus"
+		const getStatus = "/raftchat.v1.ClusterService/GetStatus"
 		slowCall := request(&chatpb.SocketRequest{Id: 1, Method: getStatus, Token: new("slow")})
-		login := request(&chatpb.SocketRequest{Id: 9, Method: "/chat.v1.RoomService/ListRooms", Token: new("alice")})
+		login := request(&chatpb.SocketRequest{Id: 9, Method: "/raftchat.v1.RoomService/ListRooms", Token: new("alice")})
 		begin, more := ws.NewFrame(ws.OpBinary, false, nil), ws.NewFrame(ws.OpContinuation, false, nil)
 		for name, tt := range map[string]struct {
 			frames []ws.Frame

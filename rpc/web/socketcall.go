@@ -42,7 +42,7 @@ type socketMethod struct {
 // addSocketMethod leaves out the methods for operators, because a proxy or a
 // middleware may protect these methods by their paths.
 func (s *serviceMux) addSocketMethod(m *socketMethod) {
-	if strings.HasPrefix(m.path, "/chat.v1.") {
+	if strings.HasPrefix(m.path, "/raftchat.v1.") {
 		s.socketMethods[m.path] = m
 	}
 }

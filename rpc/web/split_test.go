@@ -67,7 +67,7 @@ func TestSplit(t *testing.T) {
 					if err != nil || response.NodeId != n.Status().NodeID {
 						t.Errorf("gRPC: %v, %v", response, err)
 					}
-					res := h.do(h.newHTTPClient(0), "POST", scheme+n.addr+"/chat/chat.v1.ClusterService/GetStatus", strings.NewReader("{}"), "Content-Type", "application/json")
+					res := h.do(h.newHTTPClient(0), "POST", scheme+n.addr+"/chat/raftchat.v1.ClusterService/GetStatus", strings.NewReader("{}"), "Content-Type", "application/json")
 					if body := readAll(t, res.Body); res.ProtoMajor != version || !strings.Contains(body, n.Status().NodeID) {
 						t.Errorf("%s: %s", res.Proto, body)
 					}

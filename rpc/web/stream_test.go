@@ -37,7 +37,7 @@ type testStream struct {
 // begins with "end".
 func (h *testHost) subscribe(c *http.Client, header ...string) testStream {
 	h.t.Helper()
-	res := h.do(c, "POST", h.url("chat.v1.EventService/Subscribe"), strings.NewReader("\x00\x00\x00\x00\x02{}"), append([]string{"Content-Type", "application/connect+json"}, header...)...)
+	res := h.do(c, "POST", h.url("raftchat.v1.EventService/Subscribe"), strings.NewReader("\x00\x00\x00\x00\x02{}"), append([]string{"Content-Type", "application/connect+json"}, header...)...)
 	return testStream{res, func() (string, error) {
 		var prefix [5]byte
 		if _, err := io.ReadFull(res.Body, prefix[:]); err != nil {
@@ -184,7 +184,7 @@ func TestHandler_Limits(t *testing.T) {
 
 		large := `{"text":"` + strings.Repeat("x", 2<<20) + `"}`
 		for name, body := range map[string]io.Reader{"with Content-Length": strings.NewReader(large), "chunked": io.MultiReader(strings.NewReader(large))} {
-			res := h.do(h.newHTTPClient(1), "POST", h.url("chat.v1.MessageService/Send"), body, append([]string{"Content-Type", "application/json"}, alice...)...)
+			res := h.do(h.newHTTPClient(1), "POST", h.url("raftchat.v1.MessageService/Send"), body, append([]string{"Content-Type", "application/json"}, alice...)...)
 			if e := decodeError(t, readAll(t, res.Body)); e.reason != "INVALID" || !strings.Contains(e.message, "request is larger than 262144 bytes") {
 				t.Errorf("2 MiB %s: %v", name, e)
 			}
@@ -201,7 +201,7 @@ func TestHandler_Limits(t *testing.T) {
 			start := time.Now()
 			slow, end := io.Pipe() // sends nothing
 			defer func() { _ = end.Close() }()
-			res := h.do(h.newHTTPClient(version), "POST", h.url("chat.v1.MessageService/Send"), slow, append([]string{"Content-Type", "application/json"}, alice...)...)
+			res := h.do(h.newHTTPClient(version), "POST", h.url("raftchat.v1.MessageService/Send"), slow, append([]string{"Content-Type", "application/json"}, alice...)...)
 			if d := time.Since(start); res.StatusCode == http.StatusOK || d != 30*time.Second {
 				t.Errorf("HTTP/%d, a request that does not arrive: %s after %v", version, res.Status, d)
 			}
@@ -253,7 +253,7 @@ func TestHandler_Unread(t *testing.T) {
 				}
 				start = time.Now()
 				list := `{"target":{"user":"alice"},"pageSize":500}`
-				h.do(h.newHTTPClient(version), "POST", h.url("chat.v1.MessageService/ListMessages"), strings.NewReader(list), append([]string{"Content-Type", "application/json"}, observed...)...)
+				h.do(h.newHTTPClient(version), "POST", h.url("raftchat.v1.MessageService/ListMessages"), strings.NewReader(list), append([]string{"Content-Type", "application/json"}, observed...)...)
 				if d := (<-ended).Sub(start); d < 30*time.Second || d > 31*time.Second {
 					t.Errorf("the response to ListMessages ended after %v", d)
 				}
@@ -288,7 +288,7 @@ func TestHandler_Origins(t *testing.T) {
 			{"form of an allowed origin", []string{"Origin", "https://app.example", "Content-Type", "text/plain"}, 403},
 		} {
 			header := append([]string{"Content-Type", "application/json", "Cookie", "session=cookie-of-alice"}, tt.header...)
-			res := h.do(c, "POST", h.url("chat.v1.RoomService/ListRooms"), strings.NewReader("{}"), header...)
+			res := h.do(c, "POST", h.url("raftchat.v1.RoomService/ListRooms"), strings.NewReader("{}"), header...)
 			if body := readAll(t, res.Body); res.StatusCode != tt.want {
 				t.Errorf("%s: got %d %s, want %d", tt.name, res.StatusCode, body, tt.want)
 			}
@@ -309,7 +309,7 @@ func TestHandler_Origins(t *testing.T) {
 			}
 		}
 		for origin, want := range map[string]int{"https://app.example": 204, "https://evil.example": 405} {
-			res := h.do(c, "OPTIONS", h.url("chat.v1.RoomService/ListRooms"), nil, "Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "authorization,x-shop")
+			res := h.do(c, "OPTIONS", h.url("raftchat.v1.RoomService/ListRooms"), nil, "Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "authorization,x-shop")
 			if res.StatusCode != want || (res.Header.Get("Access-Control-Allow-Headers") == "authorization,x-shop") != (want == 204) {
 				t.Errorf("OPTIONS from %s: %s %v", origin, res.Status, res.Header)
 			}
@@ -467,9 +467,9 @@ func TestHandler_Interceptors(t *testing.T) {
 			if refuse != "" {
 				header = append(header, "Refuse", refuse)
 			}
-			res := h.do(h.newHTTPClient(1), "POST", h.url("chat.v1.ClusterService/GetStatus"), bytes.NewReader(nil), header...)
+			res := h.do(h.newHTTPClient(1), "POST", h.url("raftchat.v1.ClusterService/GetStatus"), bytes.NewReader(nil), header...)
 			got := fmt.Sprintln(res.StatusCode, res.Header["Method"], res.Header["Trace-Bin"], len(res.Header["Trailer-Peer"])+len(res.Header["Peer"]))
-			if want := fmt.Sprintln(want, "[/chat.v1.ClusterService/GetStatus] [AP8] 1"); got != want {
+			if want := fmt.Sprintln(want, "[/raftchat.v1.ClusterService/GetStatus] [AP8] 1"); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}

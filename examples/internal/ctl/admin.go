@@ -45,7 +45,7 @@ This command makes the first operator:
 `
 
 // adminCommand is a command of the tool admin. It has the name of its method in
-// chat.admin.v1. The fields are those of a [tool].
+// raftchat.admin.v1. The fields are those of a [tool].
 type adminCommand struct {
 	name, usage, description string
 	run                      func(context.Context, *call) error

@@ -10,7 +10,7 @@ import (
 	"example.com/chat/rpc/adminpb"
 )
 
-// maxTextBytes is the limit of chat.v1.SendRequest.
+// maxTextBytes is the limit of raftchat.v1.SendRequest.
 const maxTextBytes = 16 << 10
 
 // checker compares each message with the earlier ones in the file. A message

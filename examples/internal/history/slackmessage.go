@@ -46,7 +46,7 @@ type slackFile struct {
 var slackNotice = regexp.MustCompile(
 	`^((channel|group)_|bot_(add|remove)$|(un)?pinned_item$|message_(changed|deleted)$)`)
 
-// These are limits of chat.v1.SendRequest.
+// These are limits of raftchat.v1.SendRequest.
 const maxMentions, maxAttachments = 50, 10
 
 // convertMessage returns the record for the JSON of a message.

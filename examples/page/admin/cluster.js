@@ -42,7 +42,7 @@ function createFinding({ code, nodeId, critical, text, fix }) {
   return e;
 }
 
-/** serverRoles has the names of the values of chat.admin.v1.ServerRole. */
+/** serverRoles has the names of the values of raftchat.admin.v1.ServerRole. */
 const serverRoles = ["", "voter", "standby", "replica"];
 
 function createServer({ id, address, role, alive, leaving, lag }, leaderId) {

@@ -5,7 +5,7 @@ http:
   routers:
     chat-web: {rule: "Host(`chat.example`)", service: chat-web, tls: {}}
     chat-grpc: # the services for clients; those for other nodes stay private
-      rule: Host(`chat.example`) && PathRegexp(`^/(chat\.v1|chat\.admin\.v1|grpc)\.`)
+      rule: Host(`chat.example`) && PathRegexp(`^/(raftchat\.v1|raftchat\.admin\.v1|grpc)\.`)
       service: chat-grpc
       tls: {}
   services:

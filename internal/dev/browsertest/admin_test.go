@@ -205,7 +205,7 @@ func (a adminTest) testRefusals() {
 	ben := a.openPage(a.ben, "/admin/#accounts")
 	ben.sees(".notice", "Only operators")
 	ben.misses("button", "Create")
-	ben.run(`const request = fetch; globalThis.fetch = (url, o) => request(url.replace("chat.admin.v1.", "chat.missing.v1."), o)`)
+	ben.run(`const request = fetch; globalThis.fetch = (url, o) => request(url.replace("raftchat.admin.v1.", "chat.missing.v1."), o)`)
 	ben.click("nav a", "Cluster")
 	ben.sees(".notice", "does not offer")
 	ben.run(`localStorage.clear(); setTimeout(() => location.reload())`)

@@ -77,7 +77,7 @@ func TestClient_Errors(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET /client.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "../../../rpc/web/client.js") })
-	mux.HandleFunc("POST /{test}/chat.v1.MessageService/Send", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST /{test}/raftchat.v1.MessageService/Send", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("test")
 		body, _ := io.ReadAll(r.Body) // a request that is cut short has a wrong ID
 		mu.Lock()

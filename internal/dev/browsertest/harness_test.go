@@ -224,7 +224,7 @@ const networkScript = `{
   let network = new AbortController();
   Object.assign(globalThis, { attempts: [], swallowed: new Set(), sockets: [] });
   const passes = (transport, text) => {
-    const method = text.match(/\/chat\.v1\.\w+\/(\w+)/)?.[1];
+    const method = text.match(/\/raftchat\.v1\.\w+\/(\w+)/)?.[1];
     if (method) attempts.push(transport + " " + method);
     return !swallowed.has(method);
   };

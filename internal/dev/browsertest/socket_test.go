@@ -158,7 +158,7 @@ func startObstacle(t *testing.T, node *url.URL, obstacle string, gone <-chan str
 func swallowSocket(t *testing.T, w http.ResponseWriter, r *http.Request) {
 	sum := sha1.Sum([]byte(r.Header.Get("Sec-WebSocket-Key") + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
 	w.Header().Set("Sec-WebSocket-Accept", base64.StdEncoding.EncodeToString(sum[:]))
-	w.Header().Set("Sec-WebSocket-Protocol", "chat.v1")
+	w.Header().Set("Sec-WebSocket-Protocol", "raftchat.v1")
 	w.Header().Set("Connection", "Upgrade")
 	w.Header().Set("Upgrade", "websocket")
 	w.WriteHeader(http.StatusSwitchingProtocols)

@@ -39,11 +39,11 @@ func (d *deployment) checkFiles() {
 	call := func(method, path string, body []byte) {
 		must(d.t, json.Unmarshal(request(method, path, body, header, http.StatusOK), &got))
 	}
-	call("POST", "chat.v1.AccountService/Login", fmt.Appendf(nil, `{"name":"dave","password":%q}`, password))
+	call("POST", "raftchat.v1.AccountService/Login", fmt.Appendf(nil, `{"name":"dave","password":%q}`, password))
 	header.Set("Authorization", "Bearer "+got.Token)
 	content := []byte(strings.Repeat(rand.Text(), 200_000))
 	call("PUT", "files/film", content)
-	call("POST", "chat.v1.FileService/BatchGetFileURLs", fmt.Appendf(nil, `{"uris":[%q]}`, got.URI))
+	call("POST", "raftchat.v1.FileService/BatchGetFileURLs", fmt.Appendf(nil, `{"uris":[%q]}`, got.URI))
 	for range d.nodes {
 		part := request("GET", got.URLs[0].URL, nil, http.Header{"Range": {"bytes=1000000-"}}, http.StatusPartialContent)
 		if !bytes.Equal(part, content[1_000_000:]) {

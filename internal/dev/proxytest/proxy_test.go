@@ -112,7 +112,7 @@ func checkClientAddress(t *testing.T, user string, login func(user, from, forged
 
 func (d *deployment) loginWithHTTP(user, from, forged string) (limited bool) {
 	body := strings.NewReader(fmt.Sprintf(`{"name":%q,"password":"wrong password"}`, user))
-	r, err := http.NewRequest("POST", "https://"+d.addr+"/chat/chat.v1.AccountService/Login", body)
+	r, err := http.NewRequest("POST", "https://"+d.addr+"/chat/raftchat.v1.AccountService/Login", body)
 	must(d.t, err)
 	r.Header = http.Header{"Content-Type": {"application/json"}, "X-Forwarded-For": {forged}, "Origin": {"https://" + d.addr}}
 	transport := &http.Transport{TLSClientConfig: d.tls.Clone(), DialContext: dialerFrom(from).DialContext, ForceAttemptHTTP2: true}

@@ -102,7 +102,7 @@ func (s *shell) runCurl() {
 	s.startNode("./standalone --id single --port 8099 --data-dir single/data")()
 	defer s.kill(1)
 	script := s.replacePorts("set -e; API=http://localhost:8099/chat\n") + `echo meow > cat.jpg
-call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "password": "correct-horse"}' $API/chat.v1.AccountService/$1; }
+call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "password": "correct-horse"}' $API/raftchat.v1.AccountService/$1; }
 call Register alice; call Register bob
 TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 `

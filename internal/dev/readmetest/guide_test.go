@@ -143,11 +143,11 @@ func TestGuide_Runs(t *testing.T) {
 	key := s.fetch("alice", "POST", ":8001/orders", "", `<chat-room key="(order:\w+)"`)
 	id := s.fetch("alice", "PUT", ":8001/chat/files/list.txt", "tea", `chat-file:(\w+)`)
 	target := `{"target": {"roomKey": "` + key + `"}`
-	s.fetch("alice", "POST", ":8001/chat/chat.v1.MessageService/Send",
+	s.fetch("alice", "POST", ":8001/chat/raftchat.v1.MessageService/Send",
 		target+`, "text": "When?", "attachments": [{"uri": "chat-file:`+id+`"}]}`, "receipt")
-	s.fetch("sam", "POST", ":8002/chat/chat.v1.MessageService/ListMessages", target+"}", "in two days")
+	s.fetch("sam", "POST", ":8002/chat/raftchat.v1.MessageService/ListMessages", target+"}", "in two days")
 	s.kill(1)
-	s.fetch("sam", "POST", ":8002/chat/chat.v1.MessageService/ListMessages", target+"}", "Order placed")
+	s.fetch("sam", "POST", ":8002/chat/raftchat.v1.MessageService/ListMessages", target+"}", "Order placed")
 	s.fetch("sam", "GET", ":8003/chat/files/"+id, "", "^tea$")
 }
 

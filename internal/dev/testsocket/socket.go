@@ -32,7 +32,7 @@ func (e *CloseError) Error() string { return fmt.Sprintf("closed with %d: %s", e
 // Dial opens the socket at a URL such as "wss://host/chat/socket". If the
 // server refuses the handshake, the error is a [ws.StatusError].
 func Dial(ctx context.Context, d ws.Dialer, url string) (*Socket, error) {
-	d.Protocols = []string{"chat.v1"}
+	d.Protocols = []string{"raftchat.v1"}
 	conn, buffer, _, err := d.Dial(ctx, url)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func Dial(ctx context.Context, d ws.Dialer, url string) (*Socket, error) {
 // its ID. fields has the further fields of the SocketRequest, or is nil.
 func (s *Socket) Start(method string, request proto.Message, fields *chatpb.SocketRequest) (id uint32, err error) {
 	s.lastID++
-	r := &chatpb.SocketRequest{Id: s.lastID, Method: "/chat.v1." + method}
+	r := &chatpb.SocketRequest{Id: s.lastID, Method: "/raftchat.v1." + method}
 	proto.Merge(r, fields)
 	if r.Request, err = proto.Marshal(request); err != nil {
 		return 0, err

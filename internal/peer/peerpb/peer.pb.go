@@ -5,7 +5,7 @@
 // versions:
 // 	protoc-gen-go v1.36.12
 // 	protoc        (unknown)
-// source: chat/peer/v1/peer.proto
+// source: raftchat/peer/v1/peer.proto
 
 package peerpb
 
@@ -35,7 +35,7 @@ type TunnelRequest struct {
 
 func (x *TunnelRequest) Reset() {
 	*x = TunnelRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[0]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +47,7 @@ func (x *TunnelRequest) String() string {
 func (*TunnelRequest) ProtoMessage() {}
 
 func (x *TunnelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[0]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +60,7 @@ func (x *TunnelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelRequest.ProtoReflect.Descriptor instead.
 func (*TunnelRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{0}
 }
 
 func (x *TunnelRequest) GetData() []byte {
@@ -81,7 +81,7 @@ type TunnelResponse struct {
 
 func (x *TunnelResponse) Reset() {
 	*x = TunnelResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[1]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -93,7 +93,7 @@ func (x *TunnelResponse) String() string {
 func (*TunnelResponse) ProtoMessage() {}
 
 func (x *TunnelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[1]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -106,7 +106,7 @@ func (x *TunnelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunnelResponse.ProtoReflect.Descriptor instead.
 func (*TunnelResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *TunnelResponse) GetData() []byte {
@@ -140,7 +140,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -152,7 +152,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -165,7 +165,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -227,7 +227,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -239,7 +239,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -252,7 +252,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -276,7 +276,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -288,7 +288,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -301,7 +301,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ForwardResponse) GetResults() [][]byte {
@@ -338,7 +338,7 @@ type CommandError struct {
 
 func (x *CommandError) Reset() {
 	*x = CommandError{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -350,7 +350,7 @@ func (x *CommandError) String() string {
 func (*CommandError) ProtoMessage() {}
 
 func (x *CommandError) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -363,7 +363,7 @@ func (x *CommandError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandError.ProtoReflect.Descriptor instead.
 func (*CommandError) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CommandError) GetCommand() uint32 {
@@ -388,7 +388,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -400,7 +400,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -413,7 +413,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 type ReadIndexResponse struct {
@@ -425,7 +425,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -437,7 +437,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -450,7 +450,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -473,7 +473,7 @@ type MarkRequest struct {
 
 func (x *MarkRequest) Reset() {
 	*x = MarkRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +485,7 @@ func (x *MarkRequest) String() string {
 func (*MarkRequest) ProtoMessage() {}
 
 func (x *MarkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +498,7 @@ func (x *MarkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRequest.ProtoReflect.Descriptor instead.
 func (*MarkRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MarkRequest) GetIndex() uint64 {
@@ -524,7 +524,7 @@ type MarkResponse struct {
 
 func (x *MarkResponse) Reset() {
 	*x = MarkResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +536,7 @@ func (x *MarkResponse) String() string {
 func (*MarkResponse) ProtoMessage() {}
 
 func (x *MarkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +549,7 @@ func (x *MarkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkResponse.ProtoReflect.Descriptor instead.
 func (*MarkResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MarkResponse) GetHash() uint64 {
@@ -570,7 +570,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +582,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +595,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BackupRequest) GetComplete() bool {
@@ -615,7 +615,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +627,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +640,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BackupResponse) GetData() []byte {
@@ -660,7 +660,7 @@ type CurrentTermRequest struct {
 
 func (x *CurrentTermRequest) Reset() {
 	*x = CurrentTermRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +672,7 @@ func (x *CurrentTermRequest) String() string {
 func (*CurrentTermRequest) ProtoMessage() {}
 
 func (x *CurrentTermRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +685,7 @@ func (x *CurrentTermRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CurrentTermRequest.ProtoReflect.Descriptor instead.
 func (*CurrentTermRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CurrentTermRequest) GetServerId() string {
@@ -705,7 +705,7 @@ type CurrentTermResponse struct {
 
 func (x *CurrentTermResponse) Reset() {
 	*x = CurrentTermResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +717,7 @@ func (x *CurrentTermResponse) String() string {
 func (*CurrentTermResponse) ProtoMessage() {}
 
 func (x *CurrentTermResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +730,7 @@ func (x *CurrentTermResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CurrentTermResponse.ProtoReflect.Descriptor instead.
 func (*CurrentTermResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CurrentTermResponse) GetTerm() uint64 {
@@ -750,7 +750,7 @@ type PromiseRequest struct {
 
 func (x *PromiseRequest) Reset() {
 	*x = PromiseRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +762,7 @@ func (x *PromiseRequest) String() string {
 func (*PromiseRequest) ProtoMessage() {}
 
 func (x *PromiseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +775,7 @@ func (x *PromiseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromiseRequest.ProtoReflect.Descriptor instead.
 func (*PromiseRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PromiseRequest) GetAttempt() string {
@@ -801,7 +801,7 @@ type PromiseResponse struct {
 
 func (x *PromiseResponse) Reset() {
 	*x = PromiseResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +813,7 @@ func (x *PromiseResponse) String() string {
 func (*PromiseResponse) ProtoMessage() {}
 
 func (x *PromiseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +826,7 @@ func (x *PromiseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromiseResponse.ProtoReflect.Descriptor instead.
 func (*PromiseResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PromiseResponse) GetHighest() string {
@@ -862,7 +862,7 @@ type AdoptRequest struct {
 
 func (x *AdoptRequest) Reset() {
 	*x = AdoptRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +874,7 @@ func (x *AdoptRequest) String() string {
 func (*AdoptRequest) ProtoMessage() {}
 
 func (x *AdoptRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +887,7 @@ func (x *AdoptRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdoptRequest.ProtoReflect.Descriptor instead.
 func (*AdoptRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AdoptRequest) GetAttempt() string {
@@ -919,7 +919,7 @@ type AdoptResponse struct {
 
 func (x *AdoptResponse) Reset() {
 	*x = AdoptResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -931,7 +931,7 @@ func (x *AdoptResponse) String() string {
 func (*AdoptResponse) ProtoMessage() {}
 
 func (x *AdoptResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -944,7 +944,7 @@ func (x *AdoptResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdoptResponse.ProtoReflect.Descriptor instead.
 func (*AdoptResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 type JoinRequest struct {
@@ -959,7 +959,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +971,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +984,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JoinRequest) GetNode() *Node {
@@ -1010,7 +1010,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1022,7 +1022,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1035,7 +1035,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1056,7 +1056,7 @@ type ProbeRequest struct {
 
 func (x *ProbeRequest) Reset() {
 	*x = ProbeRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1068,7 +1068,7 @@ func (x *ProbeRequest) String() string {
 func (*ProbeRequest) ProtoMessage() {}
 
 func (x *ProbeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1081,7 +1081,7 @@ func (x *ProbeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeRequest.ProtoReflect.Descriptor instead.
 func (*ProbeRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ProbeRequest) GetPadding() []byte {
@@ -1100,7 +1100,7 @@ type ProbeResponse struct {
 
 func (x *ProbeResponse) Reset() {
 	*x = ProbeResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +1112,7 @@ func (x *ProbeResponse) String() string {
 func (*ProbeResponse) ProtoMessage() {}
 
 func (x *ProbeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +1125,7 @@ func (x *ProbeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeResponse.ProtoReflect.Descriptor instead.
 func (*ProbeResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ProbeResponse) GetNode() *Node {
@@ -1176,7 +1176,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1188,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1201,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Node) GetId() string {
@@ -1324,7 +1324,7 @@ func (x *Node) GetBackup() *BackupProgress {
 }
 
 // BackupProgress is what a node knows about the continuous backup. Most fields
-// are those of chat.admin.v1.BackupStatus, with times in milliseconds.
+// are those of raftchat.admin.v1.BackupStatus, with times in milliseconds.
 type BackupProgress struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	WindowMs int64                  `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
@@ -1346,7 +1346,7 @@ type BackupProgress struct {
 
 func (x *BackupProgress) Reset() {
 	*x = BackupProgress{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1358,7 @@ func (x *BackupProgress) String() string {
 func (*BackupProgress) ProtoMessage() {}
 
 func (x *BackupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1371,7 @@ func (x *BackupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupProgress.ProtoReflect.Descriptor instead.
 func (*BackupProgress) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BackupProgress) GetWindowMs() int64 {
@@ -1445,7 +1445,7 @@ type SendSignalsRequest struct {
 
 func (x *SendSignalsRequest) Reset() {
 	*x = SendSignalsRequest{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1457,7 @@ func (x *SendSignalsRequest) String() string {
 func (*SendSignalsRequest) ProtoMessage() {}
 
 func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1470,7 @@ func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsRequest.ProtoReflect.Descriptor instead.
 func (*SendSignalsRequest) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SendSignalsRequest) GetPresences() map[uint64]uint32 {
@@ -1509,7 +1509,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1521,7 +1521,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1534,7 +1534,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Signal) GetRoom() uint64 {
@@ -1580,7 +1580,7 @@ type SendSignalsResponse struct {
 
 func (x *SendSignalsResponse) Reset() {
 	*x = SendSignalsResponse{}
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1592,7 @@ func (x *SendSignalsResponse) String() string {
 func (*SendSignalsResponse) ProtoMessage() {}
 
 func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_chat_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,14 +1605,14 @@ func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsResponse.ProtoReflect.Descriptor instead.
 func (*SendSignalsResponse) Descriptor() ([]byte, []int) {
-	return file_chat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
-var File_chat_peer_v1_peer_proto protoreflect.FileDescriptor
+var File_raftchat_peer_v1_peer_proto protoreflect.FileDescriptor
 
-const file_chat_peer_v1_peer_proto_rawDesc = "" +
+const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x17chat/peer/v1/peer.proto\x12\fchat.peer.v1\"#\n" +
+	"\x1braftchat/peer/v1/peer.proto\x12\x10raftchat.peer.v1\"#\n" +
 	"\rTunnelRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"$\n" +
 	"\x0eTunnelResponse\x12\x12\n" +
@@ -1627,11 +1627,11 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\apurpose\x18\x06 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05nonce\x18\a \x01(\fR\x05nonce\",\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
-	"\bcommands\x18\x01 \x03(\fR\bcommands\"u\n" +
+	"\bcommands\x18\x01 \x03(\fR\bcommands\"y\n" +
 	"\x0fForwardResponse\x12\x18\n" +
 	"\aresults\x18\x01 \x03(\fR\aresults\x12\x14\n" +
-	"\x05index\x18\x02 \x01(\x04R\x05index\x122\n" +
-	"\x06errors\x18\x03 \x03(\v2\x1a.chat.peer.v1.CommandErrorR\x06errors\"@\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x126\n" +
+	"\x06errors\x18\x03 \x03(\v2\x1e.raftchat.peer.v1.CommandErrorR\x06errors\"@\n" +
 	"\fCommandError\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\rR\acommand\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\fR\x06status\"\x12\n" +
@@ -1652,28 +1652,28 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x13CurrentTermResponse\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\"*\n" +
 	"\x0ePromiseRequest\x12\x18\n" +
-	"\aattempt\x18\x01 \x01(\tR\aattempt\"x\n" +
+	"\aattempt\x18\x01 \x01(\tR\aattempt\"|\n" +
 	"\x0fPromiseResponse\x12\x18\n" +
 	"\ahighest\x18\x01 \x01(\tR\ahighest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12,\n" +
-	"\aservers\x18\x03 \x03(\v2\x12.chat.peer.v1.NodeR\aservers\"u\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x120\n" +
+	"\aservers\x18\x03 \x03(\v2\x16.raftchat.peer.v1.NodeR\aservers\"y\n" +
 	"\fAdoptRequest\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\tR\aattempt\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12,\n" +
-	"\aservers\x18\x03 \x03(\v2\x12.chat.peer.v1.NodeR\aservers\"\x0f\n" +
-	"\rAdoptResponse\"S\n" +
-	"\vJoinRequest\x12&\n" +
-	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\x12\x1c\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x120\n" +
+	"\aservers\x18\x03 \x03(\v2\x16.raftchat.peer.v1.NodeR\aservers\"\x0f\n" +
+	"\rAdoptResponse\"W\n" +
+	"\vJoinRequest\x12*\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\x12\x1c\n" +
 	"\tforwarded\x18\x02 \x01(\bR\tforwarded\"-\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"(\n" +
 	"\fProbeRequest\x12\x18\n" +
-	"\apadding\x18\x01 \x01(\fR\apadding\"7\n" +
-	"\rProbeResponse\x12&\n" +
-	"\x04node\x18\x01 \x01(\v2\x12.chat.peer.v1.NodeR\x04node\"\x87\x04\n" +
+	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
+	"\rProbeResponse\x12*\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x8b\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1694,8 +1694,8 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\x12unreachable_leader\x18\x0e \x01(\tR\x11unreachableLeader\x12\x18\n" +
 	"\aservers\x18\x0f \x01(\rR\aservers\x12\x1f\n" +
 	"\vusage_limit\x18\x10 \x01(\x03R\n" +
-	"usageLimit\x124\n" +
-	"\x06backup\x18\x11 \x01(\v2\x1c.chat.peer.v1.BackupProgressR\x06backup\"\xf9\x01\n" +
+	"usageLimit\x128\n" +
+	"\x06backup\x18\x11 \x01(\v2 .raftchat.peer.v1.BackupProgressR\x06backup\"\xf9\x01\n" +
 	"\x0eBackupProgress\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +
@@ -1707,10 +1707,10 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x06 \x01(\x04R\bposition\x12\x1d\n" +
 	"\n" +
 	"needs_base\x18\a \x01(\bR\tneedsBase\x12\x1b\n" +
-	"\tafter_gap\x18\b \x01(\bR\bafterGap\"\xf6\x01\n" +
-	"\x12SendSignalsRequest\x12M\n" +
-	"\tpresences\x18\x01 \x03(\v2/.chat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x12.\n" +
-	"\asignals\x18\x02 \x03(\v2\x14.chat.peer.v1.SignalR\asignals\x12#\n" +
+	"\tafter_gap\x18\b \x01(\bR\bafterGap\"\xfe\x01\n" +
+	"\x12SendSignalsRequest\x12Q\n" +
+	"\tpresences\x18\x01 \x03(\v23.raftchat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x122\n" +
+	"\asignals\x18\x02 \x03(\v2\x18.raftchat.peer.v1.SignalR\asignals\x12#\n" +
 	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\x1a<\n" +
 	"\x0ePresencesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
@@ -1721,95 +1721,95 @@ const file_chat_peer_v1_peer_proto_rawDesc = "" +
 	"\aaccount\x18\x03 \x01(\x04R\aaccount\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x05 \x01(\fR\x04data\"\x15\n" +
-	"\x13SendSignalsResponse2X\n" +
-	"\rTunnelService\x12G\n" +
-	"\x06Tunnel\x12\x1b.chat.peer.v1.TunnelRequest\x1a\x1c.chat.peer.v1.TunnelResponse(\x010\x012\xde\x05\n" +
-	"\vPeerService\x12F\n" +
-	"\aForward\x12\x1c.chat.peer.v1.ForwardRequest\x1a\x1d.chat.peer.v1.ForwardResponse\x12L\n" +
-	"\tReadIndex\x12\x1e.chat.peer.v1.ReadIndexRequest\x1a\x1f.chat.peer.v1.ReadIndexResponse\x12=\n" +
-	"\x04Mark\x12\x19.chat.peer.v1.MarkRequest\x1a\x1a.chat.peer.v1.MarkResponse\x12E\n" +
-	"\x06Backup\x12\x1b.chat.peer.v1.BackupRequest\x1a\x1c.chat.peer.v1.BackupResponse0\x01\x12R\n" +
-	"\vCurrentTerm\x12 .chat.peer.v1.CurrentTermRequest\x1a!.chat.peer.v1.CurrentTermResponse\x12F\n" +
-	"\aPromise\x12\x1c.chat.peer.v1.PromiseRequest\x1a\x1d.chat.peer.v1.PromiseResponse\x12@\n" +
-	"\x05Adopt\x12\x1a.chat.peer.v1.AdoptRequest\x1a\x1b.chat.peer.v1.AdoptResponse\x12=\n" +
-	"\x04Join\x12\x19.chat.peer.v1.JoinRequest\x1a\x1a.chat.peer.v1.JoinResponse\x12@\n" +
-	"\x05Probe\x12\x1a.chat.peer.v1.ProbeRequest\x1a\x1b.chat.peer.v1.ProbeResponse\x12T\n" +
-	"\vSendSignals\x12 .chat.peer.v1.SendSignalsRequest\x1a!.chat.peer.v1.SendSignalsResponse(\x01B.Z,example.com/chat/internal/peer/peerpb;peerpbb\x06proto3"
+	"\x13SendSignalsResponse2`\n" +
+	"\rTunnelService\x12O\n" +
+	"\x06Tunnel\x12\x1f.raftchat.peer.v1.TunnelRequest\x1a .raftchat.peer.v1.TunnelResponse(\x010\x012\xae\x06\n" +
+	"\vPeerService\x12N\n" +
+	"\aForward\x12 .raftchat.peer.v1.ForwardRequest\x1a!.raftchat.peer.v1.ForwardResponse\x12T\n" +
+	"\tReadIndex\x12\".raftchat.peer.v1.ReadIndexRequest\x1a#.raftchat.peer.v1.ReadIndexResponse\x12E\n" +
+	"\x04Mark\x12\x1d.raftchat.peer.v1.MarkRequest\x1a\x1e.raftchat.peer.v1.MarkResponse\x12M\n" +
+	"\x06Backup\x12\x1f.raftchat.peer.v1.BackupRequest\x1a .raftchat.peer.v1.BackupResponse0\x01\x12Z\n" +
+	"\vCurrentTerm\x12$.raftchat.peer.v1.CurrentTermRequest\x1a%.raftchat.peer.v1.CurrentTermResponse\x12N\n" +
+	"\aPromise\x12 .raftchat.peer.v1.PromiseRequest\x1a!.raftchat.peer.v1.PromiseResponse\x12H\n" +
+	"\x05Adopt\x12\x1e.raftchat.peer.v1.AdoptRequest\x1a\x1f.raftchat.peer.v1.AdoptResponse\x12E\n" +
+	"\x04Join\x12\x1d.raftchat.peer.v1.JoinRequest\x1a\x1e.raftchat.peer.v1.JoinResponse\x12H\n" +
+	"\x05Probe\x12\x1e.raftchat.peer.v1.ProbeRequest\x1a\x1f.raftchat.peer.v1.ProbeResponse\x12\\\n" +
+	"\vSendSignals\x12$.raftchat.peer.v1.SendSignalsRequest\x1a%.raftchat.peer.v1.SendSignalsResponse(\x01B.Z,example.com/chat/internal/peer/peerpb;peerpbb\x06proto3"
 
 var (
-	file_chat_peer_v1_peer_proto_rawDescOnce sync.Once
-	file_chat_peer_v1_peer_proto_rawDescData []byte
+	file_raftchat_peer_v1_peer_proto_rawDescOnce sync.Once
+	file_raftchat_peer_v1_peer_proto_rawDescData []byte
 )
 
-func file_chat_peer_v1_peer_proto_rawDescGZIP() []byte {
-	file_chat_peer_v1_peer_proto_rawDescOnce.Do(func() {
-		file_chat_peer_v1_peer_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_chat_peer_v1_peer_proto_rawDesc), len(file_chat_peer_v1_peer_proto_rawDesc)))
+func file_raftchat_peer_v1_peer_proto_rawDescGZIP() []byte {
+	file_raftchat_peer_v1_peer_proto_rawDescOnce.Do(func() {
+		file_raftchat_peer_v1_peer_proto_rawDescData = protoimpl.X.CompressGZIP(unsafe.Slice(unsafe.StringData(file_raftchat_peer_v1_peer_proto_rawDesc), len(file_raftchat_peer_v1_peer_proto_rawDesc)))
 	})
-	return file_chat_peer_v1_peer_proto_rawDescData
+	return file_raftchat_peer_v1_peer_proto_rawDescData
 }
 
-var file_chat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
-var file_chat_peer_v1_peer_proto_goTypes = []any{
-	(*TunnelRequest)(nil),       // 0: chat.peer.v1.TunnelRequest
-	(*TunnelResponse)(nil),      // 1: chat.peer.v1.TunnelResponse
-	(*Hello)(nil),               // 2: chat.peer.v1.Hello
-	(*ForwardRequest)(nil),      // 3: chat.peer.v1.ForwardRequest
-	(*ForwardResponse)(nil),     // 4: chat.peer.v1.ForwardResponse
-	(*CommandError)(nil),        // 5: chat.peer.v1.CommandError
-	(*ReadIndexRequest)(nil),    // 6: chat.peer.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),   // 7: chat.peer.v1.ReadIndexResponse
-	(*MarkRequest)(nil),         // 8: chat.peer.v1.MarkRequest
-	(*MarkResponse)(nil),        // 9: chat.peer.v1.MarkResponse
-	(*BackupRequest)(nil),       // 10: chat.peer.v1.BackupRequest
-	(*BackupResponse)(nil),      // 11: chat.peer.v1.BackupResponse
-	(*CurrentTermRequest)(nil),  // 12: chat.peer.v1.CurrentTermRequest
-	(*CurrentTermResponse)(nil), // 13: chat.peer.v1.CurrentTermResponse
-	(*PromiseRequest)(nil),      // 14: chat.peer.v1.PromiseRequest
-	(*PromiseResponse)(nil),     // 15: chat.peer.v1.PromiseResponse
-	(*AdoptRequest)(nil),        // 16: chat.peer.v1.AdoptRequest
-	(*AdoptResponse)(nil),       // 17: chat.peer.v1.AdoptResponse
-	(*JoinRequest)(nil),         // 18: chat.peer.v1.JoinRequest
-	(*JoinResponse)(nil),        // 19: chat.peer.v1.JoinResponse
-	(*ProbeRequest)(nil),        // 20: chat.peer.v1.ProbeRequest
-	(*ProbeResponse)(nil),       // 21: chat.peer.v1.ProbeResponse
-	(*Node)(nil),                // 22: chat.peer.v1.Node
-	(*BackupProgress)(nil),      // 23: chat.peer.v1.BackupProgress
-	(*SendSignalsRequest)(nil),  // 24: chat.peer.v1.SendSignalsRequest
-	(*Signal)(nil),              // 25: chat.peer.v1.Signal
-	(*SendSignalsResponse)(nil), // 26: chat.peer.v1.SendSignalsResponse
-	nil,                         // 27: chat.peer.v1.SendSignalsRequest.PresencesEntry
+var file_raftchat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_raftchat_peer_v1_peer_proto_goTypes = []any{
+	(*TunnelRequest)(nil),       // 0: raftchat.peer.v1.TunnelRequest
+	(*TunnelResponse)(nil),      // 1: raftchat.peer.v1.TunnelResponse
+	(*Hello)(nil),               // 2: raftchat.peer.v1.Hello
+	(*ForwardRequest)(nil),      // 3: raftchat.peer.v1.ForwardRequest
+	(*ForwardResponse)(nil),     // 4: raftchat.peer.v1.ForwardResponse
+	(*CommandError)(nil),        // 5: raftchat.peer.v1.CommandError
+	(*ReadIndexRequest)(nil),    // 6: raftchat.peer.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),   // 7: raftchat.peer.v1.ReadIndexResponse
+	(*MarkRequest)(nil),         // 8: raftchat.peer.v1.MarkRequest
+	(*MarkResponse)(nil),        // 9: raftchat.peer.v1.MarkResponse
+	(*BackupRequest)(nil),       // 10: raftchat.peer.v1.BackupRequest
+	(*BackupResponse)(nil),      // 11: raftchat.peer.v1.BackupResponse
+	(*CurrentTermRequest)(nil),  // 12: raftchat.peer.v1.CurrentTermRequest
+	(*CurrentTermResponse)(nil), // 13: raftchat.peer.v1.CurrentTermResponse
+	(*PromiseRequest)(nil),      // 14: raftchat.peer.v1.PromiseRequest
+	(*PromiseResponse)(nil),     // 15: raftchat.peer.v1.PromiseResponse
+	(*AdoptRequest)(nil),        // 16: raftchat.peer.v1.AdoptRequest
+	(*AdoptResponse)(nil),       // 17: raftchat.peer.v1.AdoptResponse
+	(*JoinRequest)(nil),         // 18: raftchat.peer.v1.JoinRequest
+	(*JoinResponse)(nil),        // 19: raftchat.peer.v1.JoinResponse
+	(*ProbeRequest)(nil),        // 20: raftchat.peer.v1.ProbeRequest
+	(*ProbeResponse)(nil),       // 21: raftchat.peer.v1.ProbeResponse
+	(*Node)(nil),                // 22: raftchat.peer.v1.Node
+	(*BackupProgress)(nil),      // 23: raftchat.peer.v1.BackupProgress
+	(*SendSignalsRequest)(nil),  // 24: raftchat.peer.v1.SendSignalsRequest
+	(*Signal)(nil),              // 25: raftchat.peer.v1.Signal
+	(*SendSignalsResponse)(nil), // 26: raftchat.peer.v1.SendSignalsResponse
+	nil,                         // 27: raftchat.peer.v1.SendSignalsRequest.PresencesEntry
 }
-var file_chat_peer_v1_peer_proto_depIdxs = []int32{
-	5,  // 0: chat.peer.v1.ForwardResponse.errors:type_name -> chat.peer.v1.CommandError
-	22, // 1: chat.peer.v1.PromiseResponse.servers:type_name -> chat.peer.v1.Node
-	22, // 2: chat.peer.v1.AdoptRequest.servers:type_name -> chat.peer.v1.Node
-	22, // 3: chat.peer.v1.JoinRequest.node:type_name -> chat.peer.v1.Node
-	22, // 4: chat.peer.v1.ProbeResponse.node:type_name -> chat.peer.v1.Node
-	23, // 5: chat.peer.v1.Node.backup:type_name -> chat.peer.v1.BackupProgress
-	27, // 6: chat.peer.v1.SendSignalsRequest.presences:type_name -> chat.peer.v1.SendSignalsRequest.PresencesEntry
-	25, // 7: chat.peer.v1.SendSignalsRequest.signals:type_name -> chat.peer.v1.Signal
-	0,  // 8: chat.peer.v1.TunnelService.Tunnel:input_type -> chat.peer.v1.TunnelRequest
-	3,  // 9: chat.peer.v1.PeerService.Forward:input_type -> chat.peer.v1.ForwardRequest
-	6,  // 10: chat.peer.v1.PeerService.ReadIndex:input_type -> chat.peer.v1.ReadIndexRequest
-	8,  // 11: chat.peer.v1.PeerService.Mark:input_type -> chat.peer.v1.MarkRequest
-	10, // 12: chat.peer.v1.PeerService.Backup:input_type -> chat.peer.v1.BackupRequest
-	12, // 13: chat.peer.v1.PeerService.CurrentTerm:input_type -> chat.peer.v1.CurrentTermRequest
-	14, // 14: chat.peer.v1.PeerService.Promise:input_type -> chat.peer.v1.PromiseRequest
-	16, // 15: chat.peer.v1.PeerService.Adopt:input_type -> chat.peer.v1.AdoptRequest
-	18, // 16: chat.peer.v1.PeerService.Join:input_type -> chat.peer.v1.JoinRequest
-	20, // 17: chat.peer.v1.PeerService.Probe:input_type -> chat.peer.v1.ProbeRequest
-	24, // 18: chat.peer.v1.PeerService.SendSignals:input_type -> chat.peer.v1.SendSignalsRequest
-	1,  // 19: chat.peer.v1.TunnelService.Tunnel:output_type -> chat.peer.v1.TunnelResponse
-	4,  // 20: chat.peer.v1.PeerService.Forward:output_type -> chat.peer.v1.ForwardResponse
-	7,  // 21: chat.peer.v1.PeerService.ReadIndex:output_type -> chat.peer.v1.ReadIndexResponse
-	9,  // 22: chat.peer.v1.PeerService.Mark:output_type -> chat.peer.v1.MarkResponse
-	11, // 23: chat.peer.v1.PeerService.Backup:output_type -> chat.peer.v1.BackupResponse
-	13, // 24: chat.peer.v1.PeerService.CurrentTerm:output_type -> chat.peer.v1.CurrentTermResponse
-	15, // 25: chat.peer.v1.PeerService.Promise:output_type -> chat.peer.v1.PromiseResponse
-	17, // 26: chat.peer.v1.PeerService.Adopt:output_type -> chat.peer.v1.AdoptResponse
-	19, // 27: chat.peer.v1.PeerService.Join:output_type -> chat.peer.v1.JoinResponse
-	21, // 28: chat.peer.v1.PeerService.Probe:output_type -> chat.peer.v1.ProbeResponse
-	26, // 29: chat.peer.v1.PeerService.SendSignals:output_type -> chat.peer.v1.SendSignalsResponse
+var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
+	5,  // 0: raftchat.peer.v1.ForwardResponse.errors:type_name -> raftchat.peer.v1.CommandError
+	22, // 1: raftchat.peer.v1.PromiseResponse.servers:type_name -> raftchat.peer.v1.Node
+	22, // 2: raftchat.peer.v1.AdoptRequest.servers:type_name -> raftchat.peer.v1.Node
+	22, // 3: raftchat.peer.v1.JoinRequest.node:type_name -> raftchat.peer.v1.Node
+	22, // 4: raftchat.peer.v1.ProbeResponse.node:type_name -> raftchat.peer.v1.Node
+	23, // 5: raftchat.peer.v1.Node.backup:type_name -> raftchat.peer.v1.BackupProgress
+	27, // 6: raftchat.peer.v1.SendSignalsRequest.presences:type_name -> raftchat.peer.v1.SendSignalsRequest.PresencesEntry
+	25, // 7: raftchat.peer.v1.SendSignalsRequest.signals:type_name -> raftchat.peer.v1.Signal
+	0,  // 8: raftchat.peer.v1.TunnelService.Tunnel:input_type -> raftchat.peer.v1.TunnelRequest
+	3,  // 9: raftchat.peer.v1.PeerService.Forward:input_type -> raftchat.peer.v1.ForwardRequest
+	6,  // 10: raftchat.peer.v1.PeerService.ReadIndex:input_type -> raftchat.peer.v1.ReadIndexRequest
+	8,  // 11: raftchat.peer.v1.PeerService.Mark:input_type -> raftchat.peer.v1.MarkRequest
+	10, // 12: raftchat.peer.v1.PeerService.Backup:input_type -> raftchat.peer.v1.BackupRequest
+	12, // 13: raftchat.peer.v1.PeerService.CurrentTerm:input_type -> raftchat.peer.v1.CurrentTermRequest
+	14, // 14: raftchat.peer.v1.PeerService.Promise:input_type -> raftchat.peer.v1.PromiseRequest
+	16, // 15: raftchat.peer.v1.PeerService.Adopt:input_type -> raftchat.peer.v1.AdoptRequest
+	18, // 16: raftchat.peer.v1.PeerService.Join:input_type -> raftchat.peer.v1.JoinRequest
+	20, // 17: raftchat.peer.v1.PeerService.Probe:input_type -> raftchat.peer.v1.ProbeRequest
+	24, // 18: raftchat.peer.v1.PeerService.SendSignals:input_type -> raftchat.peer.v1.SendSignalsRequest
+	1,  // 19: raftchat.peer.v1.TunnelService.Tunnel:output_type -> raftchat.peer.v1.TunnelResponse
+	4,  // 20: raftchat.peer.v1.PeerService.Forward:output_type -> raftchat.peer.v1.ForwardResponse
+	7,  // 21: raftchat.peer.v1.PeerService.ReadIndex:output_type -> raftchat.peer.v1.ReadIndexResponse
+	9,  // 22: raftchat.peer.v1.PeerService.Mark:output_type -> raftchat.peer.v1.MarkResponse
+	11, // 23: raftchat.peer.v1.PeerService.Backup:output_type -> raftchat.peer.v1.BackupResponse
+	13, // 24: raftchat.peer.v1.PeerService.CurrentTerm:output_type -> raftchat.peer.v1.CurrentTermResponse
+	15, // 25: raftchat.peer.v1.PeerService.Promise:output_type -> raftchat.peer.v1.PromiseResponse
+	17, // 26: raftchat.peer.v1.PeerService.Adopt:output_type -> raftchat.peer.v1.AdoptResponse
+	19, // 27: raftchat.peer.v1.PeerService.Join:output_type -> raftchat.peer.v1.JoinResponse
+	21, // 28: raftchat.peer.v1.PeerService.Probe:output_type -> raftchat.peer.v1.ProbeResponse
+	26, // 29: raftchat.peer.v1.PeerService.SendSignals:output_type -> raftchat.peer.v1.SendSignalsResponse
 	19, // [19:30] is the sub-list for method output_type
 	8,  // [8:19] is the sub-list for method input_type
 	8,  // [8:8] is the sub-list for extension type_name
@@ -1817,26 +1817,26 @@ var file_chat_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // [0:8] is the sub-list for field type_name
 }
 
-func init() { file_chat_peer_v1_peer_proto_init() }
-func file_chat_peer_v1_peer_proto_init() {
-	if File_chat_peer_v1_peer_proto != nil {
+func init() { file_raftchat_peer_v1_peer_proto_init() }
+func file_raftchat_peer_v1_peer_proto_init() {
+	if File_raftchat_peer_v1_peer_proto != nil {
 		return
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
-			RawDescriptor: unsafe.Slice(unsafe.StringData(file_chat_peer_v1_peer_proto_rawDesc), len(file_chat_peer_v1_peer_proto_rawDesc)),
+			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_peer_v1_peer_proto_rawDesc), len(file_raftchat_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
 			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
-		GoTypes:           file_chat_peer_v1_peer_proto_goTypes,
-		DependencyIndexes: file_chat_peer_v1_peer_proto_depIdxs,
-		MessageInfos:      file_chat_peer_v1_peer_proto_msgTypes,
+		GoTypes:           file_raftchat_peer_v1_peer_proto_goTypes,
+		DependencyIndexes: file_raftchat_peer_v1_peer_proto_depIdxs,
+		MessageInfos:      file_raftchat_peer_v1_peer_proto_msgTypes,
 	}.Build()
-	File_chat_peer_v1_peer_proto = out.File
-	file_chat_peer_v1_peer_proto_goTypes = nil
-	file_chat_peer_v1_peer_proto_depIdxs = nil
+	File_raftchat_peer_v1_peer_proto = out.File
+	file_raftchat_peer_v1_peer_proto_goTypes = nil
+	file_raftchat_peer_v1_peer_proto_depIdxs = nil
 }

@@ -5,7 +5,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             (unknown)
-// source: chat/peer/v1/peer.proto
+// source: raftchat/peer/v1/peer.proto
 
 package peerpb
 
@@ -22,7 +22,7 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	TunnelService_Tunnel_FullMethodName = "/chat.peer.v1.TunnelService/Tunnel"
+	TunnelService_Tunnel_FullMethodName = "/raftchat.peer.v1.TunnelService/Tunnel"
 )
 
 // TunnelServiceClient is the client API for TunnelService service.
@@ -113,7 +113,7 @@ type TunnelService_TunnelServer = grpc.BidiStreamingServer[TunnelRequest, Tunnel
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var TunnelService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.peer.v1.TunnelService",
+	ServiceName: "raftchat.peer.v1.TunnelService",
 	HandlerType: (*TunnelServiceServer)(nil),
 	Methods:     []grpc.MethodDesc{},
 	Streams: []grpc.StreamDesc{
@@ -124,20 +124,20 @@ var TunnelService_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
-	Metadata: "chat/peer/v1/peer.proto",
+	Metadata: "raftchat/peer/v1/peer.proto",
 }
 
 const (
-	PeerService_Forward_FullMethodName     = "/chat.peer.v1.PeerService/Forward"
-	PeerService_ReadIndex_FullMethodName   = "/chat.peer.v1.PeerService/ReadIndex"
-	PeerService_Mark_FullMethodName        = "/chat.peer.v1.PeerService/Mark"
-	PeerService_Backup_FullMethodName      = "/chat.peer.v1.PeerService/Backup"
-	PeerService_CurrentTerm_FullMethodName = "/chat.peer.v1.PeerService/CurrentTerm"
-	PeerService_Promise_FullMethodName     = "/chat.peer.v1.PeerService/Promise"
-	PeerService_Adopt_FullMethodName       = "/chat.peer.v1.PeerService/Adopt"
-	PeerService_Join_FullMethodName        = "/chat.peer.v1.PeerService/Join"
-	PeerService_Probe_FullMethodName       = "/chat.peer.v1.PeerService/Probe"
-	PeerService_SendSignals_FullMethodName = "/chat.peer.v1.PeerService/SendSignals"
+	PeerService_Forward_FullMethodName     = "/raftchat.peer.v1.PeerService/Forward"
+	PeerService_ReadIndex_FullMethodName   = "/raftchat.peer.v1.PeerService/ReadIndex"
+	PeerService_Mark_FullMethodName        = "/raftchat.peer.v1.PeerService/Mark"
+	PeerService_Backup_FullMethodName      = "/raftchat.peer.v1.PeerService/Backup"
+	PeerService_CurrentTerm_FullMethodName = "/raftchat.peer.v1.PeerService/CurrentTerm"
+	PeerService_Promise_FullMethodName     = "/raftchat.peer.v1.PeerService/Promise"
+	PeerService_Adopt_FullMethodName       = "/raftchat.peer.v1.PeerService/Adopt"
+	PeerService_Join_FullMethodName        = "/raftchat.peer.v1.PeerService/Join"
+	PeerService_Probe_FullMethodName       = "/raftchat.peer.v1.PeerService/Probe"
+	PeerService_SendSignals_FullMethodName = "/raftchat.peer.v1.PeerService/SendSignals"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -553,7 +553,7 @@ type PeerService_SendSignalsServer = grpc.ClientStreamingServer[SendSignalsReque
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var PeerService_ServiceDesc = grpc.ServiceDesc{
-	ServiceName: "chat.peer.v1.PeerService",
+	ServiceName: "raftchat.peer.v1.PeerService",
 	HandlerType: (*PeerServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
@@ -601,5 +601,5 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
-	Metadata: "chat/peer/v1/peer.proto",
+	Metadata: "raftchat/peer/v1/peer.proto",
 }

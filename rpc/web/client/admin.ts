@@ -9,15 +9,15 @@
  */
 import { createClient, type Client as Service } from "@connectrpc/connect";
 import type { Client } from "./client.ts";
-import { AdminService } from "./gen/chat/admin/v1/admin_pb.ts";
-import { ClusterService } from "./gen/chat/admin/v1/cluster_pb.ts";
+import { AdminService } from "./gen/raftchat/admin/v1/admin_pb.ts";
+import { ClusterService } from "./gen/raftchat/admin/v1/cluster_pb.ts";
 
-export type { ManagedAccount, ManagedReport, Sink } from "./gen/chat/admin/v1/admin_pb.ts";
-export type { ClusterStatus, Finding, Server } from "./gen/chat/admin/v1/cluster_pb.ts";
+export type { ManagedAccount, ManagedReport, Sink } from "./gen/raftchat/admin/v1/admin_pb.ts";
+export type { ClusterStatus, Finding, Server } from "./gen/raftchat/admin/v1/cluster_pb.ts";
 
 /**
- * AdminClient has the methods of chat.admin.v1.AdminService, and those of
- * chat.admin.v1.ClusterService that accounts may call.
+ * AdminClient has the methods of raftchat.admin.v1.AdminService, and those of
+ * raftchat.admin.v1.ClusterService that accounts may call.
  */
 export type AdminClient = Service<typeof AdminService> & Pick<Service<typeof ClusterService>, "getStatus" | "diagnose">;
 

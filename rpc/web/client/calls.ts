@@ -1,6 +1,6 @@
 import type { Client } from "./client.ts";
-import { Order, type Message } from "./gen/chat/v1/message_pb.ts";
-import type { Room } from "./gen/chat/v1/room_pb.ts";
+import { Order, type Message } from "./gen/raftchat/v1/message_pb.ts";
+import type { Room } from "./gen/raftchat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
 
 const pageSize = 500;

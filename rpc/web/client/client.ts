@@ -11,11 +11,11 @@ import {
   type Account,
   type CreateGuestResponse,
   type LoginResponse,
-} from "./gen/chat/v1/account_pb.ts";
-import { ClusterService } from "./gen/chat/v1/cluster_pb.ts";
-import { EventService, type Event, type Signal, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
-import { MessageService, type Message, type SearchMessagesRequestSchema } from "./gen/chat/v1/message_pb.ts";
-import { RoomService } from "./gen/chat/v1/room_pb.ts";
+} from "./gen/raftchat/v1/account_pb.ts";
+import { ClusterService } from "./gen/raftchat/v1/cluster_pb.ts";
+import { EventService, type Event, type Signal, type SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
+import { MessageService, type Message, type SearchMessagesRequestSchema } from "./gen/raftchat/v1/message_pb.ts";
+import { RoomService } from "./gen/raftchat/v1/room_pb.ts";
 import { createOperationId } from "./operation.ts";
 import { isExposed, tlsRequired } from "./plaintext.ts";
 import { TokenSource, type TokenFunction } from "./renewal.ts";

@@ -2,7 +2,7 @@ import { toJsonString } from "@bufbuild/protobuf";
 import type { CallOptions, Client as Service } from "@connectrpc/connect";
 import { reason } from "./errors.ts";
 import type { Files } from "./files.ts";
-import { ExportRecordSchema, type AccountService } from "./gen/chat/v1/account_pb.ts";
+import { ExportRecordSchema, type AccountService } from "./gen/raftchat/v1/account_pb.ts";
 import { isStoredFile } from "./transfer.ts";
 import { createZip } from "./zip.ts";
 

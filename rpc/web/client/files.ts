@@ -1,7 +1,7 @@
 import { anySignal } from "./abort.ts";
 import { ChatError } from "./errors.ts";
 import { URLCache } from "./fileurls.ts";
-import type { Attachment } from "./gen/chat/v1/message_pb.ts";
+import type { Attachment } from "./gen/raftchat/v1/message_pb.ts";
 import { repeat } from "./repeat.ts";
 import { sleep } from "./sleep.ts";
 import { download, upload, type TransferOptions } from "./transfer.ts";

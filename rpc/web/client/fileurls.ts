@@ -1,5 +1,5 @@
 import { createClient } from "@connectrpc/connect";
-import { FileService } from "./gen/chat/v1/file_pb.ts";
+import { FileService } from "./gen/raftchat/v1/file_pb.ts";
 import { isStoredFile, noSuchFile } from "./transfer.ts";
 import type { FailoverTransport } from "./transport.ts";
 

@@ -36,8 +36,8 @@ export {
   type Presence,
   type Privacy,
   type Session,
-} from "./gen/chat/v1/account_pb.ts";
-export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/chat/v1/cluster_pb.ts";
+} from "./gen/raftchat/v1/account_pb.ts";
+export { Role, type GetStatusResponse, type Server, type Settings } from "./gen/raftchat/v1/cluster_pb.ts";
 export type {
   Event,
   MemberChanged,
@@ -46,10 +46,10 @@ export type {
   MessagesHidden,
   MarkerMoved,
   RoomChanged,
-} from "./gen/chat/v1/event_pb.ts";
-export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/chat/v1/event_pb.ts";
-export { MessageFilter, Order, StreamState } from "./gen/chat/v1/message_pb.ts";
-export type { Highlights, TextRange } from "./gen/chat/v1/message_pb.ts";
-export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/chat/v1/message_pb.ts";
-export { MemberRole, NotificationLevel, RoomKind } from "./gen/chat/v1/room_pb.ts";
-export type { Member, NotificationSettings, Room, Rules } from "./gen/chat/v1/room_pb.ts";
+} from "./gen/raftchat/v1/event_pb.ts";
+export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/raftchat/v1/event_pb.ts";
+export { MessageFilter, Order, StreamState } from "./gen/raftchat/v1/message_pb.ts";
+export type { Highlights, TextRange } from "./gen/raftchat/v1/message_pb.ts";
+export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/raftchat/v1/message_pb.ts";
+export { MemberRole, NotificationLevel, RoomKind } from "./gen/raftchat/v1/room_pb.ts";
+export type { Member, NotificationSettings, Room, Rules } from "./gen/raftchat/v1/room_pb.ts";

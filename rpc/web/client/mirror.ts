@@ -3,10 +3,10 @@ import { Badge } from "./badge.ts";
 import { getMessages, listMessages, listThreads } from "./calls.ts";
 import type { Client, Subscription } from "./client.ts";
 import { isRefusedByHost, reason } from "./errors.ts";
-import type { Account, Presence } from "./gen/chat/v1/account_pb.ts";
-import type { Event, MessageAppended, Signal } from "./gen/chat/v1/event_pb.ts";
-import { StreamState, type Message } from "./gen/chat/v1/message_pb.ts";
-import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "./gen/chat/v1/room_pb.ts";
+import type { Account, Presence } from "./gen/raftchat/v1/account_pb.ts";
+import type { Event, MessageAppended, Signal } from "./gen/raftchat/v1/event_pb.ts";
+import { StreamState, type Message } from "./gen/raftchat/v1/message_pb.ts";
+import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "./gen/raftchat/v1/room_pb.ts";
 import {
   awaitsMessages,
   canRead,

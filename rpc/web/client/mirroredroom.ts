@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { MessageAppended } from "./gen/chat/v1/event_pb.ts";
-import type { Message, SendRequest, Target } from "./gen/chat/v1/message_pb.ts";
-import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/chat/v1/room_pb.ts";
+import type { MessageAppended } from "./gen/raftchat/v1/event_pb.ts";
+import type { Message, SendRequest, Target } from "./gen/raftchat/v1/message_pb.ts";
+import { MemberRole, NotificationLevel, RoomKind, RoomSchema, type Room } from "./gen/raftchat/v1/room_pb.ts";
 import { toRoom, toThread } from "./target.ts";
 import { byteLength, cutAfter } from "./text.ts";
 

@@ -1,5 +1,5 @@
 import { timestampMs } from "@bufbuild/protobuf/wkt";
-import { NotificationLevel, type Room } from "./gen/chat/v1/room_pb.ts";
+import { NotificationLevel, type Room } from "./gen/raftchat/v1/room_pb.ts";
 
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 

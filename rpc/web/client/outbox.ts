@@ -8,7 +8,7 @@ import {
   type Message,
   type Receipt,
   type SendRequest,
-} from "./gen/chat/v1/message_pb.ts";
+} from "./gen/raftchat/v1/message_pb.ts";
 import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
 import { repeat } from "./repeat.ts";
 

@@ -1,6 +1,6 @@
 import type { Client } from "./client.ts";
 import { retryable } from "./errors.ts";
-import type { Account } from "./gen/chat/v1/account_pb.ts";
+import type { Account } from "./gen/raftchat/v1/account_pb.ts";
 
 /**
  * The milliseconds after which an account is read again. There are no events

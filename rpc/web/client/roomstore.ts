@@ -1,5 +1,5 @@
-import type { Message } from "./gen/chat/v1/message_pb.ts";
-import type { Room } from "./gen/chat/v1/room_pb.ts";
+import type { Message } from "./gen/raftchat/v1/message_pb.ts";
+import type { Room } from "./gen/raftchat/v1/room_pb.ts";
 import {
   compareRooms,
   createMirroredRoom,

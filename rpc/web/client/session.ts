@@ -1,7 +1,7 @@
 import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
 import { indexOf } from "./cursor.ts";
 import { reason } from "./errors.ts";
-import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
 import type { TokenSource } from "./renewal.ts";
 
 /** Session is the state that all calls of a client share. */

@@ -1,5 +1,5 @@
 import { anySignal } from "./abort.ts";
-import type { Signal } from "./gen/chat/v1/event_pb.ts";
+import type { Signal } from "./gen/raftchat/v1/event_pb.ts";
 import { maxPresenceUsers, SignalRequest, type SignalFields } from "./signals.ts";
 
 /** Post is what the tab with the connection sends to the other tabs. */

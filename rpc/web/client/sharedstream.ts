@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { anySignal } from "./abort.ts";
 import { isAfter } from "./cursor.ts";
 import { reason } from "./errors.ts";
-import { SubscribeResponseSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import { SubscribeResponseSchema, type SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
 import { SharedSignals } from "./sharedsignals.ts";
 import { SignalRequest } from "./signals.ts";
 import { sleep } from "./sleep.ts";

@@ -1,4 +1,4 @@
-import type { Signal } from "./gen/chat/v1/event_pb.ts";
+import type { Signal } from "./gen/raftchat/v1/event_pb.ts";
 
 /** The largest number of users whose presence one stream reports. */
 export const maxPresenceUsers = 500;

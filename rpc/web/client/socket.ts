@@ -3,8 +3,8 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type UnaryResponse } from "@connectrpc/connect";
 import { throwIfAborted, untilAborted } from "./abort.ts";
-import { SubscribeRequestSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
-import { SocketRequestSchema, SocketResponseSchema, type SocketResponse } from "./gen/chat/v1/socket_pb.ts";
+import { SubscribeRequestSchema, type SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
+import { SocketRequestSchema, SocketResponseSchema, type SocketResponse } from "./gen/raftchat/v1/socket_pb.ts";
 import { ErrorInfoSchema, RetryInfoSchema } from "./gen/google/rpc/error_details_pb.ts";
 import { sleep } from "./sleep.ts";
 import type { Attempt, Watchdog } from "./watchdog.ts";
@@ -87,7 +87,7 @@ export class Socket {
     this.#onEnd = onEnd;
     const fail = () => this.#end(this.state === "open" ? "broken" : "notOpened");
     try {
-      this.#ws = new WebSocket(`${baseUrl.replace(/^http/, "ws")}/socket`, "chat.v1");
+      this.#ws = new WebSocket(`${baseUrl.replace(/^http/, "ws")}/socket`, "raftchat.v1");
     } catch {
       queueMicrotask(fail); // A policy of the page forbids the socket.
       return;
@@ -131,7 +131,7 @@ export class Socket {
     let fits = headers.has("Authorization") && requestBytes <= maxRequestBytes;
     headers.forEach((value, name) => (fits &&= !!socketHeaders[name]?.test(value)));
     const isReady = this.isReusable && this.#ws?.readyState === 1 /* OPEN */ && this.#calls.size < maxCalls;
-    return fits && isReady && method.parent.typeName.startsWith("chat.v1.");
+    return fits && isReady && method.parent.typeName.startsWith("raftchat.v1.");
   }
 
   /** call makes one attempt of a call that the socket accepts. */
@@ -177,7 +177,7 @@ export class Socket {
       },
     };
     const message = toBinary(SubscribeRequestSchema, create(SubscribeRequestSchema, request));
-    const id = this.#start("/chat.v1.EventService/Subscribe", message, headers, call);
+    const id = this.#start("/raftchat.v1.EventService/Subscribe", message, headers, call);
     // The program may abort without reading on, so that finally does not run.
     const cancel = () => this.#cancel(id, watchdog);
     signal.addEventListener("abort", cancel);

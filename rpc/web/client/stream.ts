@@ -4,7 +4,7 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { SubscribeRequestSchema, SubscribeResponseSchema, type SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import { SubscribeRequestSchema, SubscribeResponseSchema, type SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
 import { concat, type Attempt } from "./watchdog.ts";
 
 const contentType = "application/connect+proto";
@@ -33,7 +33,7 @@ export async function* readStream(
   headers.set("Content-Type", contentType);
   headers.set("Connect-Protocol-Version", "1");
   const init = { method: "POST", redirect: "error", headers, signal, body } as const;
-  const response = await watchdog.request(`${baseUrl}/chat.v1.EventService/Subscribe`, init);
+  const response = await watchdog.request(`${baseUrl}/raftchat.v1.EventService/Subscribe`, init);
   if (response.status !== 200) throw statusError(response.status);
   if (!response.headers.get("Content-Type")?.startsWith(contentType))
     throw new ConnectError(`unsupported content type ${response.headers.get("Content-Type")}`);

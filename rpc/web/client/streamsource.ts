@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Endpoint } from "./endpoints.ts";
 import { Streak, toFailure } from "./errors.ts";
-import type { SubscribeRequestSchema, SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { SubscribeRequestSchema, SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
 import { handshakeTimeout, Socket, type SocketEnd } from "./socket.ts";
 import { readStream } from "./stream.ts";
 import type { Attempt } from "./watchdog.ts";

@@ -1,5 +1,5 @@
 import { anySignal, throwIfAborted } from "./abort.ts";
-import type { SubscribeResponse } from "./gen/chat/v1/event_pb.ts";
+import type { SubscribeResponse } from "./gen/raftchat/v1/event_pb.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "./errors.ts";
 import { AttemptTokens, type TokenSource } from "./renewal.ts";

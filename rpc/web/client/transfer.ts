@@ -5,7 +5,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import { untilAborted } from "./abort.ts";
 import { ChatError } from "./errors.ts";
-import { AttachmentSchema, type Attachment } from "./gen/chat/v1/message_pb.ts";
+import { AttachmentSchema, type Attachment } from "./gen/raftchat/v1/message_pb.ts";
 import { statusError, toError } from "./stream.ts";
 import { stallTimeout, type FailoverTransport } from "./transport.ts";
 import type { Attempt } from "./watchdog.ts";

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import type { Message } from "./gen/chat/v1/message_pb.ts";
+import type { Message } from "./gen/raftchat/v1/message_pb.ts";
 import type { MirroredRoom } from "./mirroredroom.ts";
 
 /** The number of messages that a window keeps when the reader moves it. */

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client as Service } from "@connectrpc/connect";
 import { reason } from "./errors.ts";
-import type { MessageService, Receipt, SendRequestSchema, TargetSchema } from "./gen/chat/v1/message_pb.ts";
+import type { MessageService, Receipt, SendRequestSchema, TargetSchema } from "./gen/raftchat/v1/message_pb.ts";
 import { sleep } from "./sleep.ts";
 import { byteLength, cleanText, cutAfter } from "./text.ts";
 

@@ -9,7 +9,7 @@ const users = new Map(); // by the URL of their endpoint
 const findUser = (url) => users.get(String(url).match(/\/u\d+\//)[0]);
 
 function record(user, transport, text) {
-  const method = text.match(/\/chat\.v1\.\w+\/(\w+)/)?.[1] ?? "cancel";
+  const method = text.match(/\/raftchat\.v1\.\w+\/(\w+)/)?.[1] ?? "cancel";
   user.attempts.push(`${transport} ${method}`);
 }
 

@@ -26,7 +26,7 @@ func dialSocket(ctx context.Context, addr, user string) (userConn, error) {
 	header := browserHeader.Clone()
 	header.Set("Origin", "https://"+addr)
 	dialer := ws.Dialer{
-		Protocols: []string{"chat.v1"}, Header: ws.HandshakeHeaderHTTP(header), TLSConfig: harness.ClientTLS(),
+		Protocols: []string{"raftchat.v1"}, Header: ws.HandshakeHeaderHTTP(header), TLSConfig: harness.ClientTLS(),
 	}
 	// The node sends no greeting, so the dialer has read nothing ahead.
 	conn, _, _, err := dialer.Dial(ctx, "wss://"+addr+"/chat/socket")

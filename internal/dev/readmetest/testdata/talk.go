@@ -19,8 +19,8 @@ func init() {
 		request("GET", "/", "", "")
 		request("GET", "/chat/ui.js", "", "")
 		alice, bob := logIn("alice"), logIn("bob")
-		request("POST", "/chat/chat.v1.MessageService/Send", alice, `{"target": {"user": "bob"}, "text": "hello"}`)
-		fmt.Printf("%s\n", request("POST", "/chat/chat.v1.MessageService/ListMessages", bob, `{"target": {"user": "alice"}}`))
+		request("POST", "/chat/raftchat.v1.MessageService/Send", alice, `{"target": {"user": "bob"}, "text": "hello"}`)
+		fmt.Printf("%s\n", request("POST", "/chat/raftchat.v1.MessageService/ListMessages", bob, `{"target": {"user": "alice"}}`))
 		os.Exit(0)
 	}()
 }
@@ -28,9 +28,9 @@ func init() {
 // logIn creates an account, and returns its token.
 func logIn(name string) string {
 	account := `{"name": "` + name + `", "password": "correct horse"}`
-	request("POST", "/chat/chat.v1.AccountService/Register", "", account)
+	request("POST", "/chat/raftchat.v1.AccountService/Register", "", account)
 	var session struct{ Token string }
-	if err := json.Unmarshal(request("POST", "/chat/chat.v1.AccountService/Login", "", account), &session); err != nil {
+	if err := json.Unmarshal(request("POST", "/chat/raftchat.v1.AccountService/Login", "", account), &session); err != nil {
 		log.Fatal(err)
 	}
 	return session.Token
