@@ -125,7 +125,7 @@ client: $(BUF)
 
 # checkclient fails when the committed files are not what client makes.
 checkclient: client
-	@test -z "$$(git status --porcelain rpc/web/client.js rpc/web/admin.js rpc/web/ui/dist rpc/web/client/gen rpc/web/client/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/client/gen rpc/web/client/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -79,6 +80,9 @@ func TestOptions_Faults(t *testing.T) {
 		"no secret, to join":        {func(o *Options) { o.ClusterSecret, o.BootstrapExpect = nil, 0 }, "ClusterSecret and PeerTLS are empty"},
 		"TLS without an authority":  {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{} }, "PeerTLS has no RootCAs"},
 		"no secret, but TLS":        {func(o *Options) { o.ClusterSecret, o.PeerTLS = nil, &tls.Config{RootCAs: x509.NewCertPool()} }, ""},
+		"only a directory":          {func(o *Options) { *o = Options{DataDir: o.DataDir} }, ""},
+		"a proxy with a name":       {func(o *Options) { o.TrustedProxies = []string{"ingress"} }, `TrustedProxies: "ingress" is neither`},
+		"everybody is a proxy":      {func(o *Options) { o.TrustedProxies = []string{"0.0.0.0/0"} }, "forge its address"},
 		"no secret, alone":          {func(o *Options) { o.ClusterSecret, o.BootstrapExpect, o.Seeds = nil, 1, nil }, ""},
 		"a fast heartbeat":          {func(o *Options) { o.Heartbeat = 49 * time.Millisecond }, "Heartbeat 49ms: want 50ms or more"},
 		"a heartbeat back in time":  {func(o *Options) { o.Heartbeat = -time.Second }, "Heartbeat -1s"},
@@ -141,6 +145,7 @@ func TestOptions_Defaults(t *testing.T) {
 	}
 	got.Logger = nil
 	want := Options{
+		NodeID: "n1", Advertise: "alone.invalid:0", BootstrapExpect: 1,
 		ClusterName: "chat", Heartbeat: 300 * time.Millisecond, DiskTimeout: 10 * time.Second,
 		MaxVoters: 5,
 		Limits:    Limits{FailedLoginsPerMinute: 20, RegistrationsPerHour: 20, MessagesPerSecond: 50, MessageBytesPerSecond: 256 << 10, RoomsPerDay: 100},
@@ -149,6 +154,7 @@ func TestOptions_Defaults(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	set := Options{
+		NodeID: "a", Advertise: "a:1", BootstrapExpect: 3,
 		ClusterName: "x", Heartbeat: time.Second, DiskTimeout: time.Minute,
 		MaxVoters: 3,
 		Limits:    Limits{FailedLoginsPerMinute: -1, RegistrationsPerHour: 5, MessagesPerSecond: 1, MessageBytesPerSecond: 2, RoomsPerDay: -1},
@@ -165,6 +171,7 @@ func TestOptions_Defaults(t *testing.T) {
 func TestNew_CopiesOptions(t *testing.T) {
 	o := validOptions(filepath.Join(t.TempDir(), "data"))
 	o.PeerTLS = &tls.Config{ServerName: "before"}
+	o.Dial = func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 	n, err := New(o)
 	if err != nil {
 		t.Fatal(err)

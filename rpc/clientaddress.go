@@ -32,14 +32,11 @@ type clientAddress struct {
 	isPrivate bool
 }
 
-// clientAddressOf returns the address of the client that makes a call. It
-// prefers the answer of [Options.ClientAddress] to the address of the
-// connection.
+// clientAddressOf returns the address of the client that makes a call.
 func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
-	if s.options.ClientAddress != nil {
-		if addr, ok := s.options.ClientAddress(ctx); ok && addr.IsValid() {
-			return clientAddress{addr: addr, network: limit.NetworkOf(addr), isPrivate: true}
-		}
+	proxies := s.options.TrustedProxies
+	if addr, ok := proxies.clientAddress(ctx); ok {
+		return clientAddress{addr: addr, network: limit.NetworkOf(addr), isPrivate: true}
 	}
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -50,7 +47,7 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	isInternal := addr.IsLoopback() || addr.IsPrivate() || addr.IsLinkLocalUnicast()
 	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil
 	return clientAddress{
-		addr: addr, network: limit.NetworkOf(addr), isShared: !isIP || isInternal && s.options.ClientAddress == nil,
+		addr: addr, network: limit.NetworkOf(addr), isShared: !isIP || isInternal && len(proxies) == 0,
 		isPrivate: isEncrypted || !isIP || addr.IsLoopback() || addr == local,
 	}
 }
@@ -60,7 +57,8 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
 		s.logSecurity(ctx, plaintextRefused, "")
-		return fmt.Errorf("%w; if a proxy ends TLS, the server has to configure the source of client addresses",
+		return fmt.Errorf("%w; if a proxy ends TLS, it must be one of the node's trusted proxies, "+
+			"and set X-Forwarded-For",
 			chaterr.ErrTLSRequired)
 	}
 	return nil
@@ -92,7 +90,7 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 
 // SharedAddress reports whether the last ten users have all logged in from the
 // same internal address, and returns that address. The address then probably
-// belongs to a proxy, and [Options.ClientAddress] is missing. Clients behind
+// belongs to a proxy, and [Options.TrustedProxies] is missing. Clients behind
 // such a proxy have no rates of their own for failed logins and registrations.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins

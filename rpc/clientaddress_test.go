@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"context"
 	"net/netip"
 	"testing"
 
@@ -12,16 +11,12 @@ import (
 )
 
 // TestClientAddress: behind a proxy, each client has the rates of its own
-// address if the host program knows it, and none otherwise.
+// address if the proxy is trusted, and none otherwise.
 func TestClientAddress(t *testing.T) {
-	find := func(ctx context.Context) (netip.Addr, bool) {
-		md, _ := metadata.FromIncomingContext(ctx)
-		addr, err := netip.ParseAddr(firstValue(md, "x-real-ip"))
-		return addr, err == nil
-	}
+	trusted := Proxies{netip.MustParsePrefix("10.0.0.0/8")}
 	for _, tt := range []struct {
 		peer, header string
-		find         func(context.Context) (netip.Addr, bool)
+		proxies      Proxies
 		want         string // network, and the fields that are true
 	}{
 		{"203.0.113.1:5", "", nil, "203.0.113.1/32"},
@@ -33,12 +28,15 @@ func TestClientAddress(t *testing.T) {
 		{"127.0.0.1:5", "", nil, "127.0.0.1/32 shared private"},
 		{"192.168.1.1:5", "", nil, "192.168.1.1/32 shared private"}, // this machine
 		{"@", "", nil, "invalid Prefix shared private"},             // a Unix socket
-		{"10.1.2.3:5", "198.51.100.7", find, "198.51.100.7/32 private"},
-		{"10.1.2.3:5", "", find, "10.1.2.3/32"},
+		{"10.1.2.3:5", "198.51.100.7", trusted, "198.51.100.7/32 private"},
+		{"10.1.2.3:5", "", trusted, "10.1.2.3/32"},
+		{"203.0.113.1:5", "198.51.100.7", trusted, "203.0.113.1/32"}, // forged
+		{"@", "198.51.100.7", trusted, "198.51.100.7/32 private"},
+		{"127.0.0.1", "127.0.0.1, 198.51.100.7", trusted, "198.51.100.7/32 private"}, // RealIP has believed a forgery
 	} {
 		ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: simnet.Addr(tt.peer), LocalAddr: simnet.Addr("192.168.1.1:8443")})
-		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs("x-real-ip", tt.header))
-		a := (&Service{options: Options{ClientAddress: tt.find}}).clientAddressOf(ctx)
+		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs("x-forwarded-for", tt.header))
+		a := (&Service{options: Options{TrustedProxies: tt.proxies}}).clientAddressOf(ctx)
 		got := a.network.String()
 		if a.isShared {
 			got += " shared"

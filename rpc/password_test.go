@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/netip"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -162,7 +160,7 @@ func TestLogin_ManyAddresses(t *testing.T) {
 	testenv.UseCheapHashes()
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
-		h.options.ClientAddress = addressFromMetadata
+		h.options.TrustedProxies = testProxies
 		accounts := chatpb.NewAccountServiceClient(h.conn)
 		first, err := accounts.Login(fromAddress(t, "198.51.100.1"), &chatpb.LoginRequest{Name: "user-0", Password: testPassword})
 		if err != nil {
@@ -216,14 +214,11 @@ func TestLogin_SharedAddress(t *testing.T) {
 	})
 }
 
-// addressFromMetadata is a ClientAddress for the calls of fromAddress.
-func addressFromMetadata(ctx context.Context) (netip.Addr, bool) {
-	addr, err := netip.ParseAddr(strings.Join(metadata.ValueFromIncomingContext(ctx, "test-address"), ""))
-	return addr, err == nil
-}
+// testProxies make a node believe the calls of fromAddress.
+var testProxies, _ = ParseProxies([]string{"10.0.0.0/8", "192.168.0.0/16", "127.0.0.1"})
 
 func fromAddress(t *testing.T, addr string) context.Context {
-	return metadata.AppendToOutgoingContext(t.Context(), "test-address", addr)
+	return metadata.AppendToOutgoingContext(t.Context(), "x-forwarded-for", addr)
 }
 
 // TestRegister_TakenName: a taken name costs no log entry, and an address can
@@ -281,7 +276,7 @@ func TestPasswords_NeedTLS(t *testing.T) {
 		wantStatus(t, "ChangePassword", err, codes.FailedPrecondition, "TLS_REQUIRED")
 		_, err = accounts.DeleteAccount(ctx, &chatpb.DeleteAccountRequest{Password: testPassword})
 		wantStatus(t, "DeleteAccount", err, codes.FailedPrecondition, "TLS_REQUIRED")
-		h.Service.options.ClientAddress = func(context.Context) (netip.Addr, bool) { return netip.MustParseAddr("203.0.113.1"), true }
-		wantStatus(t, "Login through a proxy", login(t.Context(), remote, "alice", testPassword), codes.OK, "")
+		h.Service.options.TrustedProxies = testProxies
+		wantStatus(t, "Login through a proxy", login(fromAddress(t, "203.0.113.1"), remote, "alice", testPassword), codes.OK, "")
 	})
 }

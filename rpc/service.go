@@ -139,7 +139,7 @@ type Options struct {
 	Authorizer              func(ctx context.Context, a Action) error
 	BatchAuthorizer         func(ctx context.Context, actions []Action) (allowed []bool, err error)
 	BeforeCommit            func(ctx context.Context, a Action, draft *chatpb.SendRequest) error
-	ClientAddress           func(ctx context.Context) (netip.Addr, bool)
+	TrustedProxies          Proxies
 	HostStartsConversations bool
 	PublicDirectory         bool
 	ReservedNames           []string

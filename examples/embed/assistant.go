@@ -15,7 +15,7 @@ func (s *shop) answer(ctx context.Context, q chat.Question, a *chat.Answer) erro
 	}
 	if strings.EqualFold(q.Message.Text, askForPerson) {
 		withSeller := admin.Room{Key: q.Room.Key, Members: []string{seller.ID}, Unread: q.Message.Seq}
-		if _, err := s.node.Admin().EnsureRoom(ctx, withSeller); err != nil {
+		if _, err := q.Node.Admin().EnsureRoom(ctx, withSeller); err != nil {
 			return err
 		}
 		_, err := a.Write([]byte("Sam can now read this conversation, and will answer you here."))

@@ -7,8 +7,6 @@ import (
 	"example.com/chat"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
-	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 // authenticate makes the users of the shop the users of chat.
@@ -30,5 +28,5 @@ func (s *shop) openConversation(ctx context.Context, o order) error {
 
 // addChat adds the API of chat and its components to the site of the shop.
 func (s *shop) addChat(mux *http.ServeMux) {
-	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(s.node, web.Options{UI: ui.Handler()})))
+	mux.Handle("/chat/", s.node.Handler("/chat/"))
 }

@@ -51,7 +51,6 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/rpc/web"
 )
 
 func main() {
@@ -98,7 +97,7 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 
-	// Step 1: create the chat node. It does not use the network before Start.
+	// Step 1: start the chat node.
 	node, err := chat.New(chat.Options{
 		NodeID:          "shop1",
 		DataDir:         filepath.Join(dir, "data"),
@@ -120,19 +119,14 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	// Step 2: register the node on the gRPC server of the shop, before Serve.
 	server := s.newServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
 	node.Register(server)
-	go func() { _ = server.Serve(chat.LimitListener(listener)) }() // returns after shutdown
+	go func() { _ = server.Serve(listener) }() // returns after shutdown
 
-	// Step 3: add chat to the web site of the shop, see site.go. Like most
-	// programs, the shop has different ports for gRPC and HTTP. If yours has
-	// only one port, use web.Split.
-	siteServer := web.NewServer(s.newHandler())
-	go func() { _ = siteServer.Serve(chat.LimitListener(siteListener)) }() // returns after shutdown
+	// Step 3: add chat to the web site of the shop, see site.go.
+	siteServer := &http.Server{Handler: s.newHandler(), ReadHeaderTimeout: 10 * time.Second}
+	go func() { _ = siteServer.Serve(siteListener) }() // returns after shutdown
 	defer func() { err = errors.Join(err, shutdown(node, siteServer, server)) }()
 
-	// Step 4: start the node, and wait until it can serve clients.
-	if err := node.Start(ctx); err != nil {
-		return err
-	}
+	// Step 4: wait until the node can serve clients.
 	if err := node.Ready(ctx); err != nil {
 		return err
 	}
@@ -146,25 +140,26 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	}
 }
 
-// newServer creates the gRPC server of the shop. Two parts of the server are
-// there for chat:
-//
-//   - The limits of [chat.ServerOptions] protect the program from strangers.
-//   - The health service reports chat under the name "chat", so the shop itself
-//     stays available while chat is not ready.
+// newServer creates the gRPC server of the shop. Its health service reports
+// chat under the name "chat", so the shop itself stays available while chat is
+// not ready.
 func (s *shop) newServer(opts ...grpc.ServerOption) *grpc.Server {
-	server := grpc.NewServer(append(chat.ServerOptions(), opts...)...)
+	// By default, a client that never sends a byte delays a stop by two
+	// minutes.
+	server := grpc.NewServer(append(opts, grpc.ConnectionTimeout(3*time.Second))...)
 	server.RegisterService(&orderServiceDesc, s)
 	healthpb.RegisterHealthServer(server, s.node.Health())
 	return server
 }
 
-// shutdown stops the node and the servers. Calls in progress have five seconds
-// to finish. The servers would wait for the event streams, which never end by
-// themselves. So [chat.Node.Drain] comes first: it ends these streams, and
-// makes clients continue on another node.
+// shutdown stops the servers and the node. Orders and answers in progress have
+// 20 seconds to finish. GracefulStop would wait for the event streams, so
+// [chat.Node.Drain] comes before it, and moves users to other nodes.
 func shutdown(node *chat.Node, site *http.Server, server *grpc.Server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	return errors.Join(node.Drain(ctx), site.Shutdown(ctx), node.Shutdown(ctx, server))
+	defer context.AfterFunc(ctx, server.Stop)()
+	err := errors.Join(node.Drain(ctx), site.Shutdown(ctx))
+	server.GracefulStop()
+	return errors.Join(err, node.Close())
 }

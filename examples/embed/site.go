@@ -6,8 +6,6 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
-
-	"example.com/chat/rpc/web"
 )
 
 var (
@@ -38,7 +36,7 @@ func (s *shop) newHandler() http.Handler {
 	mux.HandleFunc("GET /messages", s.requireUser(s.servePage))
 	mux.HandleFunc("GET /help", s.requireUser(s.serveHelp))
 	mux.HandleFunc("GET /orders/{id}", s.requireUser(s.servePage))
-	mux.Handle("GET /static/", web.Static(staticFiles))
+	mux.Handle("GET /static/", http.FileServerFS(staticFiles))
 	mux.HandleFunc("POST /login", s.logIn)
 	mux.HandleFunc("POST /logout", logOut)
 	mux.HandleFunc("POST /orders", s.requireUser(s.serveOrder))

@@ -189,7 +189,7 @@ func TestRun_Refuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = owner.Close() }() // it was not started
+	defer func() { _ = owner.Close() }()
 	newDir, certificate := filepath.Join(t.TempDir(), "own"), filepath.Join(t.TempDir(), "cert.pem")
 	writeCertificate(t, certificate, certificate+".key")
 	ports, err := demo.FreePorts(randomPort(), 1)
@@ -276,7 +276,7 @@ func TestRunNode_Listen(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("the node is not ready")
 	}
-	if _, text, _ := request(t, "GET", "http://"+local+"/session.json", "", "Host: 203.0.113.1:443"); !strings.Contains(text, "203.0.113.1:443/chat") {
+	if _, text, _ := request(t, "GET", "http://"+local+"/chat/session.json", "", "Host: 203.0.113.1:443"); !strings.Contains(text, "203.0.113.1:443/chat") {
 		t.Errorf("the node does not advertise its public address: %s", text)
 	}
 }

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/net/netutil"
 
 	"example.com/chat"
-	"example.com/chat/rpc/web"
 )
 
 // serveMetrics serves the metrics of a node and of its process at /metrics. The
@@ -29,8 +30,9 @@ func serveMetrics(address string, node *chat.Node) (*http.Server, error) {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
-	server := web.NewServer(mux)
-	server.ReadTimeout = server.ReadHeaderTimeout                  // no request has a body
-	go func() { _ = server.Serve(chat.LimitListener(listener)) }() // returns after Close
+	server := &http.Server{
+		Handler: mux, MaxHeaderBytes: 16 << 10, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute,
+	}
+	go func() { _ = server.Serve(netutil.LimitListener(listener, 64)) }() // returns after Close
 	return server, nil
 }

@@ -7,27 +7,20 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"slices"
 	"syscall"
 	"time"
 
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/membership/cluster"
-	"example.com/chat/rpc/web"
 )
 
 const (
-	// shutdownTimeout limits the graceful shutdown of a node.
-	shutdownTimeout = 10 * time.Second
 	// leaveTimeout limits the time until the node has left its cluster. After
 	// this time, the other nodes finish the removal without the node.
 	leaveTimeout = 15 * time.Second
@@ -50,7 +43,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		return err
 	}
 	o.Logger = logger
-	site := website{scheme: "http", addr: o.Advertise}
+	site := &website{scheme: "http", addr: o.Advertise}
 	if o.PeerTLS != nil {
 		site.scheme = "https"
 	}
@@ -62,15 +55,14 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = listener.Close() }() // the servers may have closed it
+	defer func() { _ = listener.Close() }() // Serve may have closed it
 	secrets, err := config.NodeSecrets(f.secretFile, o.DataDir, out)
 	if err != nil {
 		return err
 	}
 	o.ClusterSecret, o.OldClusterSecret = secrets.Current, secrets.Old
-	var node *chat.Node
 	if f.push != "" {
-		push, err := addPushSink(&o, f.push, func() *chat.Node { return node }, out)
+		push, err := addPushSink(&o, f.push, out)
 		if err != nil {
 			return fmt.Errorf("--push: %w", err)
 		}
@@ -78,9 +70,12 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		site.pushKey = push.PublicKey()
 	}
 
-	if node, err = chat.New(o); err != nil {
+	o.Web = chat.WebOptions{Admin: true, AllowOrigin: site.allowOrigin, Page: site.page}
+	node, err := chat.New(o)
+	if err != nil {
 		return err
 	}
+	site.node = node
 	if f.metrics != "" {
 		metricsServer, err := serveMetrics(f.metrics, node)
 		if err != nil {
@@ -88,22 +83,22 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 		}
 		defer func() { _ = metricsServer.Close() }() // it only reads
 	}
-	// The other nodes call this node, so the servers must run before Start.
-	s := startServers(node, o, listener, newWebHandler(node, site))
-	if err := node.Start(ctx); err != nil {
-		s.grpc.Stop()
-		return errors.Join(err, s.web.Close(), node.Close())
-	}
+	failed := make(chan error, 1)
+	go func() {
+		forGrpcurl := func(s *grpc.Server) { reflection.Register(s) }
+		failed <- node.Serve(listener,
+			chat.WithTLS(o.PeerTLS), chat.WithHandler(site.newHandler()), chat.WithServices(forGrpcurl))
+	}()
 	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n",
 		o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
 	printBucket(o, out)
 	_, _ = fmt.Fprintf(out, "chat in the browser: %s\n", site.url())
 
-	err = watchNode(ctx, node, s.failed, o.DataDir, out)
+	err = watchNode(ctx, node, failed, o.DataDir, out)
 	if f.leave && err == nil {
 		leave(node, o.DataDir, out)
 	}
-	return errors.Join(err, s.shutdown(node))
+	return cmp.Or(err, node.Close())
 }
 
 // listen opens the port of a node. local is the value of --listen.
@@ -133,55 +128,8 @@ func listen(local, advertised string) (net.Listener, error) {
 	return listener, nil
 }
 
-// servers are the gRPC server and the web server of a node.
-type servers struct {
-	grpc   *grpc.Server
-	web    *http.Server
-	failed chan error // receives the result of each server that has ended
-}
-
-// startServers serves gRPC and HTTP on one port. The gRPC server has the
-// services for users, for operators and for the other nodes.
-func startServers(node *chat.Node, o chat.Options, listener net.Listener, handler http.Handler) servers {
-	creds := insecure.NewCredentials()
-	if o.PeerTLS != nil {
-		creds = credentials.NewTLS(o.PeerTLS)
-	}
-	s := servers{
-		grpc:   grpc.NewServer(append(chat.ServerOptions(), grpc.Creds(creds))...),
-		web:    web.NewServer(handler),
-		failed: make(chan error, 2),
-	}
-	node.Register(s.grpc)
-	node.RegisterAdmin(s.grpc)
-	healthpb.RegisterHealthServer(s.grpc, node.Health())
-	reflection.Register(s.grpc) // for tools such as grpcurl
-	s.web.TLSConfig, s.web.ErrorLog = o.PeerTLS, zap.NewStdLog(o.Logger.Named("http"))
-
-	forGRPC, forHTTP := web.Split(chat.LimitListener(listener))
-	go func() { s.failed <- s.grpc.Serve(forGRPC) }()
-	go func() {
-		if o.PeerTLS == nil {
-			s.failed <- s.web.Serve(forHTTP)
-		} else {
-			s.failed <- s.web.ServeTLS(forHTTP, "", "")
-		}
-	}()
-	return s
-}
-
-// shutdown stops the servers and the node, and lets running calls finish.
-func (s servers) shutdown(node *chat.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
-	defer cancel()
-	// The web server would wait for the event streams of browsers, so Drain
-	// ends these streams first. The shutdown continues after an error of Drain.
-	_ = node.Drain(ctx)
-	return errors.Join(s.web.Shutdown(ctx), node.Shutdown(ctx, s.grpc))
-}
-
-// watchNode waits until ctx ends, and returns nil then. If the node or one of
-// its servers fails before, watchNode returns that error. Meanwhile, it prints
+// watchNode waits until ctx ends, and returns nil then. If the node or its
+// port fails before, watchNode returns that error. Meanwhile, it prints
 // when the node becomes ready, why it does not, and when an operator has
 // removed it from its cluster.
 func watchNode(ctx context.Context, node *chat.Node, failed <-chan error, dataDir string, out io.Writer) error {

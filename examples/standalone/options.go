@@ -40,13 +40,7 @@ func (f flags) nodeOptions() (o chat.Options, err error) {
 	if o.PeerTLS != nil && o.PeerTLS.GetCertificate == nil {
 		return o, config.UsageErrorf("a node with --tls-ca needs --tls-cert and --tls-key, too")
 	}
-	if f.proxies != "" {
-		p, err := parseProxies(f.proxies)
-		if err != nil {
-			return o, err
-		}
-		o.ClientAddress = p.clientAddress
-	}
+	o.TrustedProxies = splitList(f.proxies)
 	return o, nil
 }
 

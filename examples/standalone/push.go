@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,10 +20,9 @@ import (
 // is separate from the cluster secret, which operators must be able to change.
 const pushSecretName = "push.secret"
 
-// addPushSink adds a sink for Web Push to the options of a node. The node does
-// not exist yet, so the sink gets it from the function node. The caller must
-// close the sender.
-func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io.Writer) (*webpush.Sender, error) {
+// addPushSink adds a sink for Web Push to the options of a node. The caller
+// must close the sender.
+func addPushSink(o *chat.Options, contact string, out io.Writer) (*webpush.Sender, error) {
 	secret, err := findPushSecret(o.DataDir, out)
 	if err != nil {
 		return nil, err
@@ -35,10 +33,7 @@ func addPushSink(o *chat.Options, contact string, node func() *chat.Node, out io
 	}
 	// The name contains a part of the key, so that the finding OPTIONS_DIFFER
 	// reports a node with another secret.
-	o.Sinks = map[string]chat.Sink{"push-" + push.PublicKey()[2:10]: {
-		MaxLag:  time.Hour,
-		Deliver: func(ctx context.Context, events []chat.Event) error { return push.Deliver(ctx, node(), events) },
-	}}
+	o.Sinks = map[string]chat.Sink{"push-" + push.PublicKey()[2:10]: {Deliver: push.Deliver, MaxLag: time.Hour}}
 	return push, nil
 }
 

@@ -10,68 +10,63 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/page"
 	"example.com/chat/membership/cluster"
-	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 // website describes how browsers reach a node.
 type website struct {
+	node    *chat.Node
 	scheme  string   // http or https
 	addr    string   // advertised address of the node
 	origins []string // of further pages that may call the API
 	pushKey string   // empty without push notifications
 }
 
-func (s website) url() string { return s.scheme + "://" + s.addr }
+func (s *website) url() string { return s.scheme + "://" + s.addr }
 
-// newWebHandler serves the chat of a node to browsers: the API under /chat/,
-// and the web page. A page continues on another node if its own node fails, so
-// the pages of all nodes may call the API. Service managers and load balancers
-// can check /livez and /readyz.
-func newWebHandler(node *chat.Node, site website) http.Handler {
-	nodeURLs := func() (urls []string) {
-		for _, s := range node.Status().Servers {
-			urls = append(urls, site.scheme+"://"+s.Address)
-		}
-		return urls
+// nodeOrigins returns the origins of all nodes.
+func (s *website) nodeOrigins() (origins []string) {
+	for _, server := range s.node.Status().Servers {
+		origins = append(origins, s.scheme+"://"+server.Address)
 	}
-	allow := func(origin string) bool {
-		return slices.Contains(site.origins, origin) || slices.Contains(nodeURLs(), origin)
-	}
-	// A page may come from a proxy, or from another name of this machine. The
-	// other nodes would refuse its origin, so it must not call them, and its
-	// visitors must not learn their addresses.
-	urlsForPage := func(r *http.Request) []string {
-		if urls := nodeURLs(); slices.Contains(urls, site.scheme+"://"+r.Host) {
-			return urls
+	return origins
+}
+
+// allowOrigin accepts the pages of all nodes, because a page continues on
+// another node if its own node fails.
+func (s *website) allowOrigin(origin string) bool {
+	return slices.Contains(s.origins, origin) || slices.Contains(s.nodeOrigins(), origin)
+}
+
+// page tells a page about the other nodes, unless it comes from a proxy or from
+// another name of this machine. The other nodes would reject that origin, and
+// its visitors must not learn their addresses.
+func (s *website) page(r *http.Request) chat.Page {
+	page := chat.Page{PushKey: s.pushKey}
+	if origins := s.nodeOrigins(); slices.Contains(origins, s.scheme+"://"+r.Host) {
+		for _, origin := range origins {
+			page.Endpoints = append(page.Endpoints, origin+"/chat")
 		}
-		return nil
 	}
-	mux := http.NewServeMux()
-	api := web.NewHandler(node, web.Options{AllowOrigin: allow, RegisterAdmin: node.RegisterAdmin, UI: ui.Handler()})
-	mux.Handle("/chat/", http.StripPrefix("/chat", api))
-	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
-		page.Session{Endpoints: page.Endpoints(urlsForPage(r)), PushKey: site.pushKey}.ServeHTTP(w, r)
-	})
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		// With TLS, web.Split takes a proxy for a browser if it also offers
-		// HTTP/1.1. The gRPC calls of such a proxy arrive here, and the handler
-		// of the API can answer them.
-		if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
-			api.ServeHTTP(w, r)
-			return
-		}
-		if s := node.Status(); isRemoved(s) {
-			text := s.NodeID + " was removed from its cluster. Open the address of another node."
+	return page
+}
+
+// newHandler serves chat under /chat/, and redirects browsers there. Service
+// managers and load balancers can check /livez and /readyz.
+func (s *website) newHandler() http.Handler {
+	mux, handler := http.NewServeMux(), s.node.Handler("/chat/")
+	mux.Handle("/chat/", handler)
+	mux.Handle("GET /{$}", http.RedirectHandler("/chat/", http.StatusFound))
+	mux.HandleFunc("GET /chat/{$}", func(w http.ResponseWriter, r *http.Request) {
+		if status := s.node.Status(); isRemoved(status) {
+			text := status.NodeID + " was removed from its cluster. Open the address of another node."
 			http.Error(w, text, http.StatusServiceUnavailable)
 			return
 		}
-		page.Handler(urlsForPage(r)...).ServeHTTP(w, r)
+		handler.ServeHTTP(w, r)
 	})
-	return withHealthChecks(node, checkHost(mux, func() []string {
-		return slices.Concat([]string{site.url()}, site.origins, nodeURLs())
+	return withHealthChecks(s.node, checkHost(mux, func() []string {
+		return slices.Concat([]string{s.url()}, s.origins, s.nodeOrigins())
 	}))
 }
 

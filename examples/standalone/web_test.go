@@ -19,8 +19,8 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
+	"example.com/chat"
 	"example.com/chat/examples/internal/demo"
-	"example.com/chat/examples/page"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
@@ -116,7 +116,7 @@ func TestDemo_Host(t *testing.T) {
 			t.Errorf("%v: status %d, %s", attack, code, text)
 		}
 	}
-	if code, text, _ := request(t, "GET", url+"/me/session.json?as=alice", "", "Host: evil.example"); code < 400 || strings.Contains(text, "token") {
+	if code, text, _ := request(t, "GET", url+"/chat/session.json?as=alice", "", "Host: evil.example"); code < 400 || strings.Contains(text, "token") {
 		t.Errorf("another host gets a session: status %d, %s", code, text)
 	}
 	if s := status(); s.News != "" || s.Nodes[0].PID != before.Nodes[0].PID {
@@ -139,20 +139,20 @@ func TestDemoPage(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	url, stop := startDemoPage(t)
-	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/me/": "app.js", "/me/session.json": "endpoints", "/chat/client.js": "export"} {
+	for path, want := range map[string]string{"/": "Kill the leader", "/demo.js": "demo/kill", "/chat/": "app.js", "/chat/session.json": "endpoints", "/chat/client.js": "export"} {
 		if code, text, _ := request(t, "GET", url+path, ""); code != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%s: status %d, want %q in\n%.300s", path, code, want, text)
 		}
 	}
-	session := func(user string) (s page.Session) {
+	session := func(user string) (s chat.Page) {
 		t.Helper()
-		_, text, _ := request(t, "GET", url+"/me/session.json?as="+user, "")
+		_, text, _ := request(t, "GET", url+"/chat/session.json?as="+user, "")
 		if err := json.Unmarshal([]byte(text), &s); err != nil || s.User != user || s.Token == "" || len(s.Endpoints) != 1 {
 			t.Fatalf("%v: %s", err, text)
 		}
 		return s
 	}
-	call := func(s page.Session, method, body string) (code int, text string) {
+	call := func(s chat.Page, method, body string) (code int, text string) {
 		t.Helper()
 		code, text, header := request(t, "POST", s.Endpoints[0]+"/raftchat.v1."+method, body, "Content-Type: application/json", "Origin: "+url, "Authorization: Bearer "+s.Token)
 		if got := header.Get("Access-Control-Allow-Origin"); got != url {
@@ -206,7 +206,7 @@ func TestRunNode_Web(t *testing.T) {
 		t.Errorf("the page: status %d\n%.300s", code, text)
 	}
 	for host, want := range map[string]string{"localhost:" + port: `{"endpoints":["` + url + `/chat"],"pushKey":"B`, "127.0.0.1:" + port: `{"pushKey":"B`} {
-		if _, text, _ := request(t, "GET", "http://"+host+"/session.json", ""); !strings.HasPrefix(text, want) {
+		if _, text, _ := request(t, "GET", "http://"+host+"/chat/session.json", ""); !strings.HasPrefix(text, want) {
 			t.Errorf("the nodes for a page of %s: got %s, want %s", host, text, want)
 		}
 	}

@@ -68,16 +68,13 @@ func run() (err error) {
 	node, err := chat.New(chat.Options{
 		// This node needs no server, because it is alone and only the program
 		// calls it. examples/embed has a node with a server.
-		NodeID: "node1", DataDir: dir, Advertise: "localhost:8443", BootstrapExpect: 1,
-		Sinks: map[string]chat.Sink{"webhook": {Deliver: sender{receiver.URL, secret}.deliver}},
+		DataDir: dir,
+		Sinks:   map[string]chat.Sink{"webhook": {Deliver: sender{receiver.URL, secret}.deliver}},
 	})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, node.Shutdown(ctx)) }()
-	if err := node.Start(ctx); err != nil {
-		return err
-	}
+	defer func() { err = errors.Join(err, node.Close()) }()
 	if err := sendMessage(ctx, node); err != nil {
 		return err
 	}

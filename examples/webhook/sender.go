@@ -51,7 +51,7 @@ type sender struct {
 
 // deliver is the function for [chat.Sink.Deliver]. It needs no queue and no
 // backoff, because the node retries the call after an error.
-func (s sender) deliver(ctx context.Context, events []chat.Event) error {
+func (s sender) deliver(ctx context.Context, _ *chat.Node, events []chat.Event) error {
 	for _, e := range events {
 		switch e.Kind {
 		case client.MarkerMoved, client.MessagesHidden, client.SettingsChanged, client.BlocksChanged:

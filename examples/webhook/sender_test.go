@@ -100,7 +100,7 @@ func TestDeliver_LosesNothing(t *testing.T) {
 			accepted = accepted || size != pingBytes
 			return 0
 		})
-		if testSender.deliver(t.Context(), events) == nil && !accepted {
+		if testSender.deliver(t.Context(), nil, events) == nil && !accepted {
 			t.Errorf("%s with %d: the event is lost", name, status)
 		}
 	}

@@ -56,18 +56,14 @@ func (s *scene) RoundTrip(r *http.Request) (*http.Response, error) {
 func newScene(t *testing.T, nodes int) *scene {
 	s := &scene{t: t, ctx: t.Context(), service: newPushService(t), sender: newSender(t)}
 	s.sender.client.Transport = s
-	var cluster atomic.Pointer[chattest.Cluster]
 	s.cluster = chattest.New(t, nodes, chattest.WithOptions(func(i int, o *chat.Options) {
 		sender := s.sender
 		if i > 0 {
 			sender = newSender(t)
 			sender.client.Transport = s
 		}
-		o.Sinks = map[string]chat.Sink{"push": {Deliver: func(ctx context.Context, events []chat.Event) error {
-			return sender.Deliver(ctx, cluster.Load().Nodes[i].Node, events)
-		}}}
+		o.Sinks = map[string]chat.Sink{"push": {Deliver: sender.Deliver}}
 	}))
-	cluster.Store(s.cluster)
 	s.ada, s.ben = s.cluster.Client("ada"), s.cluster.Client("ben")
 	s.room = must(s.ada.CreatePrivateRoom(s.ctx, "plans", "ben")).ID
 	must(s.ben.AcceptInvitation(s.ctx, s.room))

@@ -2,18 +2,13 @@
 // Push (RFC 8030, 8291 and 8292). It also updates or closes a notification when
 // its message is edited, deleted or read. The package is meant to be copied
 // into other programs. examples/standalone uses it, and push.js and
-// push-worker.js in examples/page are the parts for the browser.
+// push-worker.js in rpc/web/page are the parts for the browser.
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
-//	var node *chat.Node
-//	options.Sinks = map[string]chat.Sink{"push": {
-//		MaxLag: time.Hour,
-//		Deliver: func(ctx context.Context, events []chat.Event) error {
-//			return push.Deliver(ctx, node, events)
-//		},
-//	}}
-//	node, err = chat.New(options)
+//	options.Sinks = map[string]chat.Sink{
+//		"push": {Deliver: push.Deliver, MaxLag: time.Hour},
+//	}
 //
 // A page subscribes with [Sender.PublicKey], and stores its PushSubscription as
 // JSON in the push token of its session. With [chat.Options.Authenticator],
@@ -119,7 +114,7 @@ const (
 )
 
 // notification is the content of a push message, for push-worker.js of
-// examples/page.
+// rpc/web/page.
 type notification struct {
 	Action string `json:"action"`
 	Title  string `json:"title,omitempty"`

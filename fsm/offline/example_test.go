@@ -69,7 +69,6 @@ func ExampleRestoreAt() {
 	})
 	must(err)
 	node.Register(grpc.NewServer())
-	must(node.Start(ctx))
 	for node.Status().Backup.Oldest.IsZero() { // until the first base is stored
 		must(ctx.Err())
 		time.Sleep(10 * time.Millisecond)
@@ -171,7 +170,6 @@ func startCluster(ctx context.Context, dir string, ids ...string) (nodes []*chat
 		server := grpc.NewServer()
 		node.Register(server)
 		go server.Serve(listeners[i])
-		must(node.Start(ctx))
 		nodes, servers = append(nodes, node), append(servers, server)
 	}
 	for _, node := range nodes {

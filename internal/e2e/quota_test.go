@@ -37,12 +37,21 @@ func sendUntilRefused(ctx context.Context, from *client.Client, to client.Target
 	return sent - 1, err
 }
 
-// withAddress gives each call the client address that is current at its time.
-func withAddress(address *atomic.Pointer[netip.Addr]) chattest.Option {
-	return chattest.WithOptions(func(_ int, o *chat.Options) {
-		o.ClientAddress = func(context.Context) (netip.Addr, bool) { return *address.Load(), true }
-	})
+// forwardedFor is a proxy that gives each call the client address that is
+// current at its time.
+type forwardedFor struct{ atomic.Pointer[netip.Addr] }
+
+func (f *forwardedFor) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{"x-forwarded-for": f.Load().String()}, nil
 }
+
+func (*forwardedFor) RequireTransportSecurity() bool { return false }
+
+func (f *forwardedFor) option() chattest.Option {
+	return chattest.WithClient(client.WithPerRPCCredentials(f))
+}
+
+var trustProxies = chattest.WithOptions(func(_ int, o *chat.Options) { o.TrustedProxies = []string{"127.0.0.1"} })
 
 // TestQuota_Flood lets eve send long texts with the default limits. She must be
 // refused before 128 MiB, while others still send. An operator finds her, and
@@ -93,9 +102,9 @@ func TestQuota_Flood(t *testing.T) {
 func TestQuota_Pools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const quota, rate = 256 << 10, 16 << 10
-		var address atomic.Pointer[netip.Addr]
+		var address forwardedFor
 		address.Store(new(netip.MustParseAddr("203.0.113.7")))
-		ctx, c := t.Context(), chattest.New(t, 2, withAddress(&address), chattest.WithOptions(
+		ctx, c := t.Context(), chattest.New(t, 2, address.option(), trustProxies, chattest.WithOptions(
 			func(_ int, o *chat.Options) { o.Limits.MessageBytesPerSecond = rate }))
 		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{
 			GuestsAllowed: new(true), QuotaBytes: new(int64(quota)),
@@ -212,9 +221,9 @@ func BenchmarkFlood(b *testing.B) {
 
 // benchmarkFlood lets each of the guests make a number of calls at a time.
 func benchmarkFlood(b *testing.B, guests, calls int, text string) {
-	var address atomic.Pointer[netip.Addr]
+	var address forwardedFor
 	address.Store(new(netip.MustParseAddr("203.0.113.7")))
-	ctx, c := b.Context(), chattest.New(b, 3, chattest.OnDisk(), withAddress(&address), chattest.WithOptions(
+	ctx, c := b.Context(), chattest.New(b, 3, chattest.OnDisk(), address.option(), trustProxies, chattest.WithOptions(
 		func(_ int, o *chat.Options) { o.Limits = chat.Limits{RegistrationsPerHour: -1} }))
 	mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
 	alice := c.Client("alice", c.Others(c.Leader())[0])

@@ -29,7 +29,7 @@ func TestStorm(t *testing.T) {
 		var isKilled atomic.Bool
 		var attempts atomic.Int64
 		var arrivals sync.Map
-		limits := chattest.WithServer(func(*chat.Node) *grpc.Server { return grpc.NewServer(chat.ServerOptions()...) })
+		limits := chattest.WithServer(func(*chat.Node) *grpc.Server { return grpc.NewServer(guard.ServerOptions()...) })
 		c := chattest.New(t, 3, limits, chattest.WithLogin(withHostToken), chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 				if method, _ := grpc.Method(ctx); isKilled.Load() && method == "/raftchat.v1.EventService/Subscribe" {

@@ -25,7 +25,6 @@ import (
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
-	"example.com/chat/rpc/web"
 )
 
 // describeSpan returns the name of a span, its attributes, and its children in
@@ -96,7 +95,7 @@ func TestTracing(t *testing.T) {
 		expectTrace("Send[error.type=NO_SUCH_USER](" + steps + ")")
 
 		// The middleware of the host program has a span for each request.
-		api := web.NewHandler(n.Node, web.Options{})
+		api := n.Handler("/")
 		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, span := host.Start(r.Context(), "http")
 			defer span.End()

@@ -25,7 +25,6 @@ import (
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
-	"example.com/chat/rpc/web"
 )
 
 var transferredPhoto = append([]byte("\xff\xd8\xff\xc0\x00\x0b\x08\x00\x01\x00\x01\x01\x01\x11\x00\xff\xda\x00\x08"),
@@ -102,7 +101,7 @@ func TestTransfer_SurvivesNodes(t *testing.T) {
 		url := mustGet(caller.BatchGetFileURLs(caller.ctx, &chatpb.BatchGetFileURLsRequest{Uris: []string{uri}})).Urls[0].Url
 		get := func(n *chattest.Node) *httptest.ResponseRecorder {
 			w := httptest.NewRecorder()
-			web.NewHandler(n.Node, web.Options{}).ServeHTTP(w, httptest.NewRequest("GET", "/"+url, nil))
+			n.Handler("/").ServeHTTP(w, httptest.NewRequest("GET", "/"+url, nil))
 			return w
 		}
 		for _, n := range c.Nodes {

@@ -29,3 +29,7 @@ func CheckAddress(option, address string) error {
 	return fmt.Errorf("%s %q: want host:port of at most %d bytes, at which the other nodes reach the node",
 		option, address, MaxAddress)
 }
+
+// NoAddress is the address of a single node that advertises none. Raft demands
+// an address, and this name never resolves (RFC 6761, section 6.4).
+const NoAddress = "alone.invalid:0"

@@ -153,6 +153,9 @@ func toClientStatus(s cluster.Status) *chatpb.GetStatusResponse {
 		AppliedIndex: s.Applied, Ready: s.Ready, Detail: s.Detail,
 	}
 	for _, v := range s.Servers {
+		if v.Address == node.NoAddress {
+			v.Address = "" // clients keep the address that they have dialed
+		}
 		resp.Servers = append(resp.Servers, &chatpb.Server{
 			Id: v.ID, Address: v.Address, Voter: v.Role == cluster.Voter, Alive: v.Alive,
 		})
@@ -215,7 +218,7 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 		findings = append(findings, node.Warning(cluster.ClientsShareAddress, o.NodeID,
 			fmt.Sprintf("the last users have logged in from the same address %s, which is probably that of a proxy; "+
 				"the limits per address do not apply to them", addr),
-			"configure the source of client addresses, so that each client behind the proxy has limits of its own"))
+			"add this address to the trusted proxies, so that each client behind the proxy has limits of its own"))
 	}
 	if s := guard.LastShortage(); s != nil && time.Since(s.Time) < lowMemoryTime {
 		findings = append(findings, node.Warning(cluster.LowMemory, o.NodeID,

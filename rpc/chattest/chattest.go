@@ -280,9 +280,6 @@ func (n *Node) createAndStart() {
 	lis := n.cluster.net.Listen(n.Addr)
 	server := n.server
 	go func() { _ = server.Serve(lis) }()
-	if err := n.Node.Start(n.cluster.t.Context()); err != nil {
-		n.cluster.t.Fatal(err)
-	}
 }
 
 // Stop shuts the node down as a host program should: it calls

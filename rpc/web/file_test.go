@@ -246,7 +246,7 @@ func TestFiles_Headers(t *testing.T) {
 func TestUpload_Refused(t *testing.T) {
 	forEachVersion(t, func(t *testing.T, version int) {
 		h := startFileHost(t, version, testOptions{
-			web: web.Options{AllowOrigin: func(origin string) bool { return origin == "https://app.example" }},
+			web: chat.WebOptions{AllowOrigin: func(origin string) bool { return origin == "https://app.example" }},
 			chat: func(o *chat.Options) {
 				o.Authorizer = func(_ context.Context, a chat.Action) error {
 					if a.Method == chatpb.FileService_UploadFile_FullMethodName && a.Attachments[0].MediaType != "image/png" {
@@ -510,7 +510,7 @@ func TestFileURL_Host(t *testing.T) {
 						next.ServeHTTP(w, r)
 					})
 				},
-				web: web.Options{StreamInterceptor: func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+				web: chat.WebOptions{StreamInterceptor: func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 					if len(metadata.ValueFromIncomingContext(s.Context(), "cookie")) == 0 {
 						return errors.New("no cookie")
 					}

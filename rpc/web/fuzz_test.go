@@ -194,7 +194,7 @@ func FuzzHandler(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
-	handler := NewHandler(echoService{}, Options{})
+	handler := New(Options{Register: echoService{}.RegisterClients})
 	protocols := map[string]connect.ClientOption{
 		"Connect": connect.WithClientOptions(), "gRPC": connect.WithGRPC(), "gRPC-Web": connect.WithGRPCWeb(),
 	}

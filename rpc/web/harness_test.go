@@ -33,7 +33,7 @@ const password = "correct horse"
 type testOptions struct {
 	nodes      int                 // 1 if it is 0
 	chat       func(*chat.Options) // changes the options of a node; may be nil
-	web        web.Options
+	web        chat.WebOptions
 	middleware func(http.Handler) http.Handler // around all routes; may be nil
 	timeout    time.Duration                   // ReadTimeout and WriteTimeout of the http.Server
 	newServer  func(http.Handler) *http.Server // nil means a server that has only these timeouts
@@ -91,7 +91,7 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	testenv.MountDisk(o.DataDir)
 	t.Cleanup(func() { testenv.UnmountDisk(o.DataDir) })
 	o.Advertise, o.Dial, o.ClusterSecret = addr, h.network.Dialer(addr), bytes.Repeat([]byte("s"), 32)
-	o.Bucket = h.bucket
+	o.Bucket, o.Web = h.bucket, h.options.web
 	// tests send without pauses
 	o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1}
 	var serverOptions []grpc.ServerOption
@@ -110,9 +110,8 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	h.nodes = append(h.nodes, n)
 	node.Register(n.grpcServer)
 	mux := http.NewServeMux()
-	handler := web.NewHandler(node, h.options.web)
-	mux.Handle("/chat/", http.StripPrefix("/chat", handler))
-	mux.Handle("/", handler) // the paths of gRPC clients have no prefix
+	mux.Handle("/chat/", node.Handler("/chat/"))
+	mux.Handle("/", node.Handler("/")) // the paths of gRPC clients have no prefix
 	n.httpServer = &http.Server{Handler: mux, ReadTimeout: h.options.timeout, WriteTimeout: h.options.timeout}
 	if h.options.newServer != nil {
 		n.httpServer = h.options.newServer(mux)
@@ -134,9 +133,6 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	go func() { _ = n.grpcServer.Serve(forGRPC) }() // these end with the servers
 	go func() { _ = serveSplit(forHTTP) }()
 	go func() { _ = n.httpServer.Serve(onlyHTTP) }()
-	if err := node.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // stop stops a node as the documentation says.
@@ -147,7 +143,9 @@ func (n *testNode) stop(ctx context.Context) error {
 	if err := n.httpServer.Shutdown(ctx); err != nil {
 		return fmt.Errorf("shutdown: %w", err)
 	}
-	return n.Shutdown(ctx, n.grpcServer)
+	defer context.AfterFunc(ctx, n.grpcServer.Stop)()
+	n.grpcServer.GracefulStop()
+	return n.Close()
 }
 
 func (h *testHost) cleanUp() {

@@ -2,11 +2,9 @@ package web_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -295,19 +293,15 @@ func (r *registrar) RegisterService(d *grpc.ServiceDesc, _ any) {
 }
 
 // TestHandler_ClientAddress: the rates of a client behind a proxy are those of
-// the address that the host program returns.
+// the address that the proxy has seen.
 func TestHandler_ClientAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{chat: func(o *chat.Options) {
 			o.Limits.RegistrationsPerHour = 1
-			o.ClientAddress = func(ctx context.Context) (netip.Addr, bool) {
-				md, _ := metadata.FromIncomingContext(ctx)
-				addr, err := netip.ParseAddr(strings.Join(md.Get("x-real-ip"), ""))
-				return addr, err == nil
-			}
+			o.TrustedProxies = []string{"127.0.0.1"}
 		}})
 		register := func(name, addr string) string {
-			_, body := h.post("AccountService/Register", fmt.Sprintf(`{"name":%q,"password":%q}`, name, password), "X-Real-IP", addr)
+			_, body := h.post("AccountService/Register", fmt.Sprintf(`{"name":%q,"password":%q}`, name, password), "X-Forwarded-For", addr)
 			return body
 		}
 		for name, addr := range map[string]string{"alice": "198.51.100.1", "bob": "198.51.100.2"} {
@@ -350,7 +344,7 @@ func TestHandler_Mistakes(t *testing.T) {
 			{"POST", "raftchat.v1.EventService/Subscribe", "application/json", "{}", 415, "GET /events"},
 			{"POST", "raftchat.v1.EventService/Connect", "application/connect+json", "{}", 404, "Only gRPC has EventService.Connect"},
 			{"POST", "events", "application/json", "{}", 404, "GET /events"},
-			{"GET", "", "", "", 404, "GET /events"},
+			{"GET", "nothing", "", "", 404, "GET /events"},
 			{"GET", "events", "", "", 401, "not logged in"},
 		}
 		for _, p := range peers.paths {

@@ -29,7 +29,7 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 		isAllowed := origin != "" && allow != nil && allow(origin)
 		if !isAllowed && isOtherOrigin(r) {
 			writeError(w, http.StatusForbidden,
-				"pages of the origin %q may not call this handler, see AllowOrigin in package web", origin)
+				"pages of the origin %q may not call this handler, see Options.Web.AllowOrigin", origin)
 			return
 		}
 		if isAllowed {

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/rpc/web"
+	"example.com/chat"
 )
 
 // TestHandler_ClosesConnWhenStalled: behind a TCP load balancer, a browser
@@ -59,7 +59,7 @@ func TestHandler_NamesRefusals(t *testing.T) {
 	for code, named := range map[codes.Code]bool{codes.PermissionDenied: true, codes.NotFound: true, codes.Unavailable: false, codes.Internal: false} {
 		synctest.Test(t, func(t *testing.T) {
 			refusal := status.Error(code, "says the host")
-			h := startHost(t, testOptions{web: web.Options{
+			h := startHost(t, testOptions{web: chat.WebOptions{
 				UnaryInterceptor:  func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) { return nil, refusal },
 				StreamInterceptor: func(any, grpc.ServerStream, *grpc.StreamServerInfo, grpc.StreamHandler) error { return refusal },
 			}})

@@ -17,7 +17,6 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
-	"example.com/chat/rpc/web"
 )
 
 var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for seven times this lifetime of a token")
@@ -49,7 +48,7 @@ func TestScript(t *testing.T) {
 			return chat.Identity{ID: user}, err
 		}
 	}))
-	handler, mux := web.NewHandler(c.Nodes[0], web.Options{}), http.NewServeMux()
+	handler, mux := c.Nodes[0].Handler("/"), http.NewServeMux()
 	mux.Handle("/chat/", http.StripPrefix("/chat", handler))
 	mux.HandleFunc("/guarded/", func(w http.ResponseWriter, r *http.Request) {
 		if _, err := checkExpiringToken(fmt.Sprint(r.Header.Values("Authorization"))); err != nil {

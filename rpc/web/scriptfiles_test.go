@@ -21,7 +21,6 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
-	"example.com/chat/rpc/web"
 )
 
 // TestScript_Files runs testdata/files.mjs in Node.js. After a request for
@@ -44,7 +43,7 @@ func TestScript_Files(t *testing.T) {
 	var kills sync.WaitGroup
 	defer kills.Wait()
 	for _, n := range c.Nodes {
-		server, handler := httptest.NewUnstartedServer(nil), web.NewHandler(n, web.Options{})
+		server, handler := httptest.NewUnstartedServer(nil), n.Handler("/")
 		spring := func() bool {
 			if !isArmed.Swap(false) {
 				return false

@@ -13,7 +13,6 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
-	"example.com/chat/rpc/web"
 )
 
 // TestScript_Mirror runs testdata/mirror.mjs in Node.js. It moves the window of
@@ -30,7 +29,7 @@ func TestScript_Mirror(t *testing.T) {
 			return chat.Identity{ID: strings.TrimPrefix(header, "Bearer ")}, nil
 		}
 	}))
-	server := httptest.NewServer(web.NewHandler(c.Nodes[0], web.Options{}))
+	server := httptest.NewServer(c.Nodes[0].Handler("/"))
 	defer server.Close()
 	cmd := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "testdata/mirror.mjs", server.URL)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -1,39 +1,176 @@
 package web
 
 import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"example.com/chat/internal/guard"
 )
 
-// idleTimeout limits the time between two requests of a connection.
-const idleTimeout = 2 * time.Minute
+const (
+	// idleTimeout limits the time between two requests of a connection.
+	idleTimeout = 2 * time.Minute
 
-// NewServer returns an [http.Server] with limits that keep strangers from
-// exhausting its memory, as chat.ServerOptions does for gRPC. The limits apply
-// to all routes of handler:
+	// stopTimeout is how long a port waits for its last responses. The node is
+	// drained by then.
+	stopTimeout = 2 * time.Second
+)
+
+// Port describes a port that belongs to chat.
+type Port struct {
+	// Options are those with which Routes was created. Their services and
+	// interceptors also apply to gRPC, so no client can bypass them.
+	Options Options
+	// Routes is the result of [New].
+	Routes http.Handler
+	// Handler serves HTTP. nil serves Routes below /chat/.
+	Handler http.Handler
+	// Services add further services to the gRPC server.
+	Services []func(*grpc.Server)
+	// TLS is for both protocols; nil disables it.
+	TLS *tls.Config
+	// Logger receives failed handshakes and panics, at most ten a minute.
+	Logger *zap.Logger
+}
+
+// Serve serves gRPC and HTTP on l, with all limits of package guard. It returns
+// nil when ctx ends, or the error of l, and closes l.
+func Serve(ctx context.Context, l net.Listener, p Port) (err error) {
+	if c := p.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
+		return errors.Join(errors.New("TLS has no certificate: set Certificates or GetCertificate"), l.Close())
+	}
+	grpcServer, httpServer := p.newGRPCServer(), newServer(p.newHandler())
+	httpServer.TLSConfig, httpServer.ErrorLog = p.TLS.Clone(), log.New(newErrorLog(p.Logger), "", 0)
+	forGRPC, forHTTP := split(guard.NewListener(l, guard.Connections()))
+
+	var servers sync.WaitGroup
+	ended := make(chan error, 2)
+	servers.Go(func() { ended <- grpcServer.Serve(forGRPC) })
+	servers.Go(func() {
+		defer func() { _ = forHTTP.Close() }() // ServeTLS does not if its configuration is invalid
+		if p.TLS == nil {
+			ended <- httpServer.Serve(forHTTP)
+		} else {
+			ended <- httpServer.ServeTLS(forHTTP, "", "")
+		}
+	})
+	select {
+	case err = <-ended:
+	case <-ctx.Done():
+	}
+
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	defer context.AfterFunc(stopping, grpcServer.Stop)()
+	servers.Go(grpcServer.GracefulStop)
+	if httpServer.Shutdown(stopping) != nil {
+		_ = httpServer.Close() // its listener is closed already
+	}
+	servers.Wait()
+	return err
+}
+
+func (p Port) newGRPCServer() *grpc.Server {
+	options := guard.ServerOptions()
+	if p.TLS != nil {
+		options = append(options, grpc.Creds(credentials.NewTLS(p.TLS)))
+	}
+	if p.Options.UnaryInterceptor != nil {
+		options = append(options, grpc.ChainUnaryInterceptor(p.interceptUnary))
+	}
+	if p.Options.StreamInterceptor != nil {
+		options = append(options, grpc.ChainStreamInterceptor(p.interceptStream))
+	}
+	server := grpc.NewServer(options...)
+	p.Options.Register(server)
+	for _, register := range p.Services {
+		register(server)
+	}
+	return server
+}
+
+func (p Port) interceptUnary(ctx context.Context, req any, i *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
+	if !isUserMethod(i.FullMethod) {
+		return h(ctx, req)
+	}
+	return p.Options.UnaryInterceptor(ctx, req, i, h)
+}
+
+func (p Port) interceptStream(srv any, s grpc.ServerStream, i *grpc.StreamServerInfo, h grpc.StreamHandler) error {
+	if !isUserMethod(i.FullMethod) {
+		return h(srv, s)
+	}
+	return p.Options.StreamInterceptor(srv, s, i, h)
+}
+
+// isUserMethod is false for tunnels and health checks, which interceptors do
+// not see with HTTP either.
+func isUserMethod(method string) bool {
+	return strings.HasPrefix(method, "/raftchat.v1.") || strings.HasPrefix(method, "/raftchat.admin.v1.")
+}
+
+func (p Port) newHandler() http.Handler {
+	if p.Handler == nil {
+		mux := http.NewServeMux()
+		mux.Handle("/chat/", Mount("/chat/", p.Routes))
+		mux.Handle("GET /{$}", http.RedirectHandler("/chat/", http.StatusFound))
+		p.Handler = mux
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// With TLS, split takes a proxy for a browser if it also offers
+		// HTTP/1.1. The gRPC calls of such a proxy arrive here.
+		if r.TLS != nil && isUserMethod(r.URL.Path) && strings.HasPrefix(mediaTypeOf(r), "application/grpc") {
+			p.Routes.ServeHTTP(w, r)
+		} else {
+			p.Handler.ServeHTTP(w, r)
+		}
+	})
+}
+
+// errorLog limits the lines of an [http.Server], which any client can cause.
+type errorLog struct {
+	logger *zap.Logger
+	lines  *rate.Limiter
+}
+
+func newErrorLog(l *zap.Logger) errorLog { return errorLog{l, rate.NewLimiter(10.0/60, 10)} }
+
+func (l errorLog) Write(line []byte) (int, error) {
+	if l.lines.Allow() {
+		l.logger.Info("a connection has failed", zap.ByteString("error", line[:min(len(line), 4<<10)]))
+	}
+	return len(line), nil
+}
+
+// newServer returns an [http.Server] with limits that keep untrusted clients
+// from exhausting its memory:
 //
 //   - The header of a request has at most 16 KiB, and must arrive within 10
 //     seconds. The TLS handshake has that time, too. Our clients wait as long,
 //     so a busy node gives up on none that still waits.
 //   - The client must read a response within 2 minutes. This limit does not end
-//     the event streams and the files of [NewHandler].
+//     the event streams and the files.
 //   - An HTTP/2 connection has at most 100 requests at a time, and frames of at
 //     most 16 KiB. The server buffers 256 KiB of a request, and 3 MiB in all.
 //   - A connection ends after 2 minutes without a request.
 //
-// To limit the number of connections too, serve on a listener from
-// chat.LimitListener. Strangers can also cause many long lines in the ErrorLog
-// of the server, which is the standard logger by default. Set a logger that
-// limits its rate.
-//
-// The caller may change the fields of the server, except IdleTimeout and
-// ConnState. In Go 1.26, the timer of IdleTimeout keeps the memory of an HTTP/2
-// connection that the client has closed during a request, so a stranger could
-// exhaust the memory with short connections. The server therefore closes idle
-// connections through ConnState.
-func NewServer(handler http.Handler) *http.Server {
+// In Go 1.26, the timer of IdleTimeout keeps the memory of an HTTP/2 connection
+// that the client has closed during a request, so short connections could
+// exhaust the memory. The server therefore closes idle connections through
+// ConnState.
+func newServer(handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           handler,
 		MaxHeaderBytes:    16 << 10,

@@ -79,7 +79,7 @@ func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, ver
 	return kept
 }
 
-// TestServer_FreesClosedConns: LimitListener cannot free the memory of a
+// TestServer_FreesClosedConns: the memory guard cannot free the memory of a
 // connection that is closed already. A stranger could therefore exhaust the
 // memory if a timer kept such connections.
 func TestServer_FreesClosedConns(t *testing.T) {

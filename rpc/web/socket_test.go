@@ -266,17 +266,14 @@ func TestSocket_Calls(t *testing.T) {
 			}
 			return next(ctx, req)
 		}
-		admin := func(r grpc.ServiceRegistrar) {
-			r.RegisterService(&grpc.ServiceDesc{ServiceName: "raftchat.admin.v1.S", Methods: []grpc.MethodDesc{{MethodName: "M"}}}, nil)
-		}
-		h, unblock := blockingHost(t, testOptions{web: web.Options{UnaryInterceptor: panics, RegisterAdmin: admin}})
+		h, unblock := blockingHost(t, testOptions{web: chat.WebOptions{UnaryInterceptor: panics, Admin: true}})
 		s := h.openSocket()
 		s.checkCall(withToken("slow2"), "OK")
 		s.checkCall(&chatpb.SocketRequest{User: "bob"}, "UNAUTHENTICATED")
 		s.checkCall(&chatpb.SocketRequest{Consistency: "never"}, "INVALID")
 		s.checkCall(&chatpb.SocketRequest{Index: 4711}, "HOST_REFUSED")
 		s.checkCall(&chatpb.SocketRequest{Method: "/raftchat.v1.ClusterService/GetSettings"}, "Internal")
-		for _, method := range []string{"/raftchat.v1.EventService/Connect", "/raftchat.admin.v1.S/M", "Send"} {
+		for _, method := range []string{"/raftchat.v1.EventService/Connect", "/raftchat.admin.v1.AdminService/GetSettings", "Send"} {
 			s.checkCall(&chatpb.SocketRequest{Method: method}, "UNIMPLEMENTED")
 		}
 		subscription := s.subscribe(nil)
@@ -322,7 +319,7 @@ func TestSocket_Cookies(t *testing.T) {
 		defer logOut()
 		h := startHost(t, testOptions{
 			tls: newTLSConfig(t),
-			web: web.Options{
+			web: chat.WebOptions{
 				AllowOrigin: func(origin string) bool { return origin == "https://friend.example" },
 				UnaryInterceptor: func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 					if users := metadata.ValueFromIncomingContext(ctx, "proxy-user"); len(users) > 0 {

@@ -18,7 +18,6 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/rpc/chatpb"
-	"example.com/chat/rpc/web"
 )
 
 // checkRefused starts a subscription, and checks the reason of its refusal.
@@ -92,7 +91,7 @@ func TestSocket_Handshake(t *testing.T) {
 			return next(ctx, req)
 		}
 		h := startHost(t, testOptions{
-			web:        web.Options{AllowOrigin: func(o string) bool { return o == "https://friend.example" }, UnaryInterceptor: forbid},
+			web:        chat.WebOptions{AllowOrigin: func(o string) bool { return o == "https://friend.example" }, UnaryInterceptor: forbid},
 			middleware: withSession,
 			chat: func(o *chat.Options) {
 				o.Authenticator = func(ctx context.Context) (chat.Identity, error) {

@@ -28,26 +28,21 @@ const (
 	maxAcceptPause = time.Second
 )
 
-// Split serves gRPC and HTTP on one port. Pass forGRPC to the gRPC server, and
-// forHTTP to the HTTP server. Closing both listeners closes l.
+// split serves gRPC and HTTP on one port. Closing both listeners closes l. Each
+// server has its own TLS configuration, so l must accept plain connections.
 //
-// Each server has its own TLS configuration, so l must accept plain TCP
-// connections, and must not come from [tls.Listen]. To limit the number of
-// connections, pass a listener from chat.LimitListener.
-//
-// Split recognizes gRPC clients by the first bytes of a connection. Without
+// split recognizes gRPC clients by the first bytes of a connection. Without
 // TLS, gRPC clients begin with HTTP/2, which browsers use only with TLS. With
 // TLS, gRPC clients offer only HTTP/2 in the handshake (ALPN), while browsers
 // also offer HTTP/1.1. So an HTTP client that offers only HTTP/2 reaches the
 // gRPC server.
 //
-// Split decides once for each connection, but a proxy can send gRPC and other
+// split decides once for each connection, but a proxy can send gRPC and other
 // requests over the same connection. Without TLS, a proxy therefore needs two
 // routes: HTTP/2 for gRPC, and HTTP/1.1 for the rest. With TLS, a proxy that
-// offers both versions reaches the HTTP server. That server can pass requests
-// with the Content-Type application/grpc to the handler of [NewHandler], as
-// examples/standalone does.
-func Split(l net.Listener) (forGRPC, forHTTP net.Listener) {
+// offers both versions reaches the HTTP server. [Serve] passes its gRPC calls
+// on.
+func split(l net.Listener) (forGRPC, forHTTP net.Listener) {
 	s := &splitter{listener: l, failed: make(chan struct{})}
 	s.forGRPC, s.forHTTP = s.newHalf(), s.newHalf()
 	go s.acceptConns()
@@ -166,7 +161,7 @@ func (c *replayConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// halfListener is one of the two listeners that Split returns.
+// halfListener is one of the two listeners that split returns.
 type halfListener struct {
 	splitter      *splitter
 	conns         chan net.Conn

@@ -23,7 +23,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
-	"example.com/chat/rpc/web"
 )
 
 // testStream is a response with events. next returns its next frame, or "" and
@@ -90,7 +89,7 @@ func TestHandler_Stream(t *testing.T) {
 					time.Sleep(3 * time.Second)
 					return handle(service, s)
 				}
-				h := startHost(t, testOptions{timeout: 2 * time.Second, web: web.Options{StreamInterceptor: startSlowly}})
+				h := startHost(t, testOptions{timeout: 2 * time.Second, web: chat.WebOptions{StreamInterceptor: startSlowly}})
 				alice := h.login("alice")
 				h.send(alice, "alice", "first")
 				stream, events := h.subscribe(h.newHTTPClient(version), alice...), h.openEvents(h.newHTTPClient(version), alice...)
@@ -268,7 +267,7 @@ func TestHandler_Origins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{
 			middleware: withSession, chat: func(o *chat.Options) { o.Authenticator = sessionUser },
-			web: web.Options{AllowOrigin: func(origin string) bool { return origin == "https://app.example" }},
+			web: chat.WebOptions{AllowOrigin: func(origin string) bool { return origin == "https://app.example" }},
 		})
 		own := "http://" + h.nodes[0].httpAddr
 		c := h.newHTTPClient(1)
@@ -461,7 +460,7 @@ func TestHandler_Interceptors(t *testing.T) {
 			}
 			return handle(ctx, request)
 		}
-		h := startHost(t, testOptions{web: web.Options{UnaryInterceptor: intercept}})
+		h := startHost(t, testOptions{web: chat.WebOptions{UnaryInterceptor: intercept}})
 		for refuse, want := range map[string]int{"": 200, "yes": 403} {
 			header := []string{"Content-Type", "application/json", "Trace-Bin", "/w"}
 			if refuse != "" {

@@ -55,9 +55,6 @@ func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 			t.Error(err)
 		}
 	})
-	if err := node.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	if err := node.Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}

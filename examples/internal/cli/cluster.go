@@ -62,6 +62,9 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 	servers := map[string]client.Server{} // by address
 	addrs := slices.Clone(s.servers)
 	for _, v := range st.Servers {
+		if v.Address == "" && len(st.Servers) == 1 { // a single node need not advertise one
+			v.Address = addrs[0]
+		}
 		servers[v.Address] = v
 		if !slices.Contains(addrs, v.Address) {
 			addrs = append(addrs, v.Address)

@@ -100,7 +100,9 @@ func (s *session) knownServers(ctx context.Context) []string {
 	// The session also works without further addresses, so an error is ignored.
 	status, _ := s.client.Status(ctx)
 	for _, server := range status.Servers {
-		addrs = append(addrs, server.Address)
+		if server.Address != "" {
+			addrs = append(addrs, server.Address)
+		}
 	}
 	slices.Sort(addrs)
 	return slices.Compact(addrs)

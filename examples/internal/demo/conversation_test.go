@@ -37,9 +37,6 @@ func startNode(t *testing.T) []string {
 		server.Stop()
 		_ = node.Close() // the test has its result
 	})
-	if err := node.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	return []string{addr}
 }
 

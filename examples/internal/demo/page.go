@@ -13,11 +13,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"example.com/chat/examples/page"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 //go:embed static
@@ -32,11 +31,11 @@ const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img
 // demoPage serves a web page with the chats of two users side by side, and with
 // the state of the cluster above the chats.
 //
-//	GET  /              the page
-//	GET  /me/           a chat with a form to log in
-//	GET  /me/?as=alice  the chat of a user of the demo
-//	GET  /demo/status   the state of the cluster
-//	POST /demo/kill     kills the leader
+//	GET  /                the page
+//	GET  /chat/           a chat with a form to log in
+//	GET  /chat/?as=alice  the chat of a user of the demo
+//	GET  /demo/status     the state of the cluster
+//	POST /demo/kill       kills the leader
 type demoPage struct {
 	listener      net.Listener
 	server        *http.Server
@@ -63,7 +62,7 @@ func listenDemoPage(port int, commands chan<- string) (*demoPage, error) {
 		return nil, err
 	}
 	p := &demoPage{listener: l, commands: commands}
-	p.server = web.NewServer(p.checkHost(p.newHandler()))
+	p.server = &http.Server{Handler: p.checkHost(p.newHandler()), ReadHeaderTimeout: 10 * time.Second}
 	return p, nil
 }
 
@@ -91,11 +90,8 @@ func (p *demoPage) newHandler() http.Handler {
 		w.Header().Set("Content-Security-Policy", fmt.Sprintf(demoPolicy, strings.Join(p.nodeURLs(), " ")))
 		content.ServeHTTP(w, r)
 	})
-	mux.Handle("GET /chat/", http.StripPrefix("/chat", ui.Handler()))
-	mux.HandleFunc("GET /me/", func(w http.ResponseWriter, r *http.Request) {
-		http.StripPrefix("/me", page.Handler(p.nodeURLs()...)).ServeHTTP(w, r)
-	})
-	mux.HandleFunc("GET /me/session.json", p.serveSession)
+	// The nodes get killed, so this process serves the front end.
+	mux.Handle("GET /chat/", web.Mount("/chat/", web.Frontend(p.configureChat)))
 	mux.HandleFunc("GET /demo/status", p.serveStatus)
 	mux.HandleFunc("POST /demo/kill", func(w http.ResponseWriter, r *http.Request) {
 		sendCommand(r.Context(), p.commands, "k")
@@ -120,9 +116,11 @@ func (p *demoPage) checkHost(next http.Handler) http.Handler {
 	})
 }
 
-// serveSession serves session.json, see package page.
-func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
-	s := page.Session{Endpoints: page.Endpoints(p.nodeURLs())}
+// configureChat tells a chat where the nodes are, and who is logged in.
+func (p *demoPage) configureChat(r *http.Request) (s web.Page) {
+	for _, origin := range p.nodeURLs() {
+		s.Endpoints = append(s.Endpoints, origin+"/chat")
+	}
 	name := r.FormValue("as")
 	if c := p.conversations.users[name]; c != nil {
 		// A visitor may have logged the user out on the page.
@@ -133,7 +131,7 @@ func (p *demoPage) serveSession(w http.ResponseWriter, r *http.Request) {
 		}
 		s.User, s.Token = name, c.Token()
 	}
-	s.ServeHTTP(w, r)
+	return s
 }
 
 // serve creates the users and their conversations, and starts the server.

@@ -27,7 +27,7 @@ import (
 // publicPackages are those in the first table of internal/README.md. The
 // generated packages are missing, because buf compares their schemas.
 var publicPackages = []string{
-	".", "./rpc/client", "./rpc/admin", "./rpc/web", "./rpc/web/ui", "./rpc/chattest", "./membership/cluster",
+	".", "./rpc/client", "./rpc/admin", "./rpc/chattest", "./membership/cluster",
 	"./fsm/bucket", "./fsm/bucket/s3", "./fsm/bucket/buckettest", "./fsm/offline",
 }
 

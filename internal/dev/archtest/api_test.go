@@ -13,7 +13,7 @@ import (
 )
 
 // publicPackages are the packages that other modules use.
-var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/web", module + "/rpc/web/ui", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest"}
+var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest"}
 
 // privateTypes lists the exported identifiers of a package that have a type of
 // another package of this module, unless that package is public. go doc does

@@ -26,7 +26,7 @@ var allowedImports = map[string][]string{
 	// The library, from the top layer down.
 	"": {
 		"rpc", "internal/peer", "membership", "internal/replica", "internal/admission", "internal/maintenance", "internal/datadir", "internal/fanout", "internal/signals", "internal/sink",
-		"internal/zaplog", "internal/node", "internal/guard", "internal/metrics", "internal/operator", "fsm", "fsm/state", "rpc/client",
+		"internal/zaplog", "internal/node", "rpc/web", "internal/metrics", "internal/operator", "fsm", "fsm/state", "rpc/client",
 		"internal/testenv", // for rpc/chattest
 		"rpc/chatpb",       // for the status of a node
 		"rpc/admin",
@@ -36,7 +36,6 @@ var allowedImports = map[string][]string{
 	"rpc/chatpb":           {},
 	"rpc/adminpb":          {"rpc/chatpb"},
 	"rpc/web":              {"rpc/chatpb", "internal/grpcerr", "internal/guard", "internal/limit", "internal/transport", "internal/mediatype"},
-	"rpc/web/ui":           {"rpc/web"},
 	"rpc/client":           {"rpc/chatpb", "internal/text/caseless", "internal/text/control", "internal/grpcdial", "internal/grpcerr", "internal/cursor", "internal/requester", "internal/unexported"},
 	"internal/peer":        {"internal/peer/peerpb", "internal/guard", "internal/limit", "internal/grpcdial", "internal/grpcerr", "internal/node"},
 	"internal/peer/peerpb": {},
@@ -98,7 +97,7 @@ var allowedImports = map[string][]string{
 
 	// Examples.
 	"examples/standalone": {
-		"", "rpc/web", "rpc/web/ui", "examples/page", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
+		"", "examples/webpush", "examples/internal/cli", "examples/internal/ctl",
 		"examples/internal/demo", "examples/internal/config", "examples/internal/nearest", "examples/internal/bucketurl",
 	},
 	"examples/internal/ctl": {
@@ -109,16 +108,15 @@ var allowedImports = map[string][]string{
 	"examples/internal/history": {"rpc/admin", "rpc/adminpb", "rpc/chatpb", "rpc/client", "examples/internal/shortcode"},
 	"examples/internal/demo": {
 		"rpc/admin",
-		"", "rpc/client", "rpc/web", "rpc/web/ui", "examples/page", "examples/internal/cli", "examples/internal/ctl",
+		"", "rpc/client", "rpc/web", "examples/internal/cli", "examples/internal/ctl",
 		"examples/internal/config", "examples/internal/bucketurl",
 	},
 	"examples/internal/bucketurl": {"fsm/bucket", "fsm/bucket/s3", "examples/internal/config"},
 
-	"examples/page":             {"rpc/web"},
 	"examples/webhook":          {"", "rpc/client", "rpc/chatpb"},
 	"examples/webpush":          {"", "rpc/client"},
 	"examples/cli":              {"examples/internal/cli"},
-	"examples/embed":            {"", "rpc/client", "rpc/admin", "rpc/web", "rpc/web/ui", "fsm/bucket"},
+	"examples/embed":            {"", "rpc/client", "rpc/admin", "fsm/bucket"},
 	"examples/internal/cli":     {"rpc/client", "examples/internal/config", "examples/internal/nearest"},
 	"examples/internal/config":  {"examples/internal/nearest"},
 	"examples/internal/nearest": {},
@@ -134,7 +132,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/bench":         {"internal/dev/bench/harness"},
 	"internal/dev/bench/harness": {},
 	"internal/dev/bench/chat": {
-		"internal/dev/bench/harness", "", "rpc/admin", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "rpc/web", "internal/metrics", "fsm/bucket", "fsm/bucket/s3",
+		"internal/dev/bench/harness", "", "rpc/admin", "fsm/offline", "rpc/client", "rpc/chatpb", "rpc/adminpb", "internal/metrics", "fsm/bucket", "fsm/bucket/s3",
 	},
 	"internal/dev/archtest":   {},
 	"internal/e2e":            {},

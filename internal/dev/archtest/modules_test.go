@@ -24,9 +24,12 @@ var clientModules = slices.Concat(grpcModules, []string{
 })
 
 // nodeModules are all modules that a program links for the root package. The
-// modules for S3 and for browsers are not among them.
+// modules for S3 are not among them.
 var nodeModules = slices.Concat(clientModules, []string{
 	// These are our own choices.
+	"connectrpc.com/connect",              // the methods over HTTP
+	"github.com/gobwas/httphead",          // for gobwas/ws
+	"github.com/gobwas/ws",                // WebSockets
 	"github.com/bep/imagemeta",            // sizes of images
 	"github.com/clipperhouse/uax29/v2",    // graphemes
 	"github.com/cockroachdb/pebble/v2",    // the state and the log

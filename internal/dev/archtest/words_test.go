@@ -25,7 +25,7 @@ var retiredWords = []string{
 var userFacingFiles = []string{
 	"README.md", "chat.go", "options.go", "rpc/client/*.go", "rpc/web/client/README.md", "examples/*/*.md",
 	"examples/README.md", "rpc/admin/*.go", "rpc/web/ui/README.md", "rpc/web/client/ui/strings/en.ts",
-	"examples/page/*.*", "examples/page/admin/*", "examples/internal/cli/*.go", "examples/internal/ctl/*.go",
+	"rpc/web/page/*.*", "rpc/web/page/admin/*", "examples/internal/cli/*.go", "examples/internal/ctl/*.go",
 }
 
 func TestWords(t *testing.T) {

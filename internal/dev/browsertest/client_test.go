@@ -20,11 +20,11 @@ import (
 // subscriptions.
 func openClient(t *testing.T, p profile, user string) (tab context.Context) {
 	t.Helper()
-	tab = p.openTab(t, "/me/session.json")
+	tab = p.openTab(t, "/chat/session.json")
 	eval[any](t, tab, fmt.Sprintf(`(async () => {
 	  Object.defineProperty(globalThis, "subscriptions", { get: () => attempts.filter((a) => a.endsWith(" Subscribe")).length });
 	  Object.assign(globalThis, await import("/chat/client.js"));
-	  globalThis.chat = new Client(await (await fetch("/me/session.json?as=%s")).json());
+	  globalThis.chat = new Client(await (await fetch("/chat/session.json?as=%s")).json());
 	})()`, user))
 	return tab
 }
@@ -134,7 +134,7 @@ func TestTabs_SessionEnds(t *testing.T) {
 	for range 2 {
 		tab := openClient(t, p, "")
 		eval[any](t, tab, fmt.Sprintf(`(async () => {
-		  const { endpoints } = await (await fetch("/me/session.json")).json();
+		  const { endpoints } = await (await fetch("/chat/session.json")).json();
 		  globalThis.chat = new Client({ endpoints, token: %q });
 		})()`, token))
 		tabs = append(tabs, tab)
@@ -193,7 +193,7 @@ func TestEventSource(t *testing.T) {
 	p := newProfile(t)
 	tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 	token := eval[string](t, tab, `chat.token`)
-	node, err := url.Parse(eval[string](t, tab, `fetch("/me/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
+	node, err := url.Parse(eval[string](t, tab, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +213,7 @@ func TestEventSource(t *testing.T) {
 	t.Cleanup(host.Close)
 	t.Cleanup(host.CloseClientConnections) // Close waits for the stream
 
-	if err := chromedp.Do(tab, chromedp.Navigate(host.URL+"/session.json")); err != nil {
+	if err := chromedp.Do(tab, chromedp.Navigate(host.URL+"/chat/session.json")); err != nil {
 		t.Fatal(err)
 	}
 	eval[any](t, tab, fmt.Sprintf(`new Promise((resolve, reject) => {

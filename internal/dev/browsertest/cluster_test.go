@@ -110,7 +110,7 @@ func freeAddrs(t *testing.T, n int) (addrs []string) {
 // chat, and that for operators in admin.
 func (c cluster) register(t *testing.T, p profile, name string) person {
 	t.Helper()
-	a := person{p.openTab(t, c.url+"/session.json"), t, name}
+	a := person{p.openTab(t, c.url+"/chat/session.json"), t, name}
 	a.run(`Object.assign(globalThis, await import("/chat/client.js"), await import("/chat/admin.js"));
 	  globalThis.chat = new Client();
 	  globalThis.admin = createAdminClient(chat);
@@ -122,7 +122,7 @@ func (c cluster) register(t *testing.T, p profile, name string) person {
 // openPage opens a page in a new profile with the login of a registered user.
 func (c cluster) openPage(a person, path string) person {
 	a.t.Helper()
-	return openLoggedIn(a.t, a.name, eval[string](a.t, a, "chat.token"), c.url+path)
+	return openLoggedIn(a.t, a.name, eval[string](a.t, a, "chat.token"), c.url+"/chat"+path)
 }
 
 func (c cluster) makeOperator(a person) {

@@ -9,7 +9,6 @@ import (
 
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 // TestComponents_FirstLoad: a page with the whole chat and some Markdown loads
@@ -93,14 +92,15 @@ func TestComponents_OtherOrigin(t *testing.T) {
 	s, h := ann.site, newHost()
 	t.Cleanup(func() { must(t, h.stop()) })
 	var isDown atomic.Bool
-	components := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isDown.Load() {
+	api := web.Mount("/api/", web.New(web.Options{
+		Register: s.node.RegisterClients, AllowOrigin: func(origin string) bool { return origin == s.url },
+	}))
+	h.mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
+		if isDown.Load() && strings.HasSuffix(r.URL.Path, ".js") {
 			panic(http.ErrAbortHandler)
 		}
-		ui.Handler().ServeHTTP(w, r)
+		api.ServeHTTP(w, r)
 	})
-	options := web.Options{UI: components, AllowOrigin: func(origin string) bool { return origin == s.url }}
-	h.mux.Handle("/api/", http.StripPrefix("/api", web.NewHandler(s.node, options)))
 	policy := strings.TrimSpace(readExamples(t, "../../../rpc/web/ui/README.md", "text"))
 	policy = strings.ReplaceAll(policy, "'self'", "'self' "+h.url+" ws"+strings.TrimPrefix(h.url, "http")) + "; trusted-types lit-html"
 	script := fmt.Sprintf(`import { configure } from "%s/api/ui.js"; configure({ token: %q })`, h.url, ann.token)

@@ -76,7 +76,9 @@ func TestClient_Errors(t *testing.T) {
 	operationIDs := map[string][]string{}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(http.ResponseWriter, *http.Request) {})
-	mux.HandleFunc("GET /client.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, "../../../rpc/web/client.js") })
+	mux.HandleFunc("GET /client.js", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, "../../../rpc/web/ui/dist/client.js")
+	})
 	mux.HandleFunc("POST /{test}/raftchat.v1.MessageService/Send", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("test")
 		body, _ := io.ReadAll(r.Body) // a request that is cut short has a wrong ID
@@ -91,7 +93,7 @@ func TestClient_Errors(t *testing.T) {
 	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	tab := newProfile(t).openTab(t, "/me/session.json")
+	tab := newProfile(t).openTab(t, "/chat/session.json")
 	if err := chromedp.Do(tab, chromedp.Navigate(server.URL)); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +122,7 @@ func TestClient_Errors(t *testing.T) {
 // can refuse the cookies of another one.
 func TestClient_ExpectedUser(t *testing.T) {
 	pages.enter(t)
-	got := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `(async () => {
+	got := eval[string](t, newProfile(t).openTab(t, "/chat/session.json"), `(async () => {
 	  const { Client } = await import("/chat/client.js");
 	  return new Promise((resolve) => {
 	    globalThis.fetch = (url, { headers }) => new Promise(() => resolve(String(headers.get("Chat-User"))));

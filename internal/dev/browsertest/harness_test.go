@@ -25,7 +25,7 @@
 //
 //	site_test.go    sites, users, rooms, and messages of the host program
 //	open_test.go    pages with any tags, their language, device and policy
-//	shell_test.go   examples/page with the stored login of a user
+//	shell_test.go   rpc/web/page with the stored login of a user
 //	person_test.go  what a person sees and does; $ and $$ for shadow roots
 //
 // Most tests use [sharedSite]. [startSite] is for other options, such as
@@ -176,8 +176,8 @@ func needBrowser(t *testing.T) {
 	}
 }
 
-// openTab opens a page of the demo, such as "/me/?as=alice", or a URL in a new
-// tab. The test fails if the page throws an exception that nothing catches.
+// openTab opens a page of the demo, such as "/chat/?as=alice", or a URL in a
+// new tab. The test fails if the page throws an exception that nothing catches.
 func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	t.Helper()
 	if strings.HasPrefix(path, "/") {

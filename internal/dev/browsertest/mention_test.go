@@ -18,7 +18,7 @@ func TestClient_FindMentions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tab := newProfile(t).openTab(t, "/me/session.json")
+	tab := newProfile(t).openTab(t, "/chat/session.json")
 	wrong := eval[string](t, tab, `import("/chat/client.js").then(({ findMentions }) => {
 	  const { members, cases } = `+string(table)+`;
 	  return cases.filter(({ text, mentions, everyone = false }) => {
@@ -35,7 +35,7 @@ func TestClient_FindMentions(t *testing.T) {
 // still found exactly. Without any answer, each word counts as a name.
 func TestClient_MentionFallback(t *testing.T) {
 	pages.enter(t)
-	tab := newProfile(t).openTab(t, "/me/session.json")
+	tab := newProfile(t).openTab(t, "/chat/session.json")
 	got := eval[string](t, tab, `import("/chat/client.js").then(async ({ findRoomMentions }) => {
 	  const fail = () => Promise.reject(new Error());
 	  const read = async ({ names }) => ({ accounts: names.filter((n) => /^jean(-luc)?$/.test(n)).map((name) => ({ name })) });

@@ -18,7 +18,7 @@ func openMirror(t *testing.T) (tab, other context.Context, texts string) {
 	other = openClient(t, newProfile(t), "alice")
 	room := eval[string](t, other, `(async () => {
 	  globalThis.alice = chat;
-	  globalThis.bob = new Client(await (await fetch("/me/session.json?as=bob")).json());
+	  globalThis.bob = new Client(await (await fetch("/chat/session.json?as=bob")).json());
 	  const { room } = await bob.rooms.createRoom({ name: "room-" + bob.newOperationId().toLowerCase() });
 	  globalThis.join = () => alice.rooms.joinRoom({ room: { case: "name", value: room.name } });
 	  globalThis.say = (text, replyTo) => bob.messages.send({ target: toRoom(room.id), text, replyTo });

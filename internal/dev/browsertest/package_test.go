@@ -38,7 +38,7 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 // without a bundler.
 func TestPackage(t *testing.T) {
 	waits.enter(t)
-	carol := eval[string](t, newProfile(t).openTab(t, "/me/session.json"), `fetch("/me/session.json?as=carol").then((r) => r.text())`)
+	carol := eval[string](t, newProfile(t).openTab(t, "/chat/session.json"), `fetch("/chat/session.json?as=carol").then((r) => r.text())`)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"package.json": `{ "type": "module" }`,

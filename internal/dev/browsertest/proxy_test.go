@@ -50,7 +50,7 @@ func TestClient_Proxy(t *testing.T) {
 			p := newProfile(t)
 			tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 			token := eval[string](t, tab, `chat.token`)
-			node, err := url.Parse(eval[string](t, tab, `fetch("/me/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
+			node, err := url.Parse(eval[string](t, tab, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -69,7 +69,7 @@ func TestClient_Proxy(t *testing.T) {
 			})
 			t.Cleanup(proxy.Close)
 			t.Cleanup(proxy.CloseClientConnections) // Close waits for the stream
-			if err := chromedp.Do(tab, chromedp.Navigate(proxy.URL+"/session.json")); err != nil {
+			if err := chromedp.Do(tab, chromedp.Navigate(proxy.URL+"/chat/session.json")); err != nil {
 				t.Fatal(err)
 			}
 			eval[any](t, tab, fmt.Sprintf(`import("/chat/client.js").then((m) => {

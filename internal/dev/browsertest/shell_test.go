@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 )
 
-// openPage opens examples/page with a login of the user. rest is the query and
+// openPage opens rpc/web/page with a login of the user. rest is the query and
 // the fragment of the address.
 func (u testUser) openPage(rest string, options ...pageOptions) person {
 	u.site.t.Helper()
@@ -27,7 +27,7 @@ func openLoggedIn(t *testing.T, name, token, address string, options ...pageOpti
 	return a
 }
 
-// TestShell: the address and the title of examples/page follow the chat, and
+// TestShell: the address and the title of rpc/web/page follow the chat, and
 // the chat follows the address and the language of the browser.
 func TestShell(t *testing.T) {
 	pages.enter(t)

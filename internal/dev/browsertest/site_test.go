@@ -22,20 +22,18 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
-	"example.com/chat/examples/page"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 // password is the password of all users of [testSite.newUser].
 const password = "correct horse"
 
-// host is a host program inside of the test process. It serves the API under
-// /chat/, examples/page under /page/, and the pages of [testSite.open].
+// host is a host program inside of the test process. It serves chat under
+// /chat/ and under /page/, and the pages of [testSite.open].
 type host struct {
 	url       string
 	mux       *http.ServeMux // a test may add routes of its own
@@ -103,6 +101,7 @@ func startHost(dir string, changes ...func(*chat.Options)) (*host, error) {
 	o := chat.Options{
 		NodeID: "node-1", DataDir: filepath.Join(dir, "data"), Advertise: l.Addr().String(), BootstrapExpect: 1, Bucket: files,
 		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1, RegistrationsPerHour: -1},
+		Web:    chat.WebOptions{Admin: true},
 	}
 	for _, change := range changes {
 		change(&o)
@@ -116,9 +115,8 @@ func startHost(dir string, changes ...func(*chat.Options)) (*host, error) {
 	go server.Serve(l) // returns after Stop
 	h := newHost()
 	h.node, h.addrs, h.endpoints, h.hasUsers = node, []string{o.Advertise}, []string{"/chat"}, o.Authenticator != nil
-	api := web.NewHandler(node, web.Options{UI: ui.Handler(), RegisterAdmin: node.RegisterAdmin})
-	h.mux.Handle("/chat/", http.StripPrefix("/chat", api))
-	h.mux.Handle("/page/", http.StripPrefix("/page", page.Handler()))
+	h.mux.Handle("/chat/", node.Handler("/chat/"))
+	h.mux.Handle("/page/", node.Handler("/page/"))
 	stopPages := h.stop
 	h.stop = func() error {
 		defer server.Stop()
@@ -126,7 +124,7 @@ func startHost(dir string, changes ...func(*chat.Options)) (*host, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
-	if err := errors.Join(node.Start(ctx), node.Ready(ctx)); err != nil {
+	if err := node.Ready(ctx); err != nil {
 		return nil, errors.Join(err, h.stop())
 	}
 	return h, nil
@@ -155,7 +153,7 @@ func proxySite(t *testing.T, nodes []node) testSite {
 	t.Helper()
 	h := newHost()
 	t.Cleanup(func() { must(t, h.stop()) })
-	h.mux.Handle("/chat/", http.StripPrefix("/chat", ui.Handler()))
+	h.mux.Handle("/chat/", web.Mount("/chat/", web.Frontend(nil)))
 	for _, n := range nodes {
 		target, err := url.Parse(n.URL)
 		must(t, err)

@@ -33,7 +33,7 @@ func TestSocket_Page(t *testing.T) {
 	pages.enter(t)
 	s := demoSite(t)
 	user := s.newUser("ann")
-	ann := openLoggedIn(t, user.name, user.token, demoURL(t)+"/me/#"+s.newRoom(user).ID)
+	ann := openLoggedIn(t, user.name, user.token, demoURL(t)+"/chat/#"+s.newRoom(user).ID)
 	n := 0
 	ann.waitForSocket(func() {
 		n++
@@ -79,7 +79,7 @@ func TestSocket_Fallback(t *testing.T) {
 	p := newProfile(t)
 	first := openClient(t, p, "carol")
 	token := eval[string](t, first, `chat.token`)
-	node, err := url.Parse(eval[string](t, first, `fetch("/me/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
+	node, err := url.Parse(eval[string](t, first, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
 	if err != nil {
 		t.Fatal(err)
 	}

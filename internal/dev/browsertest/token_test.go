@@ -11,7 +11,7 @@ import (
 func TestTabs_TokenFunction(t *testing.T) {
 	waits.enter(t)
 	p := newProfile(t)
-	const connect = `const session = await (await fetch("/me/session.json?as=carol")).json();
+	const connect = `const session = await (await fetch("/chat/session.json?as=carol")).json();
 	  globalThis.chat = new Client({ ...session, token: () => %s })`
 	broken, working := person{openClient(t, p, ""), t, "carol"}, person{openClient(t, p, ""), t, "carol"}
 	broken.run(connect, `Promise.reject(new Error("the issuer is down"))`)

@@ -28,9 +28,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestLimitListener opens more connections from one address than the process of
+// TestServe_Flood opens more connections from one address than the process of
 // a node may have. Users at other addresses can send messages and connect.
-func TestLimitListener(t *testing.T) {
+func TestServe_Flood(t *testing.T) {
 	if os.Getenv("CHAT_LIMITED_NODE") != "" { // also for the other tests, which may run without the tag heavy
 		runLimitedNode(t)
 		return
@@ -82,9 +82,9 @@ func TestLimitListener(t *testing.T) {
 	}
 }
 
-// TestLimitListener_ManyAddresses: a new address can connect although as many
+// TestServe_FloodManyAddresses: a new address can connect although as many
 // others as the node allows have one connection each.
-func TestLimitListener_ManyAddresses(t *testing.T) {
+func TestServe_FloodManyAddresses(t *testing.T) {
 	heavy.OrRace(t)
 	addr := startLimitedNode(t)
 	for i := range 900 {
@@ -94,10 +94,10 @@ func TestLimitListener_ManyAddresses(t *testing.T) {
 	}
 }
 
-// TestLimitListener_Memory: a stranger sends data on streams whose responses it
+// TestServe_FloodMemory: a stranger sends data on streams whose responses it
 // does not read. gRPC keeps this data, although the calls have ended. The node
 // closes this connection, and no other.
-func TestLimitListener_Memory(t *testing.T) {
+func TestServe_FloodMemory(t *testing.T) {
 	heavy.Only(t)
 	t.Setenv("GOMEMLIMIT", "192MiB")
 	addr := startLimitedNode(t)
@@ -172,7 +172,7 @@ func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client
 // startLimitedNode starts a node in a process of its own with 1,024 file
 // descriptors. It ends with the test.
 func startLimitedNode(t *testing.T) (addr string) {
-	node := exec.Command(os.Args[0], "-test.run=^TestLimitListener$")
+	node := exec.Command(os.Args[0], "-test.run=^TestServe_Flood$")
 	node.Env = append(os.Environ(), "CHAT_LIMITED_NODE="+t.TempDir())
 	stdin, err := node.StdinPipe()
 	if err != nil {
@@ -211,13 +211,7 @@ func runLimitedNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := grpc.NewServer(chat.ServerOptions()...)
-	n.Register(server)
-	reflection.Register(server)
-	go func() { _ = server.Serve(chat.LimitListener(l)) }() // ends with Shutdown
-	if err := n.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	go n.Serve(l, chat.WithServices(func(s *grpc.Server) { reflection.Register(s) })) // ends with Close
 	if err := n.Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -226,9 +220,7 @@ func runLimitedNode(t *testing.T) {
 	if err := n.Err(); err != nil {
 		t.Error(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	if err := n.Shutdown(ctx, server); err != nil {
+	if err := n.Close(); err != nil {
 		t.Error(err)
 	}
 }

@@ -53,9 +53,6 @@ func TestDescriptors(t *testing.T) {
 	n.Register(server)
 	go func() { _ = server.Serve(l) }()
 	defer server.Stop()
-	if err := n.Start(ctx); err != nil {
-		t.Fatal(err)
-	}
 	if err := n.Ready(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -119,11 +119,6 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for _, m := range members {
-		if err := m.Start(ctx); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, m := range members {
 		if err := m.Ready(ctx); err != nil {
 			t.Fatal(err)
 		}

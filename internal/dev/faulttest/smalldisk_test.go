@@ -52,9 +52,6 @@ func runNode(args string) error {
 		server.Stop()
 		_ = n.Close() // returns the failure of the disk
 	}()
-	if err := n.Start(context.Background()); err != nil {
-		return err
-	}
 	go func() {
 		if n.Ready(context.Background()) == nil {
 			fmt.Println("ready")

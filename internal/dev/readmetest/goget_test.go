@@ -17,7 +17,7 @@ const module = "example.com/chat"
 func writeHost(t *testing.T, file string) {
 	t.Helper()
 	s := &shell{t: t, ports: map[string]string{}}
-	writeFile(t, file, s.replacePorts(findBlock(t, "go", "chat.New(")))
+	writeFile(t, file, s.replacePorts(findBlock(t, "go", "package main")))
 	talk := readDocument(t, "internal/dev/readmetest/testdata/talk.go")
 	writeFile(t, filepath.Join(filepath.Dir(file), "talk.go"), s.replacePorts(talk))
 }

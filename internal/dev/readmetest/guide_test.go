@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -111,11 +112,21 @@ func TestGuide_Compiles(t *testing.T) {
 			p[name] = strings.Replace(text, "package main\n", "package shop\n", 1)
 		}
 	}
+	pieces = append(pieces, findBlock(t, "go", "node.Register("), findBlock(t, "go", "client.Dial("))
 	source := readDocument(t, "internal/dev/readmetest/testdata/guide.go")
 	for _, piece := range pieces {
 		source += fmt.Sprintf("\nfunc _() error {\n%sreturn err\n}\n", piece)
 	}
 	build(t, append(chapters, program{"pieces.go": source}))
+}
+
+// TestGuide_FirstProgram keeps the first program short.
+func TestGuide_FirstProgram(t *testing.T) {
+	chapters, _ := followGuide(t)
+	text := chapters[0]["main.go"]
+	if lines, imports := strings.Count(text, "\n"), strings.Count(text, module); lines > 35 || imports != 1 {
+		t.Errorf("got %d lines and %d packages of chat, want at most 35 and 1", lines, imports)
+	}
 }
 
 // TestGuide_Runs starts three nodes of the final program. A buyer places an
@@ -125,20 +136,22 @@ func TestGuide_Runs(t *testing.T) {
 	heavy.Only(t)
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
 	chapters, _ := followGuide(t)
-	build(t, chapters[len(chapters)-1:], "-ldflags=-s -w", "-o", filepath.Join(s.dir, "shop"))
-	writeFile(t, filepath.Join(s.dir, "secret"), strings.Repeat("secret", 6))
+	shop := chapters[len(chapters)-1]
+	shop["main.go"] = s.replacePorts(shop["main.go"])
+	build(t, []program{shop}, "-ldflags=-s -w", "-o", filepath.Join(s.dir, "shop"))
+	writeFile(t, filepath.Join(s.dir, "data", "cluster.secret"), strings.Repeat("secret", 6))
 	defer func() { s.kill(len(s.nodes)) }()
-	for _, line := range regexp.MustCompile(`(?m)^\./shop .*`).FindAllString(readDocument(t, guide), -1) {
-		c := s.command(line + " -secret-file secret -seeds localhost:8001,localhost:8002,localhost:8003")
-		c.Stderr = t.Output()
+	for _, line := range regexp.MustCompile(`(?m)^NODE=.*`).FindAllString(readDocument(t, guide), -1) {
+		c := exec.Command("sh", "-c", "exec env "+s.replacePorts(line))
+		c.Dir, c.Stderr = s.dir, t.Output()
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
 		}
 		s.nodes = append(s.nodes, c)
 	}
-	s.fetch("alice", "GET", ":8001/readyz", "", "")
-	s.fetch("sam", "GET", ":8002/readyz", "", "")
-	s.fetch("sam", "GET", ":8003/readyz", "", "")
+	s.fetch("alice", "GET", ":8001/chat/ready", "", "")
+	s.fetch("sam", "GET", ":8002/chat/ready", "", "")
+	s.fetch("sam", "GET", ":8003/chat/ready", "", "")
 
 	key := s.fetch("alice", "POST", ":8001/orders", "", `<chat-room key="(order:\w+)"`)
 	id := s.fetch("alice", "PUT", ":8001/chat/files/list.txt", "tea", `chat-file:(\w+)`)

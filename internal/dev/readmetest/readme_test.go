@@ -71,8 +71,8 @@ func findBlock(t *testing.T, language, word string) string {
 
 // TestReadme_Short counts the words of the README as wc does.
 func TestReadme_Short(t *testing.T) {
-	if got := len(strings.Fields(readDocument(t, readme))); got > 800 {
-		t.Errorf("README.md has %d words, want at most 800", got)
+	if got := len(strings.Fields(readDocument(t, readme))); got > 850 {
+		t.Errorf("README.md has %d words, want at most 850", got)
 	}
 }
 

@@ -1,8 +1,5 @@
-// This script builds the modules that nodes serve. Run it with make client.
-//
-//   ../client.js   the client
-//   ../admin.js    its module for operators
-//   ../ui/dist     the components with their chunks, and both modules again
+// This script builds the modules that nodes serve into ../ui/dist: the client,
+// its module for operators, and the components. Run it with make client.
 //
 // The results are committed, so that a host program needs only Go. They must
 // therefore be the same on each machine.
@@ -52,10 +49,7 @@ const ui = await build({
 });
 
 const files = new Map(ui.outputFiles.map((file) => [`ui/${basename(file.path)}`, file.text]));
-for (const file of client.outputFiles) {
-  files.set(basename(file.path), summarizeLicenses(client) + file.text);
-  writeFileSync(file.path, files.get(basename(file.path)));
-}
+for (const file of client.outputFiles) files.set(basename(file.path), summarizeLicenses(client) + file.text);
 
 // ui.js is the only module of the components whose name has no hash. It names
 // all files of the first load, so that a browser requests them together.

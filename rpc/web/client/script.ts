@@ -1,5 +1,5 @@
 /**
- * This module is built into rpc/web/client.js, which each node serves. It
+ * This module is built into the file client.js, which each node serves. It
  * differs from the npm package only in the default endpoint, which is the node
  * that has served the file.
  *

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 
 const [exportPath, ...endpoints] = process.argv.slice(2);
-const script = readFileSync(new URL("../client.js", import.meta.url), "base64");
+const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
 const { Client, toUser } = await import(`data:text/javascript;base64,${script}`);
 
 const issue = (user) => `${user} ${Date.now() + 3_600_000}`;

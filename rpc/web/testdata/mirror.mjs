@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
-const script = readFileSync(new URL("../client.js", import.meta.url), "base64");
+const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
 const { Client, Mirror, toRoom } = await import(`data:text/javascript;base64,${script}`);
 
 const connect = (user, options) => new Client({ endpoints: [process.argv[2]], token: user, ...options });

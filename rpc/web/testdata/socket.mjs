@@ -45,7 +45,7 @@ globalThis.WebSocket = class extends WebSocket {
 delete AbortSignal.any;
 delete AbortSignal.prototype.throwIfAborted;
 
-const script = readFileSync(new URL("../client.js", import.meta.url), "base64");
+const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
 const { Client, toUser } = await import(`data:text/javascript;base64,${script}`);
 
 async function until(isTrue) {

@@ -41,7 +41,7 @@ if (platform === "reduced") {
   for (const name of ["reason", "throwIfAborted"]) delete AbortSignal.prototype[name];
   for (const name of ["fetch", "crypto", "ReadableStream", "TransformStream", "DOMException"]) delete globalThis[name];
 }
-const script = readFileSync(new URL("../client.js", import.meta.url), "base64");
+const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
 const { Client, Mirror, reason, retryable, toUser } = await import(`data:text/javascript;base64,${script}`);
 
 let users = 0;

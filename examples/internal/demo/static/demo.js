@@ -51,7 +51,7 @@ function openChats(room) {
   for (const section of document.querySelectorAll("main section")) {
     const frame = document.createElement("iframe");
     frame.title = section.textContent.trim();
-    frame.src = `me/?as=${section.id}#${room}`;
+    frame.src = `chat/?as=${section.id}#${room}`;
     section.append(frame);
   }
 }
@@ -71,7 +71,7 @@ $("#talk").onclick = async () => {
   $("#talk").setAttribute("aria-pressed", !!current);
   if (!current) return;
   try {
-    const people = await Promise.all(["alice", "bob"].map(async (user) => new Client(await (await fetch(`me/session.json?as=${user}`)).json())));
+    const people = await Promise.all(["alice", "bob"].map(async (user) => new Client(await (await fetch(`chat/session.json?as=${user}`)).json())));
     for (let n = 0; conversation === current; n++) {
       await people[n % 2].messages.send({ target: toRoom(room), text: `${n + 1}. ${lines[n % lines.length]}` });
       people[(n + 1) % 2].sendSignal({ target: toRoom(room), name: "typing" }).catch(() => {}); // signals may be lost

@@ -9,21 +9,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
-	"log"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/bench/harness"
-	"example.com/chat/rpc/web"
 )
 
 func main() {
@@ -57,8 +51,8 @@ func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err er
 	if err != nil {
 		return nil, err
 	}
-	if protocol := config.Job.System.Protocol; protocol != "" {
-		if err := serveUsers(node, config.Addrs[config.Index].Second, protocol); err != nil {
+	if config.Job.System.Protocol != "" {
+		if err := serveUsers(node, config.Addrs[config.Index].Second); err != nil {
 			return nil, err
 		}
 	}
@@ -106,9 +100,9 @@ func grpcAddrs(nodes []harness.NodeAddrs) (addrs []string) {
 	return addrs
 }
 
-// serveUsers starts a public server as the README shows it. The server runs
+// serveUsers starts a public server with TLS. The server runs
 // until the process ends. If it fails, the calls of its clients report that.
-func serveUsers(node *chat.Node, addr, protocol string) error {
+func serveUsers(node *chat.Node, addr string) error {
 	serverTLS, err := harness.ServerTLS()
 	if err != nil {
 		return err
@@ -117,34 +111,18 @@ func serveUsers(node *chat.Node, addr, protocol string) error {
 	if err != nil {
 		return err
 	}
-	if protocol == harness.GRPC {
-		server := grpc.NewServer(append(chat.ServerOptions(), grpc.Creds(credentials.NewTLS(serverTLS)))...)
-		node.RegisterClients(server)
-		go func() { _ = server.Serve(chat.LimitListener(l)) }()
-		return nil
-	}
-	mux := http.NewServeMux()
-	mux.Handle("/chat/", http.StripPrefix("/chat", web.NewHandler(node, web.Options{})))
-	server := web.NewServer(mux)
-	server.TLSConfig = serverTLS
-	server.ErrorLog = log.New(io.Discard, "", 0) // each failed handshake would be a line
-	go func() { _ = server.ServeTLS(chat.LimitListener(l), "", "") }()
+	go func() { _ = node.Serve(l, chat.WithTLS(serverTLS)) }()
 	return nil
 }
 
-// serve starts a node with a gRPC server like that of serveUsers, but without
+// serve starts a server like that of serveUsers, but without
 // TLS, and waits until the node is ready.
 func serve(node *chat.Node, addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
 	}
-	server := grpc.NewServer(chat.ServerOptions()...)
-	node.Register(server)
-	go func() { _ = server.Serve(chat.LimitListener(l)) }()
-	if err := node.Start(context.Background()); err != nil {
-		return err
-	}
+	go func() { _ = node.Serve(l) }()
 	return node.Ready(context.Background())
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"regexp"
 	"testing"
 	"testing/synctest"
@@ -32,6 +33,9 @@ var (
 	options         chat.Options
 	node            *chat.Node
 	server          *grpc.Server
+	listener        net.Listener
+	stopping        chan struct{}
+	tlsConfig       *tls.Config
 	password        string
 	sentAt          time.Time
 	bot             *client.Client

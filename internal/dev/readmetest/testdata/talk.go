@@ -16,7 +16,7 @@ import (
 
 func init() {
 	go func() {
-		request("GET", "/", "", "")
+		request("GET", "/chat/", "", "")
 		request("GET", "/chat/ui.js", "", "")
 		alice, bob := logIn("alice"), logIn("bob")
 		request("POST", "/chat/raftchat.v1.MessageService/Send", alice, `{"target": {"user": "bob"}, "text": "hello"}`)

@@ -4,7 +4,6 @@
 package main
 
 import (
-	"context"
 	"log"
 	"net"
 
@@ -18,15 +17,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	node, err := chat.New(chat.Options{NodeID: "a", DataDir: "data", Advertise: "localhost:8443", BootstrapExpect: 1})
+	node, err := chat.New(chat.Options{DataDir: "data"})
 	if err != nil {
 		log.Fatal(err)
 	}
 	server := grpc.NewServer()
 	node.Register(server)
 	go func() { log.Fatal(server.Serve(listener)) }()
-	if err := node.Start(context.Background()); err != nil {
-		log.Fatal(err)
-	}
 	<-node.Done()
 }

@@ -477,7 +477,7 @@ export default {
   blockedTitle: "المستخدمون المحظورون",
   blockedEmpty: "لم تحظر أحدًا. يمكنك حظر مرسل أي رسالة من قائمتها.",
 
-  // The menu of examples/page
+  // The menu of rpc/web/page
   administration: "الإدارة",
   pushBlocked: "يحظر المتصفح الإشعارات. اسمح بها من إعداداته لهذا الموقع.",
   pushOff: "إيقاف الإشعارات",

@@ -416,7 +416,7 @@ export default {
   blockedTitle: "Blockierte Personen",
   blockedEmpty: "Sie blockieren niemanden. Über das Menü einer Nachricht blockieren Sie deren Absender.",
 
-  // The menu of examples/page
+  // The menu of rpc/web/page
   administration: "Administration",
   pushBlocked:
     "Der Browser blockiert Benachrichtigungen. Erlauben Sie diese in seinen Einstellungen für diese Website.",

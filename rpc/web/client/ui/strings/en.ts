@@ -409,7 +409,7 @@ export const en = {
   blockedTitle: "Blocked users",
   blockedEmpty: "You block nobody. The menu of a message blocks its sender.",
 
-  // The menu of examples/page
+  // The menu of rpc/web/page
   administration: "Administration",
   pushBlocked: "The browser blocks notifications. Allow them in its settings for this site.",
   pushOff: "Turn off notifications",

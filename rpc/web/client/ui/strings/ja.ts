@@ -406,7 +406,7 @@ export default {
   blockedTitle: "ブロック中のユーザー",
   blockedEmpty: "ブロック中のユーザーはいません。メッセージのメニューから送信者をブロックできます。",
 
-  // The menu of examples/page
+  // The menu of rpc/web/page
   administration: "管理",
   pushBlocked: "ブラウザが通知をブロックしています。このサイトの設定で通知を許可してください。",
   pushOff: "通知をオフにする",

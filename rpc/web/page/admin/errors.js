@@ -1,4 +1,4 @@
-import { reason, retryable } from "/chat/client.js";
+import { reason, retryable } from "../client.js";
 
 /** texts has the explanation for each reason of an error. */
 const texts = {
@@ -19,7 +19,7 @@ const texts = {
   NO_SUCH_USER: "There is no account with this name.",
   UNAUTHENTICATED:
     "You are not logged in. Log in to the chat as an operator, and choose Administration in the menu of your name.",
-  UNIMPLEMENTED: "This server does not offer the administration. Its program has to set web.Options.RegisterAdmin.",
+  UNIMPLEMENTED: "This server does not offer the administration. The application has to set Options.Web.Admin.",
   UNKNOWN_OUTCOME: "The cluster has not answered, and may have made the change. Load the page again to check it.",
 };
 

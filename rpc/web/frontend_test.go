@@ -1,4 +1,4 @@
-package ui_test
+package web_test
 
 import (
 	"io"
@@ -12,19 +12,14 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat/rpc/web"
-	"example.com/chat/rpc/web/ui"
 )
 
 const allowedOrigin = "https://app.example"
 
-// noServices is a node without services.
-type noServices struct{}
-
-func (noServices) RegisterClients(grpc.ServiceRegistrar) {}
-
-func newNode(components http.Handler) http.Handler {
+// newFrontend returns the handler of a node without services.
+func newFrontend() http.Handler {
 	allow := func(origin string) bool { return origin == allowedOrigin }
-	return http.StripPrefix("/chat", web.NewHandler(noServices{}, web.Options{UI: components, AllowOrigin: allow}))
+	return web.Mount("/chat/", web.New(web.Options{Register: func(grpc.ServiceRegistrar) {}, AllowOrigin: allow}))
 }
 
 // handlerTransport passes requests to a handler without a network.
@@ -36,16 +31,16 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// response is a response whose body has been read.
-type response struct {
+// fileResponse is a response whose body has been read.
+type fileResponse struct {
 	status int
 	header http.Header
 	body   string
 }
 
-// get requests a file below /chat/ as a page of allowedOrigin, and follows
+// getFile requests a file below /chat/ as a page of allowedOrigin, and follows
 // redirects.
-func get(t *testing.T, h http.Handler, name string, header ...string) response {
+func getFile(t *testing.T, h http.Handler, name string, header ...string) fileResponse {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), "GET", "http://node.example/chat/"+name, http.NoBody)
 	if err != nil {
@@ -64,37 +59,37 @@ func get(t *testing.T, h http.Handler, name string, header ...string) response {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return response{res.StatusCode, res.Header, string(body)}
+	return fileResponse{res.StatusCode, res.Header, string(body)}
 }
 
 // firstLoad returns ui.js and the files that it imports.
 func firstLoad(t *testing.T) []string {
 	t.Helper()
 	names := []string{"ui.js"}
-	for _, m := range regexp.MustCompile(`"\./(.*)"`).FindAllStringSubmatch(get(t, newNode(ui.Handler()), "ui.js").body, -1) {
+	for _, m := range regexp.MustCompile(`"\./(.*)"`).FindAllStringSubmatch(getFile(t, newFrontend(), "ui.js").body, -1) {
 		names = append(names, m[1])
 	}
 	return names
 }
 
-func TestHandler_FirstLoad(t *testing.T) {
+func TestFrontend_FirstLoad(t *testing.T) {
 	// Browsers accept Brotli only with HTTPS and on localhost.
 	const maxBytes, maxGzipBytes, maxFiles = 130_000, 155_000, 4
-	node, names, size, gzipSize := newNode(ui.Handler()), firstLoad(t), 0, 0
+	node, names, size, gzipSize := newFrontend(), firstLoad(t), 0, 0
 	for _, name := range names {
-		res := get(t, node, name, "Accept-Encoding", "gzip, deflate, br, zstd")
+		res := getFile(t, node, name, "Accept-Encoding", "gzip, deflate, br, zstd")
 		size += len(res.body)
-		gzipSize += len(get(t, node, name, "Accept-Encoding", "gzip").body)
+		gzipSize += len(getFile(t, node, name, "Accept-Encoding", "gzip").body)
 		if res.status != http.StatusOK || res.header.Get("Access-Control-Allow-Origin") != allowedOrigin {
 			t.Errorf("%s: got %d with %v", name, res.status, res.header)
 		}
 		if got := res.header.Get("Cache-Control"); strings.Contains(got, "immutable") != strings.HasPrefix(name, "ui/") {
 			t.Errorf("%s has Cache-Control %q, but only chunks are immutable", name, got)
 		}
-		if got := get(t, node, name, "If-None-Match", res.header.Get("ETag")).status; got != http.StatusNotModified {
+		if got := getFile(t, node, name, "If-None-Match", res.header.Get("ETag")).status; got != http.StatusNotModified {
 			t.Errorf("%s with its ETag: got %d, want 304", name, got)
 		}
-		if got := get(t, http.StripPrefix("/chat/", ui.Handler()), name).status; got != http.StatusOK {
+		if got := getFile(t, web.Mount("/chat/", web.Frontend(nil)), name).status; got != http.StatusOK {
 			t.Errorf("%s without a node: got %d, want 200", name, got)
 		}
 	}
@@ -107,10 +102,10 @@ func TestHandler_FirstLoad(t *testing.T) {
 	}
 }
 
-// TestHandler_RollingUpgrade puts a load balancer in front of five nodes, of
+// TestFrontend_RollingUpgrade puts a load balancer in front of five nodes, of
 // which only one has the chunk of a page.
-func TestHandler_RollingUpgrade(t *testing.T) {
-	node, chunk := newNode(ui.Handler()), firstLoad(t)[2]
+func TestFrontend_RollingUpgrade(t *testing.T) {
+	node, chunk := newFrontend(), firstLoad(t)[2]
 	var requests atomic.Int32
 	balancer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if requests.Add(1)%5 != 0 {
@@ -119,26 +114,20 @@ func TestHandler_RollingUpgrade(t *testing.T) {
 		}
 		node.ServeHTTP(w, r)
 	})
-	if got := get(t, balancer, chunk); got.body != get(t, node, chunk).body {
+	if got := getFile(t, balancer, chunk); got.body != getFile(t, node, chunk).body {
 		t.Errorf("%s: got %d %.80q, want the chunk", chunk, got.status, got.body)
 	}
-	got := get(t, node, "ui/unknown-AAAAAAAA.js")
+	got := getFile(t, node, "ui/unknown-AAAAAAAA.js")
 	if got.status != http.StatusNotFound || got.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("a chunk that no node has: got %d with %v, want 404 with no-store", got.status, got.header)
 	}
 }
 
-func TestHandler_Licenses(t *testing.T) {
-	got := get(t, newNode(ui.Handler()), "ui/licenses.txt").body
+func TestFrontend_Licenses(t *testing.T) {
+	got := getFile(t, newFrontend(), "ui/licenses.txt").body
 	for _, want := range []string{"==== lit ", "Google LLC", "==== @bufbuild/protobuf ", "Buf Technologies"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("licenses.txt lacks %q", want)
 		}
-	}
-}
-
-func TestHandler_NotSet(t *testing.T) {
-	if got := get(t, newNode(nil), "ui.js"); got.status != http.StatusNotFound || !strings.Contains(got.body, "Options.UI") {
-		t.Errorf("got %d %s, want 404 with the name of the option", got.status, got.body)
 	}
 }

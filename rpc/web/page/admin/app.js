@@ -1,5 +1,5 @@
-import { createAdminClient } from "/chat/admin.js";
-import { Client } from "/chat/client.js";
+import { createAdminClient } from "../admin.js";
+import { Client } from "../client.js";
 import { accountsSection } from "./accounts.js";
 import { clusterSection } from "./cluster.js";
 import { $ } from "./dom.js";

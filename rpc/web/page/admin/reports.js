@@ -1,4 +1,4 @@
-import { isStoredFile } from "/chat/client.js";
+import { isStoredFile } from "../client.js";
 import { ask, showError } from "./dialog.js";
 import { h } from "./dom.js";
 import { button, buttons, createPagedList, formatTime, heading, selectField, tag } from "./elements.js";

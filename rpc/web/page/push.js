@@ -1,6 +1,6 @@
 // This module turns on the notifications that appear while the page is closed.
 // examples/webpush sends them, and push-worker.js shows them.
-import { session, t } from "/chat/ui.js";
+import { session, t } from "./ui.js";
 
 // A browser has one push subscription for all tabs. So localStorage holds the
 // user of that subscription, and the key of the server.

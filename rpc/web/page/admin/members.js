@@ -1,4 +1,4 @@
-import { MemberRole, RoomKind } from "/chat/client.js";
+import { MemberRole, RoomKind } from "../client.js";
 import { ask } from "./dialog.js";
 import { button, createPagedList, heading, menuButton, row, selectField, tag } from "./elements.js";
 

@@ -1,4 +1,4 @@
-import { AccountKind } from "/chat/client.js";
+import { AccountKind } from "../client.js";
 import { ask } from "./dialog.js";
 import { button, createPagedList, formatTime, heading, menuButton, row, searchField, tag } from "./elements.js";
 import { separator } from "./menu.js";

@@ -1,4 +1,4 @@
-package main
+package rpc
 
 import (
 	"net"
@@ -13,7 +13,7 @@ import (
 // TestProxies_ClientAddress: a node understands the forms that proxies write,
 // and a client cannot choose its address with a header.
 func TestProxies_ClientAddress(t *testing.T) {
-	p, err := parseProxies("10.0.0.1, 10.1.0.0/16,fe80::/64")
+	p, err := ParseProxies([]string{"10.0.0.1", "10.1.0.0/16", "fe80::/64"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestProxies_ClientAddress(t *testing.T) {
 func FuzzClientAddress(f *testing.F) {
 	f.Add("198.51.100.1", []byte{203, 0, 113, 1}, uint16(50000))
 	f.Add(`10.0.0.1, "[::1`, netip.MustParseAddr("2001:db8::1").AsSlice(), uint16(443))
-	p := proxies{netip.MustParsePrefix("10.0.0.0/24")}
+	p := Proxies{netip.MustParsePrefix("10.0.0.0/24")}
 	f.Fuzz(func(t *testing.T, forged string, ip []byte, port uint16) {
 		client, ok := netip.AddrFromSlice(ip)
 		if !ok || p.contain(client) {

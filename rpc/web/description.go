@@ -2,28 +2,17 @@ package web
 
 import (
 	"cmp"
-	"embed"
+	_ "embed"
 	"fmt"
 	"net/http"
 	"strings"
 )
 
-var (
-	// scriptFiles has the JavaScript client and its module for operators. make
-	// client builds them from the directory client.
-	//
-	//go:embed client.js admin.js
-	scriptFiles embed.FS
-
-	// scripts serves scriptFiles. All handlers of a process share it.
-	scripts = Static(scriptFiles)
-
-	// description is the OpenAPI document of all methods without streams. make
-	// generate builds it from the schema.
-	//
-	//go:embed openapi.yaml
-	description []byte
-)
+// description is the OpenAPI document of all methods without streams. make
+// generate builds it from the schema.
+//
+//go:embed openapi.yaml
+var description []byte
 
 // serveDescription serves the OpenAPI document, with the path under which the
 // host program serves this handler.

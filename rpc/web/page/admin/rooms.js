@@ -1,4 +1,4 @@
-import { RoomKind } from "/chat/client.js";
+import { RoomKind } from "../client.js";
 import { ask } from "./dialog.js";
 import { button, createPagedList, heading, menuButton, row, searchField, tag } from "./elements.js";
 import { formatCount } from "./format.js";

@@ -1,9 +1,9 @@
 // The element <chat-app> is the whole chat. This module adds what belongs to a
 // page: the user, the language, the address and the title.
-import { configure, session, t } from "/chat/ui.js";
+import { configure, session, t } from "./ui.js";
 
-// A host program with its own users says in session.json who is logged in; see
-// page.go. Otherwise <chat-app> shows its form to log in.
+// session.json has the result of Options.Web.Page. Without a user, <chat-app>
+// uses the cookies of the application, or shows its form to log in.
 const response = await fetch(`session.json${location.search}`).catch(() => null);
 const { user, token, endpoints, pushKey } = (await response?.json().catch(() => null)) ?? {};
 configure({ user, token, endpoints });

@@ -1,4 +1,4 @@
-import { AccountKind, RoomKind } from "/chat/client.js";
+import { AccountKind, RoomKind } from "../client.js";
 
 /** kindLabels has the labels beside the names of guests and bots. */
 export const kindLabels = { [AccountKind.GUEST]: "guest", [AccountKind.BOT]: "bot" };

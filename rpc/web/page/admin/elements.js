@@ -1,6 +1,6 @@
 // This module has the elements that several sections use. Names and texts of
 // users always become text nodes, never markup or links.
-import { reason, retryable, timestampDate } from "/chat/client.js";
+import { reason, retryable, timestampDate } from "../client.js";
 import { h } from "./dom.js";
 import { explain } from "./errors.js";
 import { openMenu } from "./menu.js";

@@ -1,0 +1,92 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// TestServe: one port has gRPC and the page, gRPC does not bypass the
+// interceptor of the handler, and Close frees the port.
+func TestServe(t *testing.T) {
+	closed := func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		if info.FullMethod == chatpb.AccountService_Register_FullMethodName {
+			return nil, status.Error(codes.PermissionDenied, "by invitation only")
+		}
+		return next(ctx, req)
+	}
+	ctx, dir := within(t, time.Minute), filepath.Join(t.TempDir(), "data")
+	node := mustGet(chat.New(chat.Options{DataDir: dir, Web: chat.WebOptions{UnaryInterceptor: closed}}))
+	defer node.Close()
+	listen := func() net.Listener { return mustGet(net.Listen("tcp", "127.0.0.1:0")) }
+	l, served := listen(), make(chan error, 1)
+	go func() { served <- node.Serve(l) }()
+
+	c := mustGet(client.Dial(ctx, []string{l.Addr().String()}))
+	defer c.Close()
+	if _, err := c.Register(ctx, "eve", chattest.Password); err == nil || !strings.Contains(err.Error(), "by invitation") {
+		t.Errorf("Register: got %v, want the error of the interceptor", err)
+	}
+	page := mustGet(http.Get("http://" + l.Addr().String()))
+	if page.Body.Close(); page.StatusCode != http.StatusOK || page.Request.URL.Path != "/chat/" {
+		t.Errorf("got %s from %s, want the page", page.Status, page.Request.URL)
+	}
+	if err := node.Serve(listen(), chat.WithTLS(&tls.Config{})); err == nil || !strings.Contains(err.Error(), "certificate") {
+		t.Errorf("TLS without a certificate: got %v", err)
+	}
+
+	must(node.Close())
+	expectError(t, errorOf(l.Accept()), net.ErrClosed)
+	must(<-served)
+	must(node.Serve(listen()))
+}
+
+// TestDefaults_Grow starts a node with only a data directory, and then three
+// nodes with the options of a cluster. Whichever starts first, they have the
+// old message.
+func TestDefaults_Grow(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"together": 0, "the old node last": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 0)
+				var clustered chat.Options
+				first := c.Add(func(o *chat.Options) { clustered, *o = *o, chat.Options{DataDir: o.DataDir} })
+				alice := c.Client("alice")
+				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "alone"}))
+				if s := mustGet(alice.Status(t.Context())); s.Servers[0].Address != "" {
+					t.Errorf("clients learn the address %q", s.Servers[0].Address)
+				}
+				first.Stop()
+
+				for range 2 {
+					c.Add(func(o *chat.Options) { o.BootstrapExpect = 3 })
+				}
+				time.Sleep(delay)
+				first.Options, first.Options.BootstrapExpect = clustered, 3
+				first.Restart()
+				c.Until("there are three voters", func() bool { return first.Status().Voters == 3 })
+				c.WaitStable()
+				first.Kill()
+				receipt := mustGet(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "next"}))
+				if receipt.Seq != 2 {
+					t.Errorf("got message %d, want 2", receipt.Seq)
+				}
+			})
+		})
+	}
+}

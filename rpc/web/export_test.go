@@ -1,0 +1,4 @@
+package web
+
+// Tests build their servers from the parts of Serve.
+var NewServer, Split = newServer, split

@@ -1,0 +1,47 @@
+package web
+
+import (
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+)
+
+// Mount serves the routes of next below prefix, such as "/chat/". The slashes
+// around prefix are optional. Unlike [http.StripPrefix], it explains a request
+// that lacks the prefix, and never lets next redirect to a path outside of it.
+func Mount(prefix string, next http.Handler) http.Handler {
+	prefix = strings.TrimSuffix(cleanPath(prefix), "/")
+	escaped := (&url.URL{Path: prefix}).EscapedPath()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		whole := "/" + strings.TrimPrefix(r.URL.EscapedPath(), "/") // a router may have stripped the slash
+		rest, ok := strings.CutPrefix(whole, escaped)
+		switch {
+		case whole != cleanPath(whole):
+			// Cleaning it would bypass middleware that decides by the path.
+			writeError(w, http.StatusNotFound, "the path %q is not clean: use %q", whole, cleanPath(whole))
+		case ok && rest == "":
+			// The links of the page are relative, so its path needs the slash.
+			to := url.URL{Path: "./" + path.Base(prefix) + "/", RawQuery: r.URL.RawQuery}
+			w.Header().Set("Location", to.String())
+			w.WriteHeader(http.StatusTemporaryRedirect)
+		case !ok || rest[0] != '/':
+			writeError(w, http.StatusNotFound, "the path %q is not below the prefix %q: pass to Node.Handler the path "+
+				"at which it is mounted, or \"/\" if the router strips that path", r.URL.Path, prefix+"/")
+		default:
+			inner, u := *r, *r.URL
+			u.Path, _ = url.PathUnescape(rest) // EscapedPath is valid
+			inner.URL, u.RawPath = &u, rest
+			next.ServeHTTP(w, &inner)
+		}
+	})
+}
+
+// cleanPath returns the form of a path that [http.ServeMux] does not redirect.
+func cleanPath(p string) string {
+	clean := path.Clean("/" + strings.TrimPrefix(p, "/"))
+	if strings.HasSuffix(p, "/") && clean != "/" {
+		clean += "/"
+	}
+	return clean
+}

@@ -1,0 +1,62 @@
+package web_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"example.com/chat/rpc/web"
+)
+
+func TestMount(t *testing.T) {
+	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = fmt.Fprint(w, r.URL) })
+	for _, tt := range []struct{ prefix, target, want string }{
+		{"/chat/", "/chat/", "200 /"},
+		{"/chat", "/chat/ui.js?v=1", "200 /ui.js?v=1"},
+		{"api/chat", "/api/chat/admin/", "200 /admin/"},
+		{"/", "/ui.js", "200 /ui.js"},
+		{"", "/", "200 /"},
+		{"/café/", "/caf%C3%A9/ui.js", "200 /ui.js"},
+		{"/chat/", "/chat/files/a%2Fb.txt", "200 /files/a%2Fb.txt"},
+		{"/chat/", "/chat?as=bob", "307 ./chat/?as=bob"},
+		{"/chat/", "/chat//ui.js", "404"},
+		{"/chat/", "/chat/ready/../events", "404"},
+		{"/chat/", "/chatter", "404"},
+		{"/chat/", "/ui.js", "404"},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", tt.target, nil)
+		web.Mount(tt.prefix, echo).ServeHTTP(w, r)
+		got := fmt.Sprint(w.Code, " ", w.Header().Get("Location"), w.Body)
+		if w.Code == http.StatusNotFound && strings.Contains(got, "the path") {
+			got = "404"
+		}
+		if got != tt.want || r.URL.String() != tt.target {
+			t.Errorf("%s below %q: got %q and the request %s, want %q", tt.target, tt.prefix, got, r.URL, tt.want)
+		}
+	}
+}
+
+// TestHandler_Ready: a node that drains tells its load balancer, and still
+// serves the page.
+func TestHandler_Ready(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{})
+		check := func(path string, want int) {
+			t.Helper()
+			if got := h.do(h.newHTTPClient(1), "GET", h.url(path), nil).StatusCode; got != want {
+				t.Errorf("%q: got %d, want %d", path, got, want)
+			}
+		}
+		check("ready", http.StatusOK)
+		if err := h.nodes[0].Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		check("ready", http.StatusServiceUnavailable)
+		for _, path := range []string{"", "app.js", "session.json", "admin", "admin/app.js"} {
+			check(path, http.StatusOK)
+		}
+	})
+}
