@@ -44,7 +44,8 @@ type controlConn struct {
 // prepareSuccessors opens another tunnel whenever the connection of the newest
 // tunnel accepts no more streams. It returns when that tunnel has ended.
 func (c *controlConn) prepareSuccessors(newest *Conn, open func() (*Conn, error)) {
-	for newest.clientConn.WaitForStateChange(newest.ctx, connectivity.Ready) && !c.released.Load() {
+	for !newest.isInbound() && newest.clientConn.WaitForStateChange(newest.ctx, connectivity.Ready) &&
+		!c.released.Load() {
 		var err error
 		if newest, err = open(); err != nil {
 			return // raft dials again when a call fails
