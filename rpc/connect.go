@@ -143,7 +143,7 @@ func (c *connectStream) waitForEnd() error {
 	ticker := time.NewTicker(sessionCheckInterval)
 	defer ticker.Stop()
 	sendClosed, sendClosedTimeout := c.sendClosed, (<-chan time.Time)(nil)
-	refusal := c.refusal.Load()
+	serving := c.servingContext(c.ctx)
 	closeErr := c.checkSession() // the session may have ended before Watch
 	for closeErr == nil {
 		select {
@@ -151,8 +151,8 @@ func (c *connectStream) waitForEnd() error {
 			closeErr = c.checkSession()
 		case <-ticker.C:
 			closeErr = c.checkSession()
-		case <-refusal.started:
-			closeErr = refusal.err
+		case <-serving.Done():
+			closeErr = context.Cause(serving)
 		case <-sendClosed:
 			sendClosed, sendClosedTimeout = nil, time.After(readTimeout)
 		case <-sendClosedTimeout:

@@ -504,8 +504,8 @@ func TestConnect_Limit(t *testing.T) {
 		synctest.Wait()
 		h.Service.mu.Lock()
 		defer h.Service.mu.Unlock()
-		if len(h.connectStreams) != 0 || h.activeCalls != 0 {
-			t.Errorf("still counted: %v, %d calls", h.connectStreams, h.activeCalls)
+		if len(h.connectStreams) != 0 || h.users.activeCalls != 0 {
+			t.Errorf("still counted: %v, %d calls", h.connectStreams, h.users.activeCalls)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/httpshutdown"
 	"example.com/chat/internal/limit"
 	"example.com/chat/rpc/chatpb"
 )
@@ -36,9 +37,10 @@ var clientServices = []*grpc.ServiceDesc{
 // healthReports are the grpc.health.v1 servers that report the status of the
 // node.
 type healthReports struct {
-	own     *health.Server  // for Service.Health
-	drained context.Context // ends when the node is drained
-	drain   context.CancelFunc
+	own       *health.Server  // for Service.Health
+	drained   context.Context // ends when the node is drained
+	drain     context.CancelFunc
+	shutdowns *httpshutdown.Watcher // its contexts end with drained
 
 	// mu guards the fields below, and is held while the servers are updated.
 	mu             sync.Mutex
@@ -50,20 +52,21 @@ func newHealthReports() *healthReports {
 	own := health.NewServer()
 	h := &healthReports{own: own, servers: []*health.Server{own}}
 	h.drained, h.drain = context.WithCancel(context.Background())
+	h.shutdowns = httpshutdown.NewWatcher(h.drained)
 	h.updateLocked(own, false, false)
 	return h
 }
 
 // Health returns a grpc.health.v1 server that reports the status of this node:
-//   - The service "" is SERVING until [Service.Drain].
+//   - The service "" is SERVING until [Service.DrainUsers].
 //   - "chat" and the services of raftchat.v1 are SERVING while the node can
 //     serve clients.
 //   - "chat.leader" is SERVING while the node can serve clients and leads.
 //
-// After Drain, each Watch ends with UNAVAILABLE, so that
+// Afterwards, each Watch ends with UNAVAILABLE, so that
 // [grpc.Server.GracefulStop] does not wait for it.
 func (s *Service) Health() healthpb.HealthServer {
-	return healthServer{s.health.own, s.health.drained, limit.NewShares[netip.Prefix](maxWatches)}
+	return healthServer{s.health.own, s.health.shutdowns, limit.NewShares[netip.Prefix](maxWatches)}
 }
 
 // ReportHealth makes the node report its status to a health server of the host
@@ -83,7 +86,7 @@ func (s *Service) ReportHealth(server *health.Server) {
 // a stall only in this way; see [Options.Stall].
 func (s *Service) UpdateHealth(ready, leading bool) {
 	s.updateStall()
-	ready = ready && s.refusal.Load().reason() == nil
+	ready = ready && s.users.refusal.Load().reason() == nil
 	leading = leading && ready
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
@@ -125,8 +128,8 @@ func (h *healthReports) shutdown() {
 // healthServer is a health.Server whose Watch ends when the node is drained.
 type healthServer struct {
 	*health.Server
-	drained context.Context
-	watches *limit.Shares[netip.Prefix] // by address
+	shutdowns *httpshutdown.Watcher
+	watches   *limit.Shares[netip.Prefix] // by address
 }
 
 // Watch sends the current status and every change.
@@ -144,10 +147,11 @@ func (h healthServer) Watch(
 		return gstatus.Errorf(codes.ResourceExhausted, "the node has %d calls of Watch; use Check", maxWatches)
 	}
 	defer remove()
-	defer context.AfterFunc(h.drained, cancel)()
+	drained := h.shutdowns.Context(ctx)
+	defer context.AfterFunc(drained, cancel)()
 	w := &watchStream{ServerStreamingServer: stream, ctx: ctx}
 	err := h.Server.Watch(r, w)
-	if h.drained.Err() == nil || stream.Context().Err() != nil {
+	if drained.Err() == nil || stream.Context().Err() != nil {
 		return err
 	}
 	if w.lastSent == healthpb.HealthCheckResponse_SERVING {

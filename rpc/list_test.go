@@ -173,9 +173,9 @@ func TestReads_Cancelled(t *testing.T) {
 		}
 		time.Sleep(49 * time.Millisecond)
 		count := func() int {
-			h.Service.mu.Lock()
-			defer h.Service.mu.Unlock()
-			return h.activeCalls
+			h.users.mu.Lock()
+			defer h.users.mu.Unlock()
+			return h.users.activeCalls
 		}
 		if n := count(); n != 20 {
 			t.Errorf("%d searches wait, want 20", n)

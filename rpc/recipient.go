@@ -4,15 +4,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/wait"
 	"example.com/chat/rpc/chatpb"
 )
 
 // recipientsPerView is the number of accounts that Recipients examines in one
 // view.
 const recipientsPerView = 256
+
+// pushTokenRetryTime is enough for several elections.
+const pushTokenRetryTime = 5 * time.Second
 
 // Recipients calls f for each account whose notifications an event affects,
 // until f returns false; see [state.View.Recipients]. A user who may not list
@@ -108,8 +113,16 @@ func (s *Service) RemovePushToken(ctx context.Context, user, token string) error
 		return err
 	}
 	c, err := state.NewCommand(state.Actor{}, nil, &state.RemovePushToken{Name: name, PushToken: token})
-	if err == nil {
-		_, err = s.options.Replica.Propose(ctx, c) // the state never refuses it
+	if err != nil {
+		return err
 	}
-	return err
+	// The command is idempotent, so it is retried during a change of the
+	// leader.
+	for start := time.Now(); ; {
+		_, err = s.options.Replica.Propose(ctx, c) // the state never refuses it
+		isRetryable := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
+		if !isRetryable || time.Since(start) > pushTokenRetryTime || !wait.Sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
+	}
 }

@@ -183,9 +183,8 @@ type Service struct {
 	log        *zap.Logger
 	createTime time.Time
 
-	// refusal says whether the node refuses calls. It is never nil. When a
-	// temporary refusal ends, a new value replaces it.
-	refusal atomic.Pointer[refusal]
+	// The application has a gate of its own, which closes after that of users.
+	users, application *gate
 
 	stalled      atomic.Bool   // see updateStall
 	closes       *rate.Limiter // see closeConnIfStalled
@@ -231,23 +230,6 @@ type Service struct {
 	// session. The key with the session 0 has the sum of an account.
 	subscribeStreams map[state.Actor]int
 	connectStreams   map[state.Actor]int
-
-	// activeCalls counts the unary calls and streams that Drain waits for.
-	activeCalls int
-
-	// idle is nil before Drain. After Drain, it is closed as soon as
-	// activeCalls is 0.
-	idle chan struct{}
-}
-
-// refusal announces to calls and streams that the node has begun to refuse
-// calls. A refusal starts at most once.
-type refusal struct {
-	started chan struct{} // closed when the node refuses calls
-	err     error         // the reason; read it only after started is closed
-
-	once    sync.Once       // sets serving
-	serving context.Context // see servingContext
 }
 
 // New returns a Service that accepts calls. Its health servers report the chat
@@ -262,10 +244,12 @@ func New(o Options) *Service {
 	if o.CountError == nil {
 		o.CountError = func(string) {}
 	}
-	s := &Service{
+	return &Service{
 		options:          o,
 		log:              o.Logger.Named("rpc"),
 		createTime:       time.Now(),
+		users:            newGate(),
+		application:      newGate(),
 		closes:           rate.NewLimiter(closesPerSecond, closeBurst),
 		subscribeStreams: map[state.Actor]int{},
 		connectStreams:   map[state.Actor]int{},
@@ -295,8 +279,6 @@ func New(o Options) *Service {
 		filePacer:        newFilePacer(),
 		damageLog:        rate.Sometimes{Interval: time.Minute},
 	}
-	s.refusal.Store(&refusal{started: make(chan struct{})})
-	return s
 }
 
 // Register registers the services of raftchat.v1 on a server of the host
@@ -315,126 +297,6 @@ func (s *Service) Register(r grpc.ServiceRegistrar) {
 	chatpb.RegisterFileServiceServer(w, fileService{Service: s})
 	chatpb.RegisterEventServiceServer(w, eventService{Service: s})
 	chatpb.RegisterClusterServiceServer(w, clusterService{Service: s})
-}
-
-// Refuse makes new calls fail with err, and ends all streams with err. Only the
-// methods that report the status and the settings continue to work. err must
-// have a code that makes clients try another node. Refuse does not wait for the
-// streams to end.
-//
-// If calls are refused already, the first reason stays, unless it is one of the
-// temporary reasons that [Service.AcceptAgain] can end.
-func (s *Service) Refuse(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.refusal.Load().isTemporary() {
-		s.refusal.Store(&refusal{started: make(chan struct{})})
-	}
-	if r := s.refusal.Load(); r.reason() == nil {
-		r.err = err
-		close(r.started)
-	}
-}
-
-// AcceptAgain undoes [Service.Refuse] if the reason was temporary, that is,
-// [chaterr.ErrNodeRemoved] or [chaterr.ErrOtherCluster]. Otherwise it does
-// nothing.
-func (s *Service) AcceptAgain() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.refusal.Load().isTemporary() {
-		s.refusal.Store(&refusal{started: make(chan struct{})})
-	}
-}
-
-// isTemporary reports whether calls are refused for a reason that can end: the
-// removal of the node, or a second cluster.
-func (r *refusal) isTemporary() bool {
-	return errors.Is(r.reason(), chaterr.ErrNodeRemoved) || errors.Is(r.reason(), chaterr.ErrOtherCluster)
-}
-
-// reason returns why calls are refused, or nil.
-func (r *refusal) reason() error {
-	select {
-	case <-r.started:
-		return r.err
-	default:
-		return nil
-	}
-}
-
-// withRefusal returns a context that ends with ctx, and also when
-// servingContext ends.
-func (s *Service) withRefusal(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	serving := s.servingContext()
-	stop := context.AfterFunc(serving, func() { cancel(context.Cause(serving)) })
-	return ctx, func() { stop(); cancel(nil) }
-}
-
-// servingContext returns a context that ends when the node refuses calls or has
-// failed, with the reason as its cause. All streams share this context, so that
-// one goroutine can wait for all of them.
-func (s *Service) servingContext() context.Context {
-	r := s.refusal.Load()
-	r.once.Do(func() {
-		ctx, cancel := context.WithCancelCause(context.Background())
-		r.serving = ctx
-		go func() { // ends with Drain at the latest
-			select {
-			case <-r.started:
-				cancel(r.err)
-			case <-s.options.Failed:
-				cancel(chaterr.ErrFault)
-			}
-		}()
-	})
-	return r.serving
-}
-
-// Drain stops the service for good. It calls [Service.Refuse] with
-// [chaterr.ErrDraining], makes the health servers report NOT_SERVING, and waits
-// until all active calls and streams have ended. It returns an error only if
-// ctx ends first.
-func (s *Service) Drain(ctx context.Context) error {
-	s.Refuse(chaterr.ErrDraining)
-	s.health.shutdown()
-	defer s.securityLog.flush()
-	s.mu.Lock()
-	if s.idle == nil {
-		s.idle = make(chan struct{})
-		if s.activeCalls == 0 {
-			close(s.idle)
-		}
-	}
-	idle := s.idle
-	s.mu.Unlock()
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// beginCall counts a call as active, or returns the reason why calls are
-// refused. If it returns nil, the caller must call endCall.
-func (s *Service) beginCall() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.refusal.Load().reason(); err != nil {
-		return err
-	}
-	s.activeCalls++
-	return nil
-}
-
-func (s *Service) endCall() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.activeCalls--; s.activeCalls == 0 && s.idle != nil {
-		close(s.idle)
-	}
 }
 
 // wrappingRegistrar registers services whose methods run inside handleCall, and
@@ -656,10 +518,11 @@ func (s *singleRequestStream) RecvMsg(req any) error {
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
 	s.closeConnIfStalled(ctx)
 	if methodAccess[method] != accessStatus {
-		if err := s.beginCall(); err != nil {
+		gate := s.gateOf(ctx)
+		if err := gate.beginCall(); err != nil {
 			return s.toStatus(method, err)
 		}
-		defer s.endCall()
+		defer gate.endCall()
 	}
 	if err := s.runWithRecover(method, handle); err != nil {
 		return s.toStatus(method, err)

@@ -13,13 +13,13 @@ import (
 var _ transport.SocketService = eventService{}
 
 // OpenSocket implements [transport.SocketService].
-func (s eventService) OpenSocket() (serving context.Context, release func()) {
-	if err := s.beginCall(); err != nil {
+func (s eventService) OpenSocket(ctx context.Context) (serving context.Context, release func()) {
+	if err := s.users.beginCall(); err != nil {
 		refused, cancel := context.WithCancelCause(context.Background())
 		cancel(err)
 		return refused, func() {}
 	}
-	return s.servingContext(), s.endCall
+	return s.servingContext(ctx), s.users.endCall
 }
 
 // Identify implements [transport.SocketService]. A refusal is the normal case,
@@ -51,12 +51,12 @@ var errParked = errors.New("the stream waits without a goroutine")
 // borrows a goroutine of the hub for each wake-up, until everything is sent.
 func (s *eventStream) tryDetach(ctx context.Context) bool {
 	call, ok := transport.From[transport.SocketCall](ctx)
-	if !ok || s.beginCall() != nil { // after a refusal, the stream ends at once
+	if !ok || s.users.beginCall() != nil { // after a refusal, the stream ends at once
 		return false
 	}
 	end := call.Detach()
 	if end == nil {
-		s.endCall()
+		s.users.endCall()
 		return false
 	}
 	const method = chatpb.EventService_Subscribe_FullMethodName
@@ -64,7 +64,7 @@ func (s *eventStream) tryDetach(ctx context.Context) bool {
 		err := errGoexit // the stream ends even if a hook ends the goroutine
 		defer func() {
 			if !errors.Is(err, errParked) {
-				defer s.endCall()
+				defer s.users.endCall()
 				end(s.toStatus(method, s.runWithRecover(method, func() error { return s.close(ctx, err) })))
 			}
 		}()

@@ -49,7 +49,7 @@ const closesPerSecond, closeBurst = 500, 2000
 // open a new connection. gRPC clients reconnect by themselves.
 func (s *Service) closeConnIfStalled(ctx context.Context) {
 	t, isHTTP := transport.From[transport.HTTPCall](ctx)
-	if isHTTP && (s.checkStall(ctx) != nil || s.refusal.Load().reason() != nil) && s.closes.Allow() {
+	if isHTTP && (s.checkStall(ctx) != nil || s.users.refusal.Load().reason() != nil) && s.closes.Allow() {
 		t.CloseConnection()
 	}
 }

@@ -156,7 +156,7 @@ func (s *eventStream) close(ctx context.Context, reason error) error {
 	defer s.cancel()
 	s.unsubscribe()
 	delay := signals.ResumeTime
-	if s.refusal.Load().reason() != nil ||
+	if s.gateOf(ctx).refusal.Load().reason() != nil || errors.Is(reason, chaterr.ErrDraining) ||
 		errors.Is(reason, chaterr.ErrFault) || errors.Is(reason, chaterr.ErrNoLeader) {
 		delay = signals.FailoverTime // the client must find another node
 	}

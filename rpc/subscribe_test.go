@@ -453,8 +453,8 @@ func TestSubscribe_Limit(t *testing.T) {
 		synctest.Wait()
 		h.Service.mu.Lock()
 		defer h.Service.mu.Unlock()
-		if len(h.subscribeStreams) != 0 || h.activeCalls != 0 {
-			t.Errorf("still counted: %v, %d calls", h.subscribeStreams, h.activeCalls)
+		if len(h.subscribeStreams) != 0 || h.users.activeCalls != 0 {
+			t.Errorf("still counted: %v, %d calls", h.subscribeStreams, h.users.activeCalls)
 		}
 	})
 }

@@ -137,7 +137,7 @@ func (s *Service) runTransfer(ctx context.Context, kind *transfers, method strin
 	kind.running.Add(1)
 	defer kind.running.Add(-1)
 	guard.UntrackCall(ctx)
-	serving := s.servingContext()
+	serving := s.servingContext(ctx)
 	defer context.AfterFunc(serving, func() { t.endAfterRefusal(context.Cause(serving)) })()
 
 	err := run(t)

@@ -30,9 +30,6 @@ const (
 	// maxAge is the age at which a question is skipped, because its operation
 	// ID could expire before the answer begins.
 	maxAge = state.OperationWindow - MaxTimeout
-
-	// drainTimeout is how long Drain lets the current calls finish.
-	drainTimeout = 2 * time.Second
 )
 
 // Bot is a bot of the host program. The type Bot of package chat describes the
@@ -127,13 +124,10 @@ func (r *Runner) Register(ctx context.Context) error {
 	return nil
 }
 
-// Drain begins no further call, and lets the current calls finish. After two
-// seconds, or when ctx ends, it cancels them, and leaves their questions to the
-// next leader.
+// Drain begins no further call, and lets the current calls finish. When ctx
+// ends, it cancels them, and leaves their questions to the next leader.
 func (r *Runner) Drain(ctx context.Context) {
 	r.draining.Store(true)
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
-	defer cancel()
 	for _, w := range r.workers {
 		for t := w.term.Load(); t != nil && t.isBusy() && ctx.Err() == nil; {
 			time.Sleep(10 * time.Millisecond)

@@ -271,7 +271,8 @@ func TestBot_Resume(t *testing.T) {
 			},
 		}}))
 		alice := c.Client("alice")
-		for i, end := range []func(*chattest.Node){(*chattest.Node).Kill, (*chattest.Node).Stop} {
+		stop := func(n *chattest.Node) { must(n.Close()); n.Stop() } // Close gives up before the bot's Timeout
+		for i, end := range []func(*chattest.Node){(*chattest.Node).Kill, stop} {
 			long, short := roomWith(t, c, fmt.Sprint("long", i), "alice", "bot"), roomWith(t, c, fmt.Sprint(i), "alice", "bot")
 			ask(t, alice, long, "long")
 			ask(t, alice, long, "next")

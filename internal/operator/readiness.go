@@ -1,10 +1,14 @@
 package operator
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/unexported"
 	"example.com/chat/internal/wait"
 )
 
@@ -15,10 +19,42 @@ func (r *Reporter) MarkCaughtUp() { r.caughtUp.Store(true) }
 // CheckReady returns why the node cannot serve clients now, or nil. It calls no
 // other node, and does not block.
 func (r *Reporter) CheckReady() error {
+	if o := r.options; o.Service.Draining() && o.Replica.Err() == nil && !wait.IsClosed(o.Closed) {
+		return chaterr.ErrDraining
+	}
 	if err := r.CheckInCluster(); err != nil || r.caughtUp.Load() {
 		return err
 	}
 	return errors.New("the node does not have all acknowledged data yet")
+}
+
+// AwaitStart delays a call of the application until the node has been ready
+// once. It fails if ctx ends, or if waiting cannot help.
+func (r *Reporter) AwaitStart(ctx context.Context) error {
+	for o := r.options; !r.caughtUp.Load(); {
+		if err := cmp.Or(r.CheckStopped(), o.Replica.Err(), o.Membership.Removed()); err != nil {
+			return err
+		}
+		if !wait.Sleep(ctx, 10*time.Millisecond) {
+			return fmt.Errorf("%w: %w: the node is not ready yet: %s",
+				context.Cause(ctx), chaterr.ErrNoLeader, r.Status().Detail)
+		}
+	}
+	return r.CheckStopped()
+}
+
+// CheckStopped returns an error if the application must not retry its calls:
+// the node is closed, or it is draining and its cluster is gone. Retries would
+// only delay the end of the process.
+func (r *Reporter) CheckStopped() error {
+	switch o := r.options; {
+	case wait.IsClosed(o.Closed):
+		return chaterr.ErrClosed
+	case o.Service.Draining() && min(o.Replica.LeaderlessFor(), time.Since(r.createTime)) >= o.StallTimeout:
+		return unexported.ErrClusterStopped
+	default:
+		return nil
+	}
 }
 
 // CheckInCluster returns why the node is not part of a working cluster, or nil.

@@ -28,9 +28,7 @@ const (
 	// sinks have processed, or that are too old.
 	cleanupInterval = time.Minute
 
-	// stopTimeout is how long Drain waits for Deliver before it cancels the
-	// context of Deliver. It is also how long Close waits for Deliver to return
-	// after the cancellation.
+	// stopTimeout is how long Close waits for a canceled Deliver to return.
 	stopTimeout = 2 * time.Second
 )
 
@@ -137,12 +135,13 @@ func (r *Runner) Register(ctx context.Context) error {
 
 // Drain stops the delivery. It lets the current calls of Deliver finish and
 // commits the positions of the sinks, so that the next leader repeats no event.
-// After two seconds, or when ctx ends, Drain cancels the calls instead, and the
-// next leader may repeat events.
+// When ctx ends, Drain cancels the calls instead, and the next leader may
+// repeat events.
 func (r *Runner) Drain(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
-	defer cancel()
-	context.AfterFunc(ctx, r.cancel)
+	if ctx.Err() != nil {
+		r.cancel() // before a worker can commit its position
+	}
+	defer context.AfterFunc(ctx, r.cancel)()
 	r.stop()
 	r.goroutines.Wait()
 }

@@ -44,7 +44,8 @@ type SocketCall interface {
 type BlockingCall interface {
 	HTTPCall
 
-	// Interrupt makes the transfer of a file fail, also if it is blocked.
+	// Interrupt makes a stream or a file transfer fail, also if it is blocked.
+	// It has no effect after the call has ended.
 	Interrupt()
 }
 
@@ -74,10 +75,10 @@ func From[T HTTPCall](ctx context.Context) (call T, ok bool) {
 // SocketService is implemented by the service that has the method Subscribe.
 type SocketService interface {
 	// OpenSocket makes Drain wait for a socket, because an http.Server forgets
-	// a hijacked connection. serving ends when the node refuses calls, with the
-	// reason as its cause. The socket must then answer its calls, close, and
-	// call release once.
-	OpenSocket() (serving context.Context, release func())
+	// a hijacked connection. serving ends when the node rejects users or the
+	// server shuts down, with the reason as its cause. The socket must then
+	// answer its calls, close, and call release once.
+	OpenSocket(handshake context.Context) (serving context.Context, release func())
 
 	// Identify asks only the Authenticator about a call. It returns nil if the
 	// Authenticator names a user, and otherwise a gRPC status. Its code is

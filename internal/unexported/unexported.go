@@ -9,8 +9,16 @@ package unexported
 
 import (
 	"context"
+	"fmt"
 	"io"
+
+	"example.com/chat/internal/chaterr"
 )
+
+// ErrClusterStopped is an ErrNoLeader that the application's clients do not
+// retry.
+var ErrClusterStopped = fmt.Errorf("%w: this node is shutting down and reaches no quorum; "+
+	"stop one node at a time, or finish your calls before Drain", chaterr.ErrNoLeader)
 
 // Client has the conversions and constructors of package rpc/client as its
 // methods; see the type shared in that package.

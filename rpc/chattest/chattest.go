@@ -283,7 +283,8 @@ func (n *Node) createAndStart() {
 }
 
 // Stop shuts the node down as a host program should: it calls
-// [chat.Node.Drain], [grpc.Server.GracefulStop] and [chat.Node.Close].
+// [chat.Node.Drain], [grpc.Server.GracefulStop] and [chat.Node.Close]. The test
+// fails if bots and sinks do not finish within a minute.
 func (n *Node) Stop() {
 	n.cluster.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -306,8 +307,7 @@ func (n *Node) Kill() {
 	for _, o := range n.cluster.Nodes {
 		n.cluster.net.Reset(n.Addr, o.Addr)
 	}
-	n.server.Stop()
-	n.closeNode()
+	n.stopAbruptly()
 	if n.disk != nil {
 		n.disk.Crash()
 	}
@@ -333,6 +333,16 @@ func (n *Node) Move(host string) {
 	n.Options.Advertise, n.Options.Dial = n.Addr, n.cluster.net.Dialer(n.Addr)
 }
 
+// stopAbruptly stops the node without waiting for its work, and without a
+// leadership transfer.
+func (n *Node) stopAbruptly() {
+	n.server.Stop()
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = n.Drain(ctx) // returns the error of ctx
+	n.closeNode()
+}
+
 func (n *Node) closeNode() {
 	if err := n.Close(); err != nil {
 		n.cluster.t.Errorf("close %s: %v", n.Name, err)
@@ -344,8 +354,7 @@ func (n *Node) closeNode() {
 func (c *Cluster) cleanUp() {
 	c.net.HealAll()
 	for _, n := range c.runningNodes() {
-		n.server.Stop()
-		n.closeNode()
+		n.stopAbruptly()
 	}
 	if inBubble(c.startTime) {
 		// Simulated time stops when the test function returns. So let time pass

@@ -18,6 +18,11 @@ func (shared) SendRequest(d Draft, to Target) *chatpb.SendRequest { return d.pro
 
 func (shared) ProtoRules(r *Rules) *chatpb.Rules { return r.proto() }
 
+// WithStopCheck ends the retries of a call as soon as check returns an error.
+func (shared) WithStopCheck(check func() error) Option {
+	return func(o *options) { o.checkStopped = check }
+}
+
 func (shared) Room(r *chatpb.Room) Room { return toRoom(r) }
 
 func (shared) History(

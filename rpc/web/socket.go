@@ -214,7 +214,7 @@ func (c *socket) serve() {
 // start makes the socket close when it is idle, or when the node refuses calls.
 // The caller must call stop after the connection has ended.
 func (c *socket) start() (stop func()) {
-	serving, release := c.mux.socketService.OpenSocket()
+	serving, release := c.mux.socketService.OpenSocket(c.ctx)
 	c.release = sync.OnceFunc(release)
 	c.mu.Lock()
 	defer c.mu.Unlock()
