@@ -2230,20 +2230,20 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x1aListLargestAccountsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"\\\n" +
 	"\x1bListLargestAccountsResponse\x12=\n" +
-	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\"\xb3\x01\n" +
+	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\"\xb8\x01\n" +
 	"\x14CreateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1a\n" +
-	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1a\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1f\n" +
+	"\bpassword\x18\x04 \x01(\tB\x03\x80\x01\x01R\bpassword\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\bR\boperator\"T\n" +
 	"\x15CreateAccountResponse\x12;\n" +
-	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\"\x90\x03\n" +
+	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\"\x95\x03\n" +
 	"\x14UpdateAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12,\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1a\n" +
-	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x1f\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x1f\n" +
+	"\bpassword\x18\x04 \x01(\tB\x03\x80\x01\x01R\bpassword\x12\x1f\n" +
 	"\boperator\x18\x05 \x01(\bH\x00R\boperator\x88\x01\x01\x12\x1f\n" +
 	"\bdisabled\x18\x06 \x01(\bH\x01R\bdisabled\x88\x01\x01\x12!\n" +
 	"\fend_sessions\x18\a \x01(\bR\vendSessions\x12$\n" +
@@ -2258,9 +2258,9 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\">\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
-	"\x05label\x18\x02 \x01(\tR\x05label\"+\n" +
-	"\x13CreateTokenResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"c\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\"0\n" +
+	"\x13CreateTokenResponse\x12\x19\n" +
+	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\"c\n" +
 	"\x14DeleteAccountRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +

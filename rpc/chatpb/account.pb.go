@@ -2535,26 +2535,26 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12\x14\n" +
 	"\x05label\x18\x03 \x01(\tR\x05label\x12\x18\n" +
-	"\acurrent\x18\x04 \x01(\bR\acurrent\"d\n" +
+	"\acurrent\x18\x04 \x01(\bR\acurrent\"i\n" +
 	"\x0fRegisterRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x03 \x01(\tR\bpassword\"B\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
+	"\bpassword\x18\x03 \x01(\tB\x03\x80\x01\x01R\bpassword\"B\n" +
 	"\x10RegisterResponse\x12.\n" +
-	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\">\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\"C\n" +
 	"\fLoginRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\xbd\x01\n" +
-	"\rLoginResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x12.\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
+	"\bpassword\x18\x02 \x01(\tB\x03\x80\x01\x01R\bpassword\"\xc2\x01\n" +
+	"\rLoginResponse\x12\x19\n" +
+	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\x12.\n" +
 	"\aaccount\x18\x02 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\x12)\n" +
 	"\x10replaced_session\x18\x04 \x01(\bR\x0freplacedSession\"7\n" +
 	"\x12CreateGuestRequest\x12!\n" +
-	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\"\x98\x01\n" +
-	"\x13CreateGuestResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\x12.\n" +
+	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\"\x9d\x01\n" +
+	"\x13CreateGuestResponse\x12\x19\n" +
+	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\x12.\n" +
 	"\aaccount\x18\x02 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\"c\n" +
@@ -2563,16 +2563,16 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x03 \x01(\tR\tsessionId\"\x10\n" +
-	"\x0eLogoutResponse\"\x80\x01\n" +
+	"\x0eLogoutResponse\"\x8a\x01\n" +
 	"\x15ChangePasswordRequest\x12!\n" +
-	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12!\n" +
-	"\fold_password\x18\x02 \x01(\tR\voldPassword\x12!\n" +
-	"\fnew_password\x18\x03 \x01(\tR\vnewPassword\".\n" +
-	"\x16ChangePasswordResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"k\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12&\n" +
+	"\fold_password\x18\x02 \x01(\tB\x03\x80\x01\x01R\voldPassword\x12&\n" +
+	"\fnew_password\x18\x03 \x01(\tB\x03\x80\x01\x01R\vnewPassword\"3\n" +
+	"\x16ChangePasswordResponse\x12\x19\n" +
+	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\"p\n" +
 	"\x14DeleteAccountRequest\x12!\n" +
-	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x14\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x1f\n" +
+	"\bpassword\x18\x02 \x01(\tB\x03\x80\x01\x01R\bpassword\x12\x14\n" +
 	"\x05erase\x18\x03 \x01(\bR\x05erase\"\x17\n" +
 	"\x15DeleteAccountResponse\"5\n" +
 	"\x14ExportAccountRequest\x12\x1d\n" +
@@ -2644,12 +2644,12 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"\x15\n" +
 	"\x13ListSessionsRequest\"H\n" +
 	"\x14ListSessionsResponse\x120\n" +
-	"\bsessions\x18\x01 \x03(\v2\x14.raftchat.v1.SessionR\bsessions\"\x91\x01\n" +
+	"\bsessions\x18\x01 \x03(\v2\x14.raftchat.v1.SessionR\bsessions\"\x96\x01\n" +
 	"\x14UpdateSessionRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x19\n" +
-	"\x05label\x18\x02 \x01(\tH\x00R\x05label\x88\x01\x01\x12\"\n" +
+	"\x05label\x18\x02 \x01(\tH\x00R\x05label\x88\x01\x01\x12'\n" +
 	"\n" +
-	"push_token\x18\x03 \x01(\tH\x01R\tpushToken\x88\x01\x01B\b\n" +
+	"push_token\x18\x03 \x01(\tB\x03\x80\x01\x01H\x01R\tpushToken\x88\x01\x01B\b\n" +
 	"\x06_labelB\r\n" +
 	"\v_push_token\"\x17\n" +
 	"\x15UpdateSessionResponse\"0\n" +

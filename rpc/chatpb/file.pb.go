@@ -452,10 +452,10 @@ const file_raftchat_v1_file_proto_rawDesc = "" +
 	"\x17BatchGetFileURLsRequest\x12\x12\n" +
 	"\x04uris\x18\x01 \x03(\tR\x04uris\"D\n" +
 	"\x18BatchGetFileURLsResponse\x12(\n" +
-	"\x04urls\x18\x01 \x03(\v2\x14.raftchat.v1.FileURLR\x04urls\"j\n" +
+	"\x04urls\x18\x01 \x03(\v2\x14.raftchat.v1.FileURLR\x04urls\"o\n" +
 	"\aFileURL\x12\x10\n" +
-	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x10\n" +
-	"\x03url\x18\x02 \x01(\tR\x03url\x12;\n" +
+	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x15\n" +
+	"\x03url\x18\x02 \x01(\tB\x03\x80\x01\x01R\x03url\x12;\n" +
 	"\vexpire_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"expireTime2\x96\x02\n" +
 	"\vFileService\x12O\n" +

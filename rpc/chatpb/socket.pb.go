@@ -347,12 +347,12 @@ var File_raftchat_v1_socket_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_socket_proto_rawDesc = "" +
 	"\n" +
-	"\x18raftchat/v1/socket.proto\x12\vraftchat.v1\x1a\x17raftchat/v1/event.proto\"\xf9\x01\n" +
+	"\x18raftchat/v1/socket.proto\x12\vraftchat.v1\x1a\x17raftchat/v1/event.proto\"\xfe\x01\n" +
 	"\rSocketRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
-	"\arequest\x18\x03 \x01(\fR\arequest\x12\x19\n" +
-	"\x05token\x18\x04 \x01(\tH\x00R\x05token\x88\x01\x01\x12\x14\n" +
+	"\arequest\x18\x03 \x01(\fR\arequest\x12\x1e\n" +
+	"\x05token\x18\x04 \x01(\tB\x03\x80\x01\x01H\x00R\x05token\x88\x01\x01\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12 \n" +
 	"\vconsistency\x18\x06 \x01(\tR\vconsistency\x12\x12\n" +
 	"\x04user\x18\a \x01(\tR\x04user\x12\x1d\n" +

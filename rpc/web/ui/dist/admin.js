@@ -477,25 +477,25 @@ name_is_id
 id (	/
 \vcreate_time (\v2.google.protobuf.Timestamp\r
 label (	
-\x07current (\b"G
+\x07current (\b"L
 RegisterRequest
 \foperation_id (	\f
-name (	
-\bpassword (	"9
+name (	
+\bpassword (	B\x80"9
 RegisterResponse%
-\x07account (\v2.raftchat.v1.Account".
+\x07account (\v2.raftchat.v1.Account"3
 \fLoginRequest\f
-name (	
-\bpassword (	"\x90
-\rLoginResponse\r
-token (	%
+name (	
+\bpassword (	B\x80"\x95
+\rLoginResponse
+token (	B\x80%
 \x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp
 replaced_session (\b"*
 CreateGuestRequest
-\fdisplay_name (	"|
-CreateGuestResponse\r
-token (	%
+\fdisplay_name (	"\x81
+CreateGuestResponse
+token (	B\x80%
 \x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp"F
 \rLogoutRequest
@@ -503,16 +503,16 @@ name_is_id
 all (\b
 
 session_id (	"
-LogoutResponse"Y
+LogoutResponse"c
 ChangePasswordRequest
-\foperation_id (	
-\fold_password (	
-\fnew_password (	"'
-ChangePasswordResponse\r
-token (	"M
+\foperation_id (	
+\fold_password (	B\x80
+\fnew_password (	B\x80",
+ChangePasswordResponse
+token (	B\x80"R
 DeleteAccountRequest
-\foperation_id (	
-\bpassword (	\r
+\foperation_id (	
+\bpassword (	B\x80\r
 erase (\b"
 DeleteAccountResponse"*
 ExportAccountRequest
@@ -583,12 +583,12 @@ avatar_uri (	H\x88
 users (	"
 ListSessionsRequest">
 ListSessionsResponse&
-\bsessions (\v2.raftchat.v1.Session"r
+\bsessions (\v2.raftchat.v1.Session"w
 UpdateSessionRequest
 \foperation_id (	
-label (	H\0\x88
+label (	H\0\x88
 
-push_token (	H\x88B\b
+push_token (	B\x80H\x88B\b
 _labelB\r
 \v_push_token"
 UpdateSessionResponse")
@@ -712,20 +712,20 @@ page_token (	"d
 ListLargestAccountsRequest
 	page_size ("R
 \x1BListLargestAccountsResponse3
-\baccounts (\v2!.raftchat.admin.v1.ManagedAccount"\x86
+\baccounts (\v2!.raftchat.admin.v1.ManagedAccount"\x8B
 CreateAccountRequest
 \foperation_id (	\f
 name (	&
-kind (2.raftchat.v1.AccountKind
-\bpassword (	
+kind (2.raftchat.v1.AccountKind
+\bpassword (	B\x80
 \boperator (\b"K
 CreateAccountResponse2
-\x07account (\v2!.raftchat.admin.v1.ManagedAccount"\xB0
+\x07account (\v2!.raftchat.admin.v1.ManagedAccount"\xB5
 UpdateAccountRequest
 \foperation_id (	\f
 user (	&
-kind (2.raftchat.v1.AccountKind
-\bpassword (	
+kind (2.raftchat.v1.AccountKind
+\bpassword (	B\x80
 \boperator (\bH\0\x88
 \bdisabled (\bH\x88
 \fend_sessions\x07 (\b
@@ -739,9 +739,9 @@ page_token (	"d
 \x07account (\v2!.raftchat.admin.v1.ManagedAccount"1
 CreateTokenRequest\f
 user (	\r
-label (	"$
-CreateTokenResponse\r
-token (	"I
+label (	")
+CreateTokenResponse
+token (	B\x80"I
 DeleteAccountRequest
 \foperation_id (	\f
 user (	\r

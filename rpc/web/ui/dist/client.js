@@ -484,25 +484,25 @@ name_is_id
 id (	/
 \vcreate_time (\v2.google.protobuf.Timestamp\r
 label (	
-\x07current (\b"G
+\x07current (\b"L
 RegisterRequest
 \foperation_id (	\f
-name (	
-\bpassword (	"9
+name (	
+\bpassword (	B\x80"9
 RegisterResponse%
-\x07account (\v2.raftchat.v1.Account".
+\x07account (\v2.raftchat.v1.Account"3
 \fLoginRequest\f
-name (	
-\bpassword (	"\x90
-\rLoginResponse\r
-token (	%
+name (	
+\bpassword (	B\x80"\x95
+\rLoginResponse
+token (	B\x80%
 \x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp
 replaced_session (\b"*
 CreateGuestRequest
-\fdisplay_name (	"|
-CreateGuestResponse\r
-token (	%
+\fdisplay_name (	"\x81
+CreateGuestResponse
+token (	B\x80%
 \x07account (\v2.raftchat.v1.Account/
 \vserver_time (\v2.google.protobuf.Timestamp"F
 \rLogoutRequest
@@ -510,16 +510,16 @@ name_is_id
 all (\b
 
 session_id (	"
-LogoutResponse"Y
+LogoutResponse"c
 ChangePasswordRequest
-\foperation_id (	
-\fold_password (	
-\fnew_password (	"'
-ChangePasswordResponse\r
-token (	"M
+\foperation_id (	
+\fold_password (	B\x80
+\fnew_password (	B\x80",
+ChangePasswordResponse
+token (	B\x80"R
 DeleteAccountRequest
-\foperation_id (	
-\bpassword (	\r
+\foperation_id (	
+\bpassword (	B\x80\r
 erase (\b"
 DeleteAccountResponse"*
 ExportAccountRequest
@@ -590,12 +590,12 @@ avatar_uri (	H\x88
 users (	"
 ListSessionsRequest">
 ListSessionsResponse&
-\bsessions (\v2.raftchat.v1.Session"r
+\bsessions (\v2.raftchat.v1.Session"w
 UpdateSessionRequest
 \foperation_id (	
-label (	H\0\x88
+label (	H\0\x88
 
-push_token (	H\x88B\b
+push_token (	B\x80H\x88B\b
 _labelB\r
 \v_push_token"
 UpdateSessionResponse")
@@ -761,10 +761,10 @@ attachment (\v2.raftchat.v1.Attachment\f
 BatchGetFileURLsRequest\f
 uris (	">
 BatchGetFileURLsResponse"
-urls (\v2.raftchat.v1.FileURL"T
+urls (\v2.raftchat.v1.FileURL"Y
 \x07FileURL\v
-uri (	\v
-url (	/
+uri (	
+url (	B\x80/
 \vexpire_time (\v2.google.protobuf.Timestamp2\x96
 \vFileServiceO
 
@@ -820,13 +820,13 @@ cluster_id	 (	"
 ClusterServiceJ
 	GetStatus.raftchat.v1.GetStatusRequest.raftchat.v1.GetStatusResponseP
 \vGetSettings.raftchat.v1.GetSettingsRequest .raftchat.v1.GetSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[me]);var c0=(a=>(a[a.UNSPECIFIED=0]="UNSPECIFIED",a[a.OUTSIDE=1]="OUTSIDE",a[a.FOLLOWER=2]="FOLLOWER",a[a.CANDIDATE=3]="CANDIDATE",a[a.LEADER=4]="LEADER",a[a.FAILED=5]="FAILED",a))(c0||{});var l0=J(rf,0);var Nn=class{source;user="";#e="";#n=new AbortController;#t=new Map;#s=0;#o=0;get token(){return this.source?.token??this.#e}set token(e){this.source&&(this.source.closed=!0),this.source=void 0,this.#e=e}get loggedOut(){return this.#n.signal}start(e){e!==this.token&&(this.#n=new AbortController),this.token=e}end(){this.#n.abort(),this.#n=new AbortController,this.token=""}get time(){return Date.now()+this.#o}trackReplacement(e,n){let r=this.#t.get(e),s=n.catch(()=>"").then(async o=>o!==e&&o||(await r??""));this.#t.set(e,s)}async successor(e,n){return G(n)==="UNAUTHENTICATED"&&await this.#t.get(e)||""}headers(e,n){let r=new Headers(n);return e&&r.set("Authorization",`Bearer ${e}`),this.user&&(!e||this.source)&&r.set("Chat-User",encodeURIComponent(this.user)),this.#s&&!r.has("Chat-Consistency")&&r.set("Chat-Index",String(this.#s)),r}updateIndex(e){e>this.#s&&(this.#s=e)}updateClock(e){e&&(this.#o=rt(e)-Date.now())}updateFromFrame(e){this.updateIndex(fi(e.cursor)),this.updateClock(e.serverTime)}};var ye=class{constructor(e=()=>{}){this.deliver=e}deliver;fields={presenceUsers:[],roomSignals:!1,away:!0};#e=new AbortController;get changed(){return this.#e.signal}update(e){let n={...this.fields,...e};if(JSON.stringify(n)===JSON.stringify(this.fields))return;let r=this.#e;this.fields=n,this.#e=new AbortController,r.abort()}includes({kind:e}){return e.case==="presence"?this.fields.presenceUsers.includes(e.value.user):!!e.case&&this.fields.roomSignals}};var f0="changed",sf=50,of=5e3,In=class{#e;#n;#t;#s=()=>{};constructor(e,n){this.#e=`${e} signals `,this.#n=n,this.#t=new BroadcastChannel(this.#e),this.#t.onmessage=({data:r})=>r===f0?this.#s():n.deliver(r.signals,r.isNewStream)}close(){this.#t.close()}async publishRequest(e){for(;!e.aborted;){let n=D(e,this.#n.changed);await navigator.locks.request(this.#e+JSON.stringify(this.#n.fields),{mode:"shared"},async()=>{n.aborted||(this.#t.postMessage(f0),this.#s(),await new Promise(r=>n.addEventListener("abort",r)))})}}async combineRequests(e){let n=new Map,r=new ye((i,u)=>{if(!e.aborted){for(let c of i)c.kind.case==="presence"&&n.set(c.kind.value.user,c);this.#t.postMessage({signals:i,isNewStream:u}),this.#n.deliver(i,u)}}),s=async()=>{r.update(await this.#o());for(let[i,u]of n)r.includes(u)||n.delete(i)},o=()=>s().then(()=>r.deliver([...n.values()],!1));this.#s=()=>{e.aborted||setTimeout(o,sf)};let a=setInterval(()=>e.aborted?clearInterval(a):s(),of);return await s(),r}async#o(){let{held:e=[]}=await navigator.locks.query(),n=e.map(o=>o.name).filter(o=>o.startsWith(this.#e)),r=[this.#n.fields,...n.sort().map(o=>JSON.parse(o.slice(this.#e.length)))];return{presenceUsers:[...new Set(r.sort((o,a)=>+o.away-+a.away).flatMap(o=>o.presenceUsers))].slice(0,500).sort(),roomSignals:r.some(o=>o.roomSignals),away:r.every(o=>o.away)}}};var p0=O(btoa(`
-raftchat/v1/socket.proto\vraftchat.v1"\xB0
+raftchat/v1/socket.proto\vraftchat.v1"\xB5
 \rSocketRequest
 
 id (\r
 method (	
-\x07request (\f
-token (	H\0\x88\r
+\x07request (\f
+token (	B\x80H\0\x88\r
 index (
 \vconsistency (	\f
 user\x07 (	
