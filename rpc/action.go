@@ -128,7 +128,7 @@ func (s *Service) callHost(ctx context.Context, hook string, f func(context.Cont
 
 // newAction returns the Action that describes a request.
 func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
-	a := Action{Method: method, Request: req.(proto.Message)}
+	a := Action{Method: method, Request: withoutSecrets(req).(proto.Message)}
 	if r, ok := req.(interface{ GetRoomId() string }); ok {
 		a.RoomID = r.GetRoomId()
 	}

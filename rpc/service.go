@@ -358,9 +358,8 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			chain = func(
 				ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 			) (any, error) {
-				resp, err := hostInterceptor(ctx, req, info, func(ctx context.Context, req any) (any, error) {
-					return intercept(ctx, req, info, handle)
-				})
+				next := func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) }
+				resp, err := interceptWithoutSecrets(ctx, hostInterceptor, req, info, next)
 				return resp, grpcerr.NameHostRefusal(err)
 			}
 		}
