@@ -15,6 +15,7 @@ import (
 	gstatus "google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/grpccodec"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/requester"
 	"example.com/chat/internal/tracing"
@@ -38,13 +39,13 @@ type LocalServer struct {
 // Call [LocalServer.Close] to end its goroutines.
 func (s *Service) NewLocalServer() *LocalServer {
 	l := &LocalServer{
-		grpcServer: grpc.NewServer(grpc.StreamInterceptor(refuseTracedConnect)),
+		grpcServer: grpc.NewServer(grpccodec.ServerOption(), grpc.StreamInterceptor(refuseTracedConnect)),
 		newConns:   make(chan net.Conn),
 		closed:     make(chan struct{}),
 	}
 	l.adminConn = sync.OnceValues(func() (*grpc.ClientConn, error) {
 		return grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithPerRPCCredentials(tracing.LocalParent{}),
+			grpc.WithPerRPCCredentials(tracing.LocalParent{}), grpccodec.DialOption(),
 			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.Dial(ctx, "") }))
 	})
 	s.Register(l.grpcServer)

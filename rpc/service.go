@@ -44,6 +44,7 @@ import (
 	"example.com/chat/fsm/state"
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/fanout"
+	"example.com/chat/internal/grpccodec"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/limit"
@@ -287,8 +288,8 @@ func New(o Options) *Service {
 //
 // The host's own interceptors run before the authentication. A stream
 // interceptor must not modify the event frames that it sees, because other
-// streams send the same frames. The requests that a stream interceptor sees
-// have the descriptors of package chatpb, but other Go types.
+// streams send the same frames. Interceptors see no secrets; see
+// interceptWithoutSecrets. See also receiveRequest.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
 	w := wrappingRegistrar{r, s, s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
@@ -320,7 +321,7 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	for _, m := range d.Streams {
 		wrapped.Streams = append(wrapped.Streams, w.service.wrapStream(d.ServiceName, m, w.authorize))
 	}
-	w.registrar.RegisterService(&wrapped, impl)
+	grpccodec.Adapt(w.registrar).RegisterService(&wrapped, impl)
 }
 
 // wrapUnary adds the steps that all unary methods have in common. The
@@ -480,12 +481,23 @@ func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	stream.SetTrailer(trailer)
 }
 
-// requestStream decodes the requests of a stream with [guard.ReceiveRequest].
+// receiveRequest receives the next request of a stream, and limits its content.
+//
+// The stream interceptors of a gRPC server sit between this function and the
+// codec, so they see the wrapper that applies the limit. Its
+// ProtoReflect().Interface() has the generated type. Package web applies the
+// limit itself, so its interceptor sees the generated type directly.
+func receiveRequest(stream grpc.ServerStream, req any) error {
+	if _, ok := transport.From[transport.HTTPCall](stream.Context()); ok {
+		return stream.RecvMsg(req)
+	}
+	return guard.ReceiveRequest(stream.RecvMsg, req)
+}
+
+// requestStream decodes the requests of a stream with receiveRequest.
 type requestStream struct{ grpc.ServerStream }
 
-func (s requestStream) RecvMsg(req any) error {
-	return guard.ReceiveRequest(s.ServerStream.RecvMsg, req)
-}
+func (s requestStream) RecvMsg(req any) error { return receiveRequest(s.ServerStream, req) }
 
 // singleRequestStream is a stream with one request, which the generated code
 // receives before it calls the handler. The stream authorizes its caller after
@@ -497,7 +509,7 @@ type singleRequestStream struct {
 }
 
 func (s *singleRequestStream) RecvMsg(req any) error {
-	if err := guard.ReceiveRequest(s.ServerStream.RecvMsg, req); err != nil {
+	if err := receiveRequest(s.ServerStream, req); err != nil {
 		return err
 	}
 	guard.UntrackSmallRequest(s.Context(), req)

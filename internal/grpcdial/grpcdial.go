@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"example.com/chat/internal/grpccodec"
 )
 
 // ConnectTimeout limits one attempt to connect, which consists of the look-up
@@ -62,7 +64,7 @@ func New(
 		creds = credentials.NewTLS(tlsConfig)
 	}
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append([]grpc.DialOption{
-		grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dial),
+		grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dial), grpccodec.DialOption(),
 		grpc.WithStaticStreamWindowSize(streamWindow), grpc.WithStaticConnWindowSize(connWindow),
 		grpc.WithConnectParams(reconnectParams), grpc.WithIdleTimeout(idleTimeout), grpc.WithDisableServiceConfig(),
 	}, options...)...)

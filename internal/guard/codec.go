@@ -3,17 +3,17 @@ package guard
 import (
 	"runtime"
 
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/grpccodec"
 	"example.com/chat/internal/transport"
 )
 
-// serverCodec is gRPC's codec for Protocol Buffers with two additions. It tells
+// serverCodec is the codec for Protocol Buffers with two additions. It tells
 // [Responses] when gRPC has freed a response, and it limits the content of the
 // requests whose handlers do not call [ReceiveRequest].
-type serverCodec struct{ encoding.CodecV2 }
+type serverCodec struct{ grpccodec.Codec }
 
 // generatedMessage is a message of a generated type. Such a message is a
 // pointer, and therefore a valid key of reservations.
@@ -25,7 +25,7 @@ type generatedMessage interface {
 // Unmarshal decodes a request. It limits the content of the requests for health
 // checks and tunnels, which strangers can send.
 func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	if m, ok := v.(generatedMessage); ok {
+	if m, ok := grpccodec.Unwrap(v).(generatedMessage); ok {
 		switch proto.MessageName(m) {
 		case "grpc.health.v1.HealthCheckRequest", "grpc.health.v1.HealthListRequest", "raftchat.peer.v1.TunnelRequest":
 			buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
@@ -33,16 +33,16 @@ func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 			return decodeRequest(buffer.ReadOnlyData(), m, maxRequestValues)
 		}
 	}
-	return c.CodecV2.Unmarshal(data, v)
+	return c.Codec.Unmarshal(data, v)
 }
 
 // Marshal encodes a response. If the response has a reservation, Marshal uses a
 // buffer that ends the reservation when gRPC frees the buffer. A shared frame
 // has no reservation, and is encoded only once.
 func (c serverCodec) Marshal(v any) (mem.BufferSlice, error) {
-	m, ok := v.(generatedMessage)
+	m, ok := grpccodec.Unwrap(v).(generatedMessage)
 	if !ok {
-		return c.CodecV2.Marshal(v)
+		return c.Codec.Marshal(v)
 	}
 	if transport.Shared(m) != nil {
 		data, err := transport.Encode(m, transport.Binary, proto.Marshal)
@@ -50,7 +50,7 @@ func (c serverCodec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	release, ok := reservations.LoadAndDelete(m)
 	if !ok {
-		return c.CodecV2.Marshal(v)
+		return c.Codec.Marshal(v)
 	}
 	pool := &responsePool{release: release.(func())}
 	pool.cleanup = runtime.AddCleanup(pool, func(release func()) { release() }, pool.release)

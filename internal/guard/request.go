@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/runtime/protoiface"
 
+	"example.com/chat/internal/grpccodec"
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
@@ -41,7 +42,7 @@ const (
 // that only this send fails.
 func ReceiveRequest(receive func(any) error, request any) error {
 	r := &requestDecoder{Message: request.(proto.Message).ProtoReflect()}
-	if err := receive(r); err != nil {
+	if err := receive(&grpccodec.Message{Message: r}); err != nil {
 		return err
 	}
 	return r.err
@@ -58,18 +59,20 @@ type requestDecoder struct {
 func (r *requestDecoder) ProtoReflect() protoreflect.Message { return r }
 
 func (r *requestDecoder) ProtoMethods() *protoiface.Methods {
-	return &protoiface.Methods{Unmarshal: func(in protoiface.UnmarshalInput) (protoiface.UnmarshalOutput, error) {
-		var err error
-		if frame, ok := r.Interface().(*chatpb.ConnectRequest); ok {
-			err = decodeSends(in.Buf, frame)
-		} else {
-			err = decodeRequest(in.Buf, r.Interface(), maxRequestValues)
-		}
-		if err != nil {
-			r.err = grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %v", err))
-		}
-		return protoiface.UnmarshalOutput{Flags: protoiface.UnmarshalInitialized}, nil
-	}}
+	return &protoiface.Methods{Flags: protoiface.SupportUnmarshalDiscardUnknown, Unmarshal: r.unmarshal}
+}
+
+func (r *requestDecoder) unmarshal(in protoiface.UnmarshalInput) (protoiface.UnmarshalOutput, error) {
+	var err error
+	if frame, ok := r.Interface().(*chatpb.ConnectRequest); ok {
+		err = decodeSends(in.Buf, frame)
+	} else {
+		err = decodeRequest(in.Buf, r.Interface(), maxRequestValues)
+	}
+	if err != nil {
+		r.err = grpcerr.ToStatus(grpcerr.Invalid("request", "cannot be decoded: %v", err))
+	}
+	return protoiface.UnmarshalOutput{Flags: protoiface.UnmarshalInitialized}, nil
 }
 
 // decodeSends decodes each send of a frame on its own. A send that cannot be

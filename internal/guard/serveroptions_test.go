@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/mem"
@@ -53,7 +52,7 @@ func TestServerOptions_StandardStreams(t *testing.T) {
 			}
 		}
 		for _, request := range []any{&healthpb.HealthCheckRequest{}, &healthpb.HealthListRequest{}, &peerpb.TunnelRequest{}} {
-			codec := serverCodec{encoding.GetCodecV2("proto")}
+			codec := serverCodec{}
 			if codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer{startGroup, endGroup}}, request) == nil {
 				t.Errorf("%T with a group is accepted", request)
 			}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/guard"
 )
 
 // prepareStream asks proxies not to buffer a response, and gives the handler
@@ -111,7 +112,7 @@ func (s *serverStream) RecvMsg(m any) error {
 	}
 	request := s.request
 	s.request = nil
-	return request.decode(s.ctx, m)
+	return guard.ReceiveRequest(func(to any) error { return request.decode(s.ctx, to) }, m)
 }
 
 // SendMsg returns a status if the write fails, as gRPC does. It is normal that
