@@ -428,7 +428,7 @@ func (s *eventStream) handleWake(ctx context.Context, batches []*fanout.Batch) e
 	now := time.Now()
 	if err := s.sendReady(ctx, batches, now); err != nil || ctx.Err() != nil {
 		// A client that polls with short deadlines must learn of a stall too.
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 			err = s.checkStall(ctx)
 		}
 		return cmp.Or(err, context.Cause(ctx))

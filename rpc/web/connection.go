@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -27,7 +26,7 @@ const (
 // connection gives a call access to its HTTP connection, which package connect
 // does not pass on.
 type connection struct {
-	*http.ResponseController
+	*adapter
 	header         http.Header          // of the response
 	tls            *tls.ConnectionState // nil without TLS
 	hasReadTimeout bool                 // the http.Server has a ReadTimeout
@@ -40,17 +39,18 @@ func connectionFromContext(ctx context.Context) *connection {
 	return ctx.Value(connectionKey{}).(*connection)
 }
 
-// withConnection adds a connection to the context of each request, and limits
-// the time of the response.
+// withConnection puts an adapter around each request, adds a connection to its
+// context, and limits the time of the response.
 func withConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		server, ok := r.Context().Value(http.ServerContextKey).(*http.Server)
 		hasWriteTimeout := ok && server.WriteTimeout > 0
+		a, r := adapt(w, r)
 		c := &connection{
-			ResponseController: http.NewResponseController(w),
-			header:             w.Header(),
-			tls:                r.TLS,
-			hasReadTimeout:     ok && server.ReadTimeout > 0,
+			adapter:        a,
+			header:         w.Header(),
+			tls:            r.TLS,
+			hasReadTimeout: ok && server.ReadTimeout > 0,
 		}
 		c.read = deadline{set: c.SetReadDeadline, usesTimer: r.ProtoMajor == 2}
 		c.write = deadline{set: c.SetWriteDeadline, usesTimer: r.ProtoMajor == 2 && !hasWriteTimeout}
@@ -59,26 +59,21 @@ func withConnection(next http.Handler) http.Handler {
 		if !hasWriteTimeout {
 			c.write.reset(responseTimeout)
 		}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
-		if c.write.usesTimer { // net/http would write the rest without a deadline
-			_ = c.Flush() // fails if the caller has disconnected
+		next.ServeHTTP(a, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
+		// net/http would write the rest without a deadline. But a middleware
+		// may not have finished the response, so a flush could corrupt it.
+		if c.write.usesTimer && a.isBare() {
+			_ = callOptional(http.NewResponseController(w).Flush) // fails if the caller has disconnected
 		}
 	})
 }
 
-// requireDeadlines removes the write deadline for the transfer of a file, and
-// refuses the transfer if a middleware hides the deadlines. Nothing could then
-// end a transfer that stalls, and the timeouts of the server would end a long
-// one. A request without a server, as in a test, needs no deadlines.
-func requireDeadlines(next http.Handler) http.Handler {
+// longRunning frees a stream or a transfer from the deadline of its request.
+func longRunning(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := connectionFromContext(r.Context()).SetWriteDeadline(time.Time{})
-		if errors.Is(err, http.ErrNotSupported) && r.Context().Value(http.ServerContextKey) != nil {
-			writeError(w, http.StatusInternalServerError,
-				"the middleware of the host program breaks the transfer of files: %T needs a method Unwrap", w)
-			return
-		}
-		next.ServeHTTP(w, r)
+		ctx, cancel := withoutDeadline(r.Context())
+		defer cancel(nil)
+		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }
 

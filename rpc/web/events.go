@@ -110,7 +110,8 @@ func (e *eventWriter) write(frame proto.Message) error {
 	if _, err := e.w.Write(text); err != nil {
 		return err
 	}
-	return e.connection.Flush()
+	e.connection.Flush()
+	return nil
 }
 
 func (e *eventWriter) encode(m proto.Message) (text []byte, err error) {

@@ -430,24 +430,6 @@ func (w withoutLength) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// TestTransfer_NoDeadlines: behind a middleware that hides the deadlines,
-// nothing could end a stalled transfer.
-func TestTransfer_NoDeadlines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := startFileHost(t, 1, testOptions{middleware: func(next http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				next.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
-			})
-		}})
-		for _, method := range []string{"PUT", "GET"} {
-			res := h.do(h.client, method, h.url("files/a"), nil)
-			if body := readAll(t, res.Body); !strings.Contains(body, "needs a method Unwrap") {
-				t.Errorf("%s: got %s", method, body)
-			}
-		}
-	})
-}
-
 // TestFileURL: a URL works on all nodes for one file, until it expires, its
 // session ends, or the message is deleted.
 func TestFileURL(t *testing.T) {

@@ -93,7 +93,7 @@ var _ grpc.ServiceRegistrar = (*serviceMux)(nil)
 func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 	for _, m := range d.Methods {
 		path := fmt.Sprintf("/%s/%s", d.ServiceName, m.MethodName)
-		s.handleMethod(path, "application/", unaryUsage, s.unaryHandler(path, m, service))
+		s.mux.Handle(path, s.checkCall("application/", unaryUsage, s.unaryHandler(path, m, service)))
 		s.addSocketMethod(&socketMethod{path: path, service: service, unary: m.Handler})
 	}
 	for _, m := range d.Streams {
@@ -102,19 +102,20 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 		switch path {
 		case chatpb.FileService_UploadFile_FullMethodName:
 			for _, method := range []string{http.MethodPost, http.MethodPut} {
-				s.mux.Handle(method+" /files", requireDeadlines(s.uploadHandler(path, m, service)))
-				s.mux.Handle(method+" /files/{name...}", requireDeadlines(s.uploadHandler(path, m, service)))
+				s.mux.Handle(method+" /files", longRunning(s.uploadHandler(path, m, service)))
+				s.mux.Handle(method+" /files/{name...}", longRunning(s.uploadHandler(path, m, service)))
 			}
 		case chatpb.FileService_DownloadFile_FullMethodName:
-			s.mux.Handle("GET /files/{id}", requireDeadlines(s.downloadHandler(path, m, service)))
-			stream = requireDeadlines(stream)
+			s.mux.Handle("GET /files/{id}", longRunning(s.downloadHandler(path, m, service)))
+		case chatpb.EventService_Subscribe_FullMethodName:
+			stream = pollIfBuffered(stream)
 		}
 		if m.ClientStreams { // browsers cannot send streams
 			continue
 		}
-		s.handleMethod(path, "application/connect+", streamUsage, stream)
+		s.mux.Handle(path, longRunning(s.checkCall("application/connect+", streamUsage, stream)))
 		if m.StreamName == "Subscribe" {
-			s.mux.Handle("GET /events", prepareStream(s.eventsHandler(path, m, service)))
+			s.mux.Handle("GET /events", longRunning(pollIfBuffered(prepareStream(s.eventsHandler(path, m, service)))))
 			s.addSocketMethod(&socketMethod{path: path, service: service, stream: m})
 			s.socketService, _ = service.(transport.SocketService)
 		}
@@ -127,10 +128,10 @@ const (
 	streamUsage = "call this method with a client of the Connect protocol, or use GET /events"
 )
 
-// handleMethod adds the handler of a method. mediaTypePrefix is the part of the
-// Content-Type before json or proto.
-func (s *serviceMux) handleMethod(path, mediaTypePrefix, usage string, method http.Handler) {
-	s.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
+// checkCall checks and limits the requests for a method. mediaTypePrefix is the
+// part of the Content-Type before json or proto.
+func (s *serviceMux) checkCall(mediaTypePrefix, usage string, method http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mediaType := mediaTypeOf(r)
 		format := strings.TrimPrefix(mediaType, mediaTypePrefix)
 		switch {
@@ -225,22 +226,26 @@ func writeError(w http.ResponseWriter, status int, format string, args ...any) {
 // limitRequest limits the size of a request, and the time in which it must
 // arrive.
 func limitRequest(w http.ResponseWriter, r *http.Request) {
-	if r.Body == http.NoBody {
-		return // net/http waits for the next request already, and a deadline would cancel this one
-	}
-	if c := connectionFromContext(r.Context()); !c.hasReadTimeout {
+	c := connectionFromContext(r.Context())
+	if !c.hasReadTimeout {
 		c.read.reset(readTimeout)
 	}
-	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxRequestSize)}
+	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxRequestSize), c.adapter}
 }
 
 // requestBody is a request body whose Read fails with the reason INVALID if the
-// body is too large. Package connect passes this error on to the client.
-type requestBody struct{ io.ReadCloser }
+// body is too large or cut off. Package connect passes this error on to the
+// client.
+type requestBody struct {
+	io.ReadCloser
+	adapter *adapter
+}
 
 func (b requestBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	if _, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
+	if cause := b.adapter.explainReadError(); cause != "" {
+		err = convertError(grpcerr.ToStatus(grpcerr.Invalid("request", "%s", cause)))
+	} else if _, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
 		err = convertError(grpcerr.ToStatus(grpcerr.Invalid("request", "is larger than %d bytes", maxRequestSize)))
 	}
 	return n, err

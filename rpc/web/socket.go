@@ -138,7 +138,9 @@ func (s *serviceMux) serveSocket(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if c.hasUser {
-		defer context.AfterFunc(r.Context(), c.conn.drop)()
+		ctx, cancel := withoutDeadline(r.Context())
+		defer cancel(nil)
+		defer context.AfterFunc(ctx, c.conn.drop)()
 	} else if !mayHaveHostValues(r.Context()) {
 		go c.serve()
 		return

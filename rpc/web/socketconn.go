@@ -77,6 +77,7 @@ type socketConn struct {
 // upgrade answers the handshake of a socket. It returns nil if the handshake
 // fails; the client then has an HTTP error.
 func upgrade(w http.ResponseWriter, r *http.Request, slowCalls guard.SlowCalls) *socketConn {
+	w, r = adapt(w, r)
 	conn, buffers, _, err := ws.HTTPUpgrader{
 		Timeout:  writeTimeout,
 		Header:   w.Header(), // a middleware may have renewed a cookie

@@ -2,8 +2,10 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/grpc"
@@ -20,41 +22,39 @@ import (
 // time for the first message.
 func prepareStream(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !canFlush(w) {
-			writeError(w, http.StatusInternalServerError,
-				"the middleware of the host program breaks event streams: %T needs a method Unwrap", w)
-			return
-		}
 		w.Header().Set("X-Accel-Buffering", "no")
 		w.Header().Set("Cache-Control", "no-store, no-transform")
-		c := connectionFromContext(r.Context())
-		c.extendWriteDeadline()
-		next.ServeHTTP(flushWriter{w, c}, r)
+		connectionFromContext(r.Context()).extendWriteDeadline()
+		next.ServeHTTP(w, r)
 	})
 }
 
-// canFlush reports whether http.ResponseController can flush a response.
-func canFlush(w http.ResponseWriter) bool {
-	for {
-		switch t := w.(type) {
-		case http.Flusher, interface{ FlushError() error }:
-			return true
-		case interface{ Unwrap() http.ResponseWriter }:
-			w = t.Unwrap()
-		default:
-			return false
+// pollTime is the duration of an event stream that a middleware buffers.
+const pollTime = time.Second
+
+// pollIfBuffered ends an event stream soon if it cannot be flushed, because the
+// client then receives the events only at the end. The JavaScript client and
+// EventSource continue at their cursor with a new request.
+func pollIfBuffered(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithCancelCause(r.Context())
+		defer cancel(nil)
+		c := connectionFromContext(ctx)
+		c.onBuffered = func() {
+			wait := pollTime
+			// At the deadline, http.TimeoutHandler discards the response.
+			if end, ok := c.request.Context().Deadline(); ok && time.Until(end) > 0 {
+				wait = min(wait, time.Until(end)/2)
+			}
+			timer := time.AfterFunc(wait, func() { cancel(errPollEnded) })
+			context.AfterFunc(ctx, func() { timer.Stop() })
 		}
-	}
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
 }
 
-// flushWriter adds the method Flush to a response. Package connect needs an
-// http.Flusher, but the middleware of the host program may offer only Unwrap.
-type flushWriter struct {
-	http.ResponseWriter
-	connection *connection
-}
-
-func (w flushWriter) Flush() { _ = w.connection.Flush() } // the next write fails, too
+var errPollEnded = fmt.Errorf("%w: a middleware of the application buffers this stream, because it has no working "+
+	"method Flush or Unwrap; subscribe again with the last cursor", context.DeadlineExceeded)
 
 func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) http.Handler {
 	call := func(ctx context.Context, req *connect.Request[message], out *connect.ServerStream[message]) error {

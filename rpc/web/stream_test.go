@@ -145,35 +145,6 @@ type unwrappingRecorder struct{ statusRecorder }
 
 func (r unwrappingRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// TestHandler_Middleware expects that streams work behind middleware with a
-// method Unwrap, and that an error says what to do without it.
-func TestHandler_Middleware(t *testing.T) {
-	for _, canUnwrap := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			h := startHost(t, testOptions{middleware: func(next http.Handler) http.Handler {
-				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					recorder := statusRecorder{w}
-					if canUnwrap {
-						next.ServeHTTP(unwrappingRecorder{recorder}, r)
-					} else {
-						next.ServeHTTP(recorder, r)
-					}
-				})
-			}})
-			alice := h.login("alice")
-			for name, s := range map[string]testStream{"stream": h.subscribe(h.newHTTPClient(1), alice...), "events": h.openEvents(h.newHTTPClient(1), alice...)} {
-				if !canUnwrap {
-					if body := readAll(t, s.Body); s.StatusCode != http.StatusInternalServerError || !strings.Contains(body, "statusRecorder needs a method Unwrap") {
-						t.Errorf("%s: %s %s", name, s.Status, body)
-					}
-				} else if frame := s.mustNext(t); strings.Contains(frame, "error") {
-					t.Errorf("%s: %s %s", name, s.Status, frame)
-				}
-			}
-		})
-	}
-}
-
 // TestHandler_Limits has clients that send too much or too slowly, do not read,
 // and open too many streams.
 func TestHandler_Limits(t *testing.T) {

@@ -47,6 +47,9 @@ func (s *serviceMux) uploadHandler(path string, m grpc.StreamDesc, service any) 
 		}
 		c.extendWriteDeadline()
 		if err != nil {
+			if cause := c.explainReadError(); cause != "" {
+				err = grpcerr.ToStatus(grpcerr.Invalid("request", "%s", cause))
+			}
 			if !u.hasEnded && r.ContentLength != 0 {
 				c.read.reset(discardTimeout)
 			}
