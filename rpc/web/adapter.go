@@ -46,6 +46,8 @@ type adapter struct {
 	bodyEnded, readExpired, writeEnded atomic.Bool
 }
 
+type unwrapper interface{ Unwrap() http.ResponseWriter }
+
 type deadlineSetter interface {
 	SetReadDeadline(time.Time) error
 	SetWriteDeadline(time.Time) error
@@ -63,7 +65,8 @@ func adapt(w http.ResponseWriter, r *http.Request) (*adapter, *http.Request) {
 	if _, hasTimeout := r.Context().Deadline(); hasTimeout && a.isHidden {
 		a.deadlines = nil // the middleware may take the connection away; see setDeadline
 	}
-	a.bodyEnded.Store(r.ContentLength == 0)
+	// With HTTP/2, a client can keep even an empty body open.
+	a.bodyEnded.Store(r.ContentLength == 0 && r.ProtoMajor == 1)
 	adapted := *r
 	if r.Body != nil && r.Body != http.NoBody {
 		adapted.Body = adaptedBody{a}
@@ -86,7 +89,7 @@ func findWriter[T any](w http.ResponseWriter) (found T, isHidden bool) {
 		switch t := w.(type) {
 		case T:
 			return t, isHidden
-		case interface{ Unwrap() http.ResponseWriter }:
+		case unwrapper:
 			w = t.Unwrap()
 		case nil:
 			return found, false
@@ -169,26 +172,39 @@ func (a *adapter) Flush() {
 	a.hasHeader = true
 	a.running.Add(1)
 	defer a.running.Add(-1)
-	a.isBuffered = callOptional(http.NewResponseController(a.w).Flush) != nil || !canFlush(a.w)
+	a.isBuffered = callOptional(a.flushAll) != nil
 	if a.isBuffered && a.onBuffered != nil {
 		a.onBuffered()
 	}
 }
 
-// canFlush reports whether the innermost writer that Unwrap reaches can flush.
-// If it cannot, the Flush of the wrappers around it silently does nothing.
-func canFlush(w http.ResponseWriter) bool {
+// flushAll flushes the response. The Flush of many wrappers, such as gin's,
+// silently does nothing if the next writer lacks that method. So flushAll
+// continues behind such a gap, or reports that it cannot.
+func (a *adapter) flushAll() error {
+	w, needsFlush := a.w, true
 	for range maxWrappers {
-		switch t := w.(type) {
-		case interface{ Unwrap() http.ResponseWriter }:
-			w = t.Unwrap()
+		wrapper, canUnwrap := w.(unwrapper)
+		switch w.(type) {
 		case http.Flusher, interface{ FlushError() error }:
-			return true
+			if needsFlush {
+				if err := http.NewResponseController(w).Flush(); err != nil || isBare(w) {
+					return err
+				}
+			}
+			needsFlush = false
+		case unwrapper:
+			needsFlush = true
 		default:
-			return false
+			return http.ErrNotSupported
+		}
+		if canUnwrap {
+			w = wrapper.Unwrap()
+		} else if w = embeddedWriter(w); w == nil {
+			break
 		}
 	}
-	return false
+	return nil
 }
 
 // Hijack takes over the connection, or returns an error that names the fix.
@@ -232,10 +248,10 @@ func (a *adapter) setDeadline(set func(deadlineSetter, time.Time) error, t time.
 	return callOptional(func() error { return set(a.deadlines, t) })
 }
 
-// isBare reports whether no middleware has wrapped the response.
-func (a *adapter) isBare() bool {
-	_, hasDeadlines := a.w.(deadlineSetter)
-	_, isWrapper := a.w.(interface{ Unwrap() http.ResponseWriter })
+// isBare reports whether w is a writer of net/http itself.
+func isBare(w http.ResponseWriter) bool {
+	_, hasDeadlines := w.(deadlineSetter)
+	_, isWrapper := w.(unwrapper)
 	return hasDeadlines && !isWrapper
 }
 

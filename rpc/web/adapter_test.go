@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"example.com/chat"
 )
 
 // middleware calls the handler next in its own way.
@@ -59,6 +61,15 @@ func (w brokenWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) { return nil
 
 func breaking(fail func() error) middleware {
 	return wrapping(func(w http.ResponseWriter) http.ResponseWriter { return brokenWriter{w, fail} })
+}
+
+// lenientFlusher flushes as gin does: only if the next writer has the method.
+type lenientFlusher struct{ http.ResponseWriter }
+
+func (w lenientFlusher) Flush() {
+	if next, ok := w.ResponseWriter.(http.Flusher); ok {
+		next.Flush()
+	}
 }
 
 type gzipWriter struct {
@@ -119,6 +130,10 @@ func TestMiddleware(t *testing.T) {
 		polls, blocksSocket bool
 	}{
 		{"Unwrap", wrapping(func(w http.ResponseWriter) http.ResponseWriter { return unwrappingRecorder{statusRecorder{w}} }), false, false},
+		{"gap with Unwrap", wrapping(func(w http.ResponseWriter) http.ResponseWriter {
+			return lenientFlusher{unwrappingRecorder{statusRecorder{w}}}
+		}), false, false},
+		{"gap", wrapping(func(w http.ResponseWriter) http.ResponseWriter { return lenientFlusher{statusRecorder{w}} }), true, false},
 		{"deadline", withOneSecond, false, false},
 		{"reads ahead", readingAhead, false, false},
 		{"embeds", embedding, true, false},
@@ -155,12 +170,30 @@ func TestMiddleware(t *testing.T) {
 				}
 				_ = s.Body.Close() // nothing more is needed
 			}
-			res := h.do(h.newHTTPClient(1), "GET", h.url("socket"), nil, "Connection", "Upgrade", "Upgrade", "websocket",
-				"Sec-WebSocket-Version", "13", "Sec-WebSocket-Protocol", "raftchat.v1", "Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
+			res := h.requestSocket()
 			if isOpen := res.StatusCode == http.StatusSwitchingProtocols; isOpen == c.blocksSocket ||
 				!isOpen && !strings.Contains(readAll(t, res.Body), "no working method Hijack") {
 				t.Errorf("socket: got %s", res.Status)
 			}
+		}
+	})
+}
+
+func (h *fileHost) requestSocket() *http.Response {
+	return h.do(h.newHTTPClient(1), "GET", h.url("socket"), nil, "Connection", "Upgrade", "Upgrade", "websocket",
+		"Sec-WebSocket-Version", "13", "Sec-WebSocket-Protocol", "raftchat.v1", "Sec-WebSocket-Key", "AAAAAAAAAAAAAAAAAAAAAA==")
+}
+
+// TestMiddleware_SocketOutlastsDeadline: the socket of a user with a cookie
+// ends when it is idle, and not at the deadline of its handshake.
+func TestMiddleware_SocketOutlastsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, use := startBehind(t, 1, testOptions{chat: func(o *chat.Options) {
+			o.Authenticator = func(context.Context) (chat.Identity, error) { return chat.Identity{ID: "alice"}, nil }
+		}})
+		use(withOneSecond)
+		if got := readAll(t, h.requestSocket().Body); !strings.Contains(got, "no subscription") {
+			t.Errorf("the socket has ended with %q", got)
 		}
 	})
 }

@@ -62,7 +62,7 @@ func withConnection(next http.Handler) http.Handler {
 		next.ServeHTTP(a, r.WithContext(context.WithValue(r.Context(), connectionKey{}, c)))
 		// net/http would write the rest without a deadline. But a middleware
 		// may not have finished the response, so a flush could corrupt it.
-		if c.write.usesTimer && a.isBare() {
+		if c.write.usesTimer && isBare(w) {
 			_ = callOptional(http.NewResponseController(w).Flush) // fails if the caller has disconnected
 		}
 	})
