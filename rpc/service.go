@@ -288,8 +288,9 @@ func New(o Options) *Service {
 //
 // The host's own interceptors run before the authentication. A stream
 // interceptor must not modify the event frames that it sees, because other
-// streams send the same frames. Interceptors see no secrets; see
-// interceptWithoutSecrets. See also receiveRequest.
+// streams send the same frames. It sees each request in the wrapper of
+// [guard.ReceiveRequest], whose ProtoReflect().Interface() has the generated
+// type. No interceptor sees a secret; see interceptWithoutSecrets.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
 	w := wrappingRegistrar{r, s, s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
@@ -481,23 +482,12 @@ func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	stream.SetTrailer(trailer)
 }
 
-// receiveRequest receives the next request of a stream, and limits its content.
-//
-// The stream interceptors of a gRPC server sit between this function and the
-// codec, so they see the wrapper that applies the limit. Its
-// ProtoReflect().Interface() has the generated type. Package web applies the
-// limit itself, so its interceptor sees the generated type directly.
-func receiveRequest(stream grpc.ServerStream, req any) error {
-	if _, ok := transport.From[transport.HTTPCall](stream.Context()); ok {
-		return stream.RecvMsg(req)
-	}
-	return guard.ReceiveRequest(stream.RecvMsg, req)
-}
-
-// requestStream decodes the requests of a stream with receiveRequest.
+// requestStream decodes the requests of a stream with [guard.ReceiveRequest].
 type requestStream struct{ grpc.ServerStream }
 
-func (s requestStream) RecvMsg(req any) error { return receiveRequest(s.ServerStream, req) }
+func (s requestStream) RecvMsg(req any) error {
+	return guard.ReceiveRequest(s.ServerStream.RecvMsg, req)
+}
 
 // singleRequestStream is a stream with one request, which the generated code
 // receives before it calls the handler. The stream authorizes its caller after
@@ -509,7 +499,7 @@ type singleRequestStream struct {
 }
 
 func (s *singleRequestStream) RecvMsg(req any) error {
-	if err := receiveRequest(s.ServerStream, req); err != nil {
+	if err := guard.ReceiveRequest(s.ServerStream.RecvMsg, req); err != nil {
 		return err
 	}
 	guard.UntrackSmallRequest(s.Context(), req)

@@ -112,7 +112,7 @@ func (p Port) interceptStream(srv any, s grpc.ServerStream, i *grpc.StreamServer
 	if !isUserMethod(i.FullMethod) {
 		return h(srv, s)
 	}
-	return p.Options.StreamInterceptor(srv, s, i, h)
+	return p.Options.interceptStream(srv, s, i, h)
 }
 
 // isUserMethod is false for tunnels and health checks, which interceptors do

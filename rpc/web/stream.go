@@ -82,8 +82,30 @@ func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream callStream
 	info := &grpc.StreamServerInfo{
 		FullMethod: stream.Method(), IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
 	}
-	return grpcerr.NameHostRefusal(s.options.StreamInterceptor(service, stream, info, m.Handler))
+	return grpcerr.NameHostRefusal(s.options.interceptStream(service, stream, info, m.Handler))
 }
+
+// interceptStream runs the StreamInterceptor. Methods wrap their requests to
+// limit the content, which would hide the generated types from the interceptor.
+// So the wrapper is removed on one side of it, and added again on the other.
+func (o Options) interceptStream(
+	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
+) error {
+	return o.StreamInterceptor(service, limitingStream{stream}, info, func(service any, s grpc.ServerStream) error {
+		return handle(service, unwrappingStream{s})
+	})
+}
+
+type limitingStream struct{ grpc.ServerStream }
+
+func (s limitingStream) RecvMsg(m any) error { return guard.ReceiveRequest(s.ServerStream.RecvMsg, m) }
+
+type unwrappingStream struct{ grpc.ServerStream }
+
+func (s unwrappingStream) RecvMsg(m any) error { return s.ServerStream.RecvMsg(unwrapMessage(m)) }
+func (s unwrappingStream) SendMsg(m any) error { return s.ServerStream.SendMsg(unwrapMessage(m)) }
+
+func unwrapMessage(m any) proto.Message { return m.(proto.Message).ProtoReflect().Interface() }
 
 // callStream is a stream that knows the full name of its method.
 type callStream interface {
@@ -112,7 +134,7 @@ func (s *serverStream) RecvMsg(m any) error {
 	}
 	request := s.request
 	s.request = nil
-	return guard.ReceiveRequest(func(to any) error { return request.decode(s.ctx, to) }, m)
+	return request.decode(s.ctx, m)
 }
 
 // SendMsg returns a status if the write fails, as gRPC does. It is normal that

@@ -109,7 +109,7 @@ type uploadStream struct {
 }
 
 func (u *uploadStream) RecvMsg(m any) error {
-	frame := m.(proto.Message).ProtoReflect().Interface().(*chatpb.UploadFileRequest)
+	frame := unwrapMessage(m).(*chatpb.UploadFileRequest)
 	if u.first != nil {
 		proto.Merge(frame, u.first)
 		u.first = nil
