@@ -14,7 +14,7 @@ BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy systems bench bench-peers race long long-test long-race long-browser fuzz generate lint-proto checkgenerate checkcompat baseline client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat baseline client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -40,6 +40,15 @@ test-browser: $(GOTESTSUM)
 
 test-deploy: $(GOTESTSUM)
 	cd internal/dev/deploytest && $(RETRY_ONCE)
+
+# test-hosts runs chat inside real frameworks, and needs Node.js. Its tests mostly wait, so several run at a time. Consul
+# demands a newer patch release of Go than the main module does.
+HOSTS = GOTOOLCHAIN=auto $(GO) -C internal/dev/hosttest test -count=1 -parallel 6
+test-hosts:
+	$(HOSTS)
+
+long-hosts:
+	$(HOSTS) -tags long
 
 # bench runs each benchmark once, so that none rots; go test -bench . ./fsm/state and the like measure.
 bench:
@@ -67,7 +76,7 @@ race:
 		./internal/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
-long: long-test long-race long-browser bench bench-peers sizes fuzz
+long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 30m ./...

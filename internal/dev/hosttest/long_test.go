@@ -1,0 +1,62 @@
+//go:build long
+
+package hosttest
+
+import (
+	"net/http"
+	"testing"
+
+	consul "github.com/hashicorp/consul/api"
+	"github.com/pocketbase/pocketbase/apis"
+	"github.com/pocketbase/pocketbase/core"
+	_ "github.com/pocketbase/pocketbase/migrations"
+	"github.com/zeromicro/go-zero/core/conf"
+	"github.com/zeromicro/go-zero/rest"
+
+	"example.com/chat"
+)
+
+func TestPocketBase(t *testing.T) {
+	t.Parallel()
+	app := core.NewBaseApp(core.BaseAppConfig{DataDir: t.TempDir()})
+	check(t, app.Bootstrap())
+	app.Settings().Logs.MaxDays = 0 // the request log would outlive the database
+	t.Cleanup(func() { check(t, app.ResetBootstrapState()) })
+	router, err := apis.NewRouter(app)
+	check(t, err)
+	router.Bind(apis.CORS(apis.CORSConfig{}), apis.Gzip())
+	router.Any("/chat/{path...}", apis.WrapStdHandler(newHandler(t)))
+	router.GET("/shop", apis.WrapStdHandler(http.HandlerFunc(serveShop)))
+	mux, err := router.BuildMux()
+	check(t, err)
+	checkHTTP(t, serve(t, mux))
+}
+
+// TestGoZero changes the global logger and tracer, so it is not parallel.
+func TestGoZero(t *testing.T) {
+	// These are the defaults, except that a busy machine sheds no load. The
+	// port is required, but not used.
+	var config rest.RestConf
+	check(t, conf.LoadFromJsonBytes([]byte(`{"Name":"shop","Port":0,"CpuThreshold":0,"Log":{"Level":"severe"}}`), &config))
+	server, err := rest.NewServer(config)
+	check(t, err)
+	handler := newHandler(t)
+	for _, path := range []string{"/chat/:a", "/chat/:a/:b"} { // the router has no wildcard
+		for _, method := range []string{"GET", "POST", "PUT"} {
+			server.AddRoute(rest.Route{Method: method, Path: path, Handler: handler.ServeHTTP})
+		}
+	}
+	server.AddRoute(rest.Route{Method: "GET", Path: "/shop", Handler: serveShop})
+	routes, err := rest.NewServerless(server)
+	check(t, err)
+	checkHTTP(t, serve(t, http.HandlerFunc(routes.Serve)))
+}
+
+// TestConsul: the client of Consul shares modules with raft and memberlist, so
+// the main risk is that this file does not build.
+func TestConsul(t *testing.T) {
+	t.Parallel()
+	_, err := consul.NewClient(consul.DefaultConfig())
+	check(t, err)
+	startNode(t, chat.Options{})
+}
