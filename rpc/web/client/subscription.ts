@@ -152,7 +152,8 @@ async function* readStreams(
       const { error, errorClass } = failure;
       cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not answered`) : error;
       if (tokens?.markFailed(failure)) continue;
-      if (polls && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
+      // A node that cannot flush its response ends the stream by itself.
+      if ((polls || firstFrameTime) && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
         // Polling continues if the frames have arrived only at the end. It also
         // stops if no frame has arrived, because the node needs more time.
         polls = firstFrameTime - startTime > 0.9 * pollTime;
