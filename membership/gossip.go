@@ -162,7 +162,7 @@ func (m *Membership) reportOtherCluster(addr string, err error) {
 
 // maxGossipError limits the length of an error in gossipErrors, in bytes,
 // because part of the text may come from an unknown program at the address.
-const maxGossipError = 300
+const maxGossipError = 500
 
 // recordGossipResult records the result of an attempt to connect to an address.
 func (m *Membership) recordGossipResult(addr string, err error) {

@@ -29,7 +29,7 @@ func TestDescribeSeeds(t *testing.T) {
 	m.pruneGossipErrors([]string{"b:1"})
 	want("a:1, b:1, c:1")
 	m.recordGossipResult("b:1", errors.New(strings.Repeat("x", 10_000)))
-	if got := len(m.describeSeeds()); got > 400 || len(m.gossipErrors) != 1 {
+	if got := len(m.describeSeeds()); got > maxGossipError+100 || len(m.gossipErrors) != 1 {
 		t.Errorf("%d bytes, %d errors", got, len(m.gossipErrors))
 	}
 }

@@ -51,6 +51,8 @@ func TestFindSharedMachines(t *testing.T) {
 		"10.0.0.5:1 10.0.0.5:2 10.0.0.6:1":    "VOTERS_SHARE_MACHINE the voters a and b run on the machine 10.0.0.5, and fail together",
 		"10.0.0.5:1 10.0.0.6:1 10.0.0.7:1":    "",
 		"localhost:1 127.0.0.1:2 localhost:3": "",
+		"http://proxy/a/ http://proxy/b/":     "",
+		"http://app-1/chat/ app-1:2":          "VOTERS_SHARE_MACHINE the voters a and b run on the machine app-1, and fail together",
 		"[::1]:1 [::1]:2":                     "",
 		"app-1:1 app-1:2":                     "VOTERS_SHARE_MACHINE the voters a and b run on the machine app-1, and fail together",
 	} {

@@ -48,6 +48,7 @@ import (
 	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/limit"
+	"example.com/chat/internal/node"
 	"example.com/chat/internal/search"
 	"example.com/chat/internal/signals"
 	"example.com/chat/internal/tracing"
@@ -475,7 +476,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	trailer := metadata.MD{}
 	for _, server := range s.options.Status().Servers {
-		if server.Address != "" {
+		if server.Address != "" && !node.IsURL(server.Address) { // gRPC clients cannot dial a URL
 			trailer.Append(serversKey, server.Address)
 		}
 	}

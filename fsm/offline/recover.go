@@ -2,10 +2,12 @@ package offline
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -298,12 +300,35 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 func tryConnect(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, serverDialTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", node.HostPort(addr))
 	if err != nil {
 		return err
 	}
 	_ = conn.Close() // nothing was written
+	if node.IsURL(addr) && isBadGateway(ctx, addr) {
+		return errors.New("a proxy cannot reach the node")
+	}
 	return nil
+}
+
+// isBadGateway reports whether a proxy responds at the URL of a node, and says
+// that it cannot reach the node. A proxy outlives its nodes, so it must not
+// prevent a recovery.
+func isBadGateway(ctx context.Context, nodeURL string) bool {
+	// A node responds on this path with 400, also without a quorum.
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeURL+"tunnel", nil)
+	if err != nil {
+		return false
+	}
+	// The request has no secret, and a refused connection is not authenticated
+	// either.
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // only the status counts
+	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout
 }
 
 // unusedName returns the first name among prefix-1, prefix-2 and so on that no

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,6 +133,20 @@ func TestRecover_DamagedSnapshot(t *testing.T) {
 	}
 	if r, err := Recover(t.Context(), dir, "a"); !errors.Is(err, ErrQuorumAlive) {
 		t.Errorf("got %v with the plan %+v", err, r)
+	}
+}
+
+// A server with a URL prevents a recovery, but its proxy alone does not.
+func TestRecover_URL(t *testing.T) {
+	for code, want := range map[int]error{
+		http.StatusBadRequest: ErrQuorumAlive, http.StatusBadGateway: ErrServersNotNamed,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
+		dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(server.URL + "/chat/")})
+		if _, err := Recover(t.Context(), dir); !errors.Is(err, want) {
+			t.Errorf("with the status %d: got %v, want %v", code, err, want)
+		}
+		server.Close()
 	}
 }
 

@@ -142,7 +142,7 @@ func (o RestoreOptions) emptyDir() (string, error) {
 // and returns its ID.
 func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*fsm.FSM) error) (id string, err error) {
 	c := &newCluster{
-		nodeID: o.NodeID, addr: o.Advertise, endSessions: true, resetTime: o.ResetTime,
+		nodeID: o.NodeID, addr: node.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
 		fillState: func(f *fsm.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)

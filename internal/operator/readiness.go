@@ -68,14 +68,23 @@ func (r *Reporter) CheckInCluster() error {
 	case o.Membership.Removed() != nil:
 		return o.Membership.Removed()
 	case o.Membership.Problem() != "":
-		return errors.New(o.Membership.Problem())
+		return r.withURLError(errors.New(o.Membership.Problem()))
 	case o.Replica.Leader() == "":
-		return chaterr.ErrNoLeader
+		return r.withURLError(chaterr.ErrNoLeader)
 	case !o.Replica.Formed():
 		return errors.New("waiting for the first log entry of the cluster")
 	default:
 		return r.CheckStall()
 	}
+}
+
+// withURLError adds the probable cause to err if the node's own URL does not
+// work, for example because of a login middleware.
+func (r *Reporter) withURLError(err error) error {
+	if cause := r.options.Tunnels.CheckOwnURL(r.options.Advertise); cause != nil {
+		return fmt.Errorf("%w; the URL in Advertise does not work: %s", err, cause.Error())
+	}
+	return err
 }
 
 // CheckStall returns an error that wraps ErrNoLeader if the node has received

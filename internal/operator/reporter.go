@@ -232,7 +232,7 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 // isLocalhost reports whether only the same machine can reach a valid address,
 // as during development.
 func isLocalhost(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
+	host, _, _ := net.SplitHostPort(node.HostPort(address))
 	ip, _ := netip.ParseAddr(host) // a name gives the zero address
 	return host == "localhost" || ip.IsLoopback()
 }

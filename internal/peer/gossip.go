@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -60,8 +61,11 @@ func NewGossipTransport(t *Tunnels, lookupAddr func(node string) (string, bool))
 }
 
 // SeedName returns the argument for memberlist's Join for a node of which only
-// the address is known.
-func SeedName(addr string) string { return fmt.Sprintf("@%s/10.0.0.0:%d", addr, gossipPort) }
+// the address is known. memberlist ends the name at the first slash, so the
+// address is escaped.
+func SeedName(addr string) string {
+	return fmt.Sprintf("@%s/10.0.0.0:%d", url.PathEscape(addr), gossipPort)
+}
 
 // nodeIP derives an address in 10.0.0.0/8 from a node's name.
 func nodeIP(node string) net.IP {
@@ -192,6 +196,7 @@ func (g *GossipTransport) dialNode(p Purpose, a memberlist.Address, timeout time
 		return nil, errNoName
 	case seed: // accept any node at this address
 		node = ""
+		addr, _ = url.PathUnescape(addr) // SeedName has escaped it
 	case !ok:
 		return nil, fmt.Errorf("gossip: address of node %q unknown", node)
 	default:

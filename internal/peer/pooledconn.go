@@ -4,14 +4,18 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/chaterr"
 	"example.com/chat/internal/grpcdial"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/node"
 )
 
 // poolKey identifies a connection. Each purpose has its own HTTP/2 connections,
@@ -31,6 +35,10 @@ type pooledConn struct {
 	// failingSince is when the current series of failed handshakes began. It is
 	// zero after a handshake has succeeded.
 	failingSince time.Time
+
+	// socketErr is why the last attempt to open a WebSocket has failed, or nil.
+	// gRPC keeps only the text of that error, inside a long text of its own.
+	socketErr atomic.Pointer[connectError]
 }
 
 // isUnused reports whether the connection can be closed without an effect on
@@ -66,12 +74,46 @@ func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 			t.removeConnLocked(key)
 		}
 	}
-	conn, err := grpcdial.New(key.addr, guard.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
+	pooled, err := t.newPooledConn(key.addr)
 	if err != nil {
 		return nil, err
 	}
-	t.pool[key] = &pooledConn{conn: conn, users: 1}
-	return t.pool[key], nil
+	t.pool[key] = pooled
+	return pooled, nil
+}
+
+// newPooledConn returns a connection with one user. It connects to a gRPC
+// server or, if addr is a URL, through a WebSocket.
+func (t *Tunnels) newPooledConn(addr string) (pooled *pooledConn, err error) {
+	pooled = &pooledConn{users: 1}
+	if !node.IsURL(addr) {
+		pooled.conn, err = grpcdial.New(addr, guard.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
+		return pooled, err
+	}
+	dial := func(ctx context.Context, _ string) (net.Conn, error) {
+		conn, err := t.dialSocket(ctx, addr)
+		if err != nil {
+			pooled.socketErr.Store(&connectError{err.Error(), err})
+			return nil, err
+		}
+		pooled.socketErr.Store(nil)
+		return conn, nil
+	}
+	pooled.conn, err = grpcdial.New(node.HostPort(addr), nil, dial, idleTimeout,
+		grpc.WithTransportCredentials(socketCredentials{}))
+	return pooled, err
+}
+
+// explain returns the cause of an error with which no tunnel to addr has
+// opened.
+func (p *pooledConn) explain(addr string, err error) error {
+	if !node.IsURL(addr) {
+		return explainGRPCError(addr, err)
+	}
+	if socketErr := p.socketErr.Load(); socketErr != nil && status.Code(err) == codes.Unavailable {
+		return *socketErr
+	}
+	return err
 }
 
 // removeConnLocked closes a connection and removes it from the pool. Its
@@ -125,24 +167,10 @@ func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Ti
 	}
 }
 
-// Preconnect begins to open the connections that this node needs if it, or the
-// node at addr, becomes the leader. It does not wait. With a slow name server
-// or a long round trip, a connection takes longer to open than an election
-// lasts. Call Preconnect regularly, because connections break or become idle.
-func (t *Tunnels) Preconnect(addr string) {
-	for _, p := range []Purpose{RaftControl, RaftBulk, Call} {
-		// Dial returns the same error
-		if pooled, err := t.acquireConn(poolKey{addr, p}); err == nil {
-			pooled.conn.Connect()
-			t.releaseConn(pooled)
-		}
-	}
-}
-
-// awaitConn waits until the connection for calls to an address is open or has
-// failed, or until ctx ends. It reports whether the connection is open.
-func (t *Tunnels) awaitConn(ctx context.Context, addr string) bool {
-	pooled, err := t.acquireConn(poolKey{addr, Call})
+// awaitConn waits until a connection is open or has failed, or until ctx ends.
+// It reports whether the connection is open.
+func (t *Tunnels) awaitConn(ctx context.Context, key poolKey) bool {
+	pooled, err := t.acquireConn(key)
 	if err != nil {
 		return false
 	}

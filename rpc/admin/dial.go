@@ -23,8 +23,9 @@ import (
 // ClusterSecret or PeerTLS. A node that has neither of the two accepts no other
 // programs: use chat.Node.Admin in its host program.
 type Options struct {
-	// Addresses are the addresses of some nodes, each host:port. One node that
-	// answers is enough, because the client learns the other addresses from it.
+	// Addresses are the addresses of some nodes, as in chat.Options.Advertise:
+	// host:port, or a URL such as http://n1:8080/chat/. One node that responds
+	// is enough, because the client learns the other addresses from it.
 	Addresses []string
 
 	// ClusterName is the name of the cluster. Empty means "chat".
@@ -38,13 +39,14 @@ type Options struct {
 	// new secret yet. Empty means none.
 	OldClusterSecret []byte
 
-	// PeerTLS is the TLS configuration that the gRPC servers of the nodes need.
-	// nil means that those servers use no TLS. Without ClusterSecret, PeerTLS
-	// needs a certificate that is valid for Operator as a DNS name.
+	// PeerTLS is the TLS configuration that the servers of the nodes need. nil
+	// means no TLS for host:port, and the system's authorities for https URLs.
+	// Without ClusterSecret, PeerTLS needs a certificate that is valid for
+	// Operator as a DNS name.
 	PeerTLS *tls.Config
 
-	// Dial opens the network connection to the address of a node. nil uses TCP.
-	// It must be safe for concurrent use.
+	// Dial opens the network connection to the host:port of a node, also for a
+	// URL. nil uses TCP. It must be safe for concurrent use.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
 	// Operator is the name of the caller in the audit logs of the nodes. Empty
@@ -62,6 +64,11 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if len(o.Addresses) == 0 || len(o.ClusterSecret) == 0 && o.PeerTLS == nil {
 		return nil, fmt.Errorf("chat: dial cluster: %w: Addresses are required, and ClusterSecret or PeerTLS",
 			chaterr.ErrInvalid)
+	}
+	for _, addr := range o.Addresses {
+		if err := node.CheckAddress("Addresses:", addr); err != nil && node.IsURL(addr) {
+			return nil, fmt.Errorf("chat: dial cluster: %w: %w", chaterr.ErrInvalid, err)
+		}
 	}
 	c := newClient(remoteConn{peer.NewOperator(peer.Options{
 		ID: cmp.Or(o.Operator, "operator"), Cluster: cmp.Or(o.ClusterName, node.DefaultClusterName),

@@ -2,6 +2,7 @@ package client
 
 import (
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -78,7 +79,8 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
 	var addrs []string
 	for _, server := range status.Servers {
-		if server.Address != "" { // another node has the address that this server had
+		// The address is empty if another node has taken it.
+		if server.Address != "" && !isURL(server.Address) {
 			addrs = append(addrs, server.Address)
 		}
 	}
@@ -86,6 +88,10 @@ func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
 		c.endpoints.update(addrs, status.Ready)
 	}
 }
+
+// isURL reports whether an address is the URL of a node's HTTP handler, at
+// which the node serves no gRPC clients.
+func isURL(addr string) bool { return strings.Contains(addr, "://") }
 
 // addServers adds the servers in the trailer of a stream to the endpoints. A
 // node that shuts down or was removed names the other servers there, because

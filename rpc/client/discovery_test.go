@@ -348,3 +348,15 @@ func TestDiscovery_StreamTrailer(t *testing.T) {
 		})
 	}
 }
+
+// The client cannot dial the nodes that have a URL as their address.
+func TestDiscovery_SkipsURLs(t *testing.T) {
+	var c Client
+	c.endpoints.add("n1:1")
+	c.updateEndpoints(&chatpb.GetStatusResponse{
+		Ready: true, Servers: []*chatpb.Server{{Address: "http://n2/chat/"}, {Address: "n3:1"}},
+	})
+	if got := len(c.endpoints.endpoints); got != 2 {
+		t.Errorf("the client has %d endpoints, want n1 and n3", got)
+	}
+}

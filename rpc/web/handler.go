@@ -41,6 +41,10 @@ type Options struct {
 	// Ready returns nil while the node can serve clients. It must not block.
 	Ready func() error
 
+	// Tunnel accepts the WebSockets of other nodes, and authenticates them. If
+	// it is nil, the path does not exist.
+	Tunnel http.Handler
+
 	// chat.WebOptions describes the fields of this group. Each may be nil.
 	AllowOrigin       func(origin string) bool
 	Page              func(*http.Request) Page
@@ -63,6 +67,9 @@ func New(o Options) http.Handler {
 	addFrontend(&s.mux, o.Page)
 	s.mux.HandleFunc("/ready", s.serveReady) // some load balancers use OPTIONS
 	s.mux.HandleFunc("GET /openapi.yaml", serveDescription)
+	if o.Tunnel != nil {
+		s.mux.Handle("GET /tunnel", o.Tunnel)
+	}
 	s.mux.HandleFunc(socketPath, refuseSocket)
 	s.mux.HandleFunc("/", refuseUnknownPath)
 	requests := withConnection(checkOrigin(o.AllowOrigin, &s.mux))

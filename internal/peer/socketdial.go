@@ -1,0 +1,178 @@
+package peer
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"strings"
+	"unicode"
+
+	"github.com/gobwas/ws"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/guard"
+	"example.com/chat/internal/node"
+)
+
+// maxResponseSize limits the response to a request for a socket, in bytes.
+const maxResponseSize = 32 << 10
+
+// dialSocket opens a WebSocket to the handler at a URL.
+func (t *Tunnels) dialSocket(ctx context.Context, addr string) (net.Conn, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, node.NormalizeAddress(addr)+socketPath, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Upgrade", "websocket")
+	req.Header.Set("Connection", "Upgrade")
+	req.Header.Set("Sec-WebSocket-Version", "13")
+	req.Header.Set("Sec-WebSocket-Key", base64.StdEncoding.EncodeToString(newNonce()))
+	req.Header.Set("Sec-WebSocket-Protocol", socketProtocol)
+	req.Header.Set(tokenHeader, base64.RawURLEncoding.EncodeToString(t.keys.signHello([]byte(tokenText))))
+
+	conn, err := t.options.Dial(ctx, node.HostPort(addr))
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	s, err := t.requestSocket(conn, req)
+	if !stop() {
+		err = fmt.Errorf("no response to GET %s: %w", req.URL.Path, ctx.Err())
+	}
+	if err != nil {
+		_ = conn.Close() // nobody uses it
+		return nil, err
+	}
+	return s, nil
+}
+
+// requestSocket runs the handshakes of TLS and of the WebSocket. It does not
+// use the dialer of package ws, which hides most responses that explain a wrong
+// address.
+func (t *Tunnels) requestSocket(conn net.Conn, req *http.Request) (*socket, error) {
+	var tlsState *tls.ConnectionState
+	if req.URL.Scheme == "https" {
+		tlsConn, err := t.startTLS(req.Context(), conn, req.URL.Hostname())
+		if err != nil {
+			return nil, err
+		}
+		conn, tlsState = tlsConn, new(tlsConn.ConnectionState())
+	}
+	_ = req.Write(conn) // the next read returns the reason
+	limited := &io.LimitedReader{R: conn, N: maxResponseSize}
+	reader := bufio.NewReader(limited)
+	resp, err := http.ReadResponse(reader, req) // the caller closes conn
+	if err != nil {
+		cause, _, _ := strings.Cut(err.Error(), ` "`) // without the received bytes
+		return nil, fmt.Errorf("no valid response (%.100s): if this is a gRPC server, write its address as %s; "+
+			"otherwise check the scheme and the TLS settings", printable(cause), node.HostPort(req.URL.String()))
+	}
+	if resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Sec-WebSocket-Protocol") != socketProtocol {
+		return nil, explainResponse(resp)
+	}
+	limited.N = math.MaxInt64
+	return newSocket(conn, reader, ws.StateClientSide, tlsState), nil
+}
+
+// startTLS runs the TLS handshake for an https URL. Without Options.TLS, it
+// trusts the authorities of the system.
+func (t *Tunnels) startTLS(ctx context.Context, conn net.Conn, host string) (*tls.Conn, error) {
+	config := cmp.Or(t.options.TLS.Clone(), &tls.Config{})
+	config.ServerName, config.NextProtos = cmp.Or(config.ServerName, host), []string{"http/1.1"}
+	tlsConn := tls.Client(conn, guard.MarkAsNode(config))
+	err := tlsConn.HandshakeContext(ctx)
+	if errors.As(err, new(tls.RecordHeaderError)) {
+		return nil, errors.New("the server does not use TLS: begin its URL with http://")
+	} else if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return nil, fmt.Errorf("%w: add the authority of the server to RootCAs of PeerTLS", err)
+	}
+	return tlsConn, err
+}
+
+// explainResponse returns the cause and the fix for a response that does not
+// open a socket.
+func explainResponse(resp *http.Response) error {
+	code, fix := resp.StatusCode, ""
+	switch reason := resp.Header.Get(errorHeader); {
+	case reason != "" && code == http.StatusForbidden:
+		return connectError{printable(reason), chaterr.ErrPeerRefused}
+	case reason != "":
+		fix = printable(reason)
+	case wantsTLS(resp):
+		fix = "the server uses TLS: begin its URL with https://"
+	case code == http.StatusUnauthorized || code == http.StatusForbidden:
+		fix = "a middleware or a proxy demands a login: let this path pass, because nodes authenticate each other"
+	case code/100 == 3:
+		target, _, _ := strings.Cut(resp.Header.Get("Location"), "?")
+		fix = fmt.Sprintf("nodes do not follow the redirect to %.80q: "+
+			"if it leads to a login, let this path pass; otherwise correct the URL", target)
+	case code < 300 || code == http.StatusNotFound || code == http.StatusMethodNotAllowed:
+		fix = "this is not the handler of a node: end the URL with the prefix of Node.Handler, " +
+			"and let this path pass any login"
+	case code >= http.StatusBadGateway:
+		fix = "a proxy cannot reach the node: check that the node runs, and route this path also while it is not ready"
+	default:
+		fix = "a middleware or a proxy rejects the request: let WebSockets pass on this path"
+	}
+	return fmt.Errorf("GET %s: %d %s: %s", resp.Request.URL.Path, code, http.StatusText(code), fix)
+}
+
+// wantsTLS recognizes the responses of net/http, nginx and Apache to plain HTTP
+// on a port with TLS.
+func wantsTLS(resp *http.Response) bool {
+	if resp.StatusCode != http.StatusBadRequest || resp.Request.URL.Scheme != "http" {
+		return false
+	}
+	body, _ := io.ReadAll(resp.Body) // a part is enough
+	return bytes.Contains(body, []byte("HTTPS"))
+}
+
+// printable makes the text of an unauthenticated server safe for a terminal.
+func printable(text string) string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar })
+	return fmt.Sprintf("%.250s", strings.Join(words, " "))
+}
+
+// explainGRPCError adds the fix to the error of a tunnel if the host:port in
+// addr seems to belong to an HTTP server. gRPC reports that only as text;
+// TestSocket_WrongAddress notices when the texts change.
+func explainGRPCError(addr string, err error) error {
+	has := func(text string) bool { return strings.Contains(err.Error(), text) }
+	switch {
+	case has("server preface") && has("frame too large"):
+		return connectError{"this is an HTTP server, not a gRPC server: " +
+			"use the URL of the node's handler, such as http://" + addr + "/chat/", err}
+	case has("no application protocol"), has("missing selected ALPN"),
+		(has("unexpected HTTP status") || has("content-type")) && status.Code(err) != codes.Unavailable:
+		return connectError{"an HTTP server or a proxy responds instead of gRPC: route " + ServiceName +
+			" to the node, or use the URL of the node's handler, such as https://" + addr + "/chat/", err}
+	case has("server preface") && (has("EOF") || has("connection reset")):
+		return connectError{"error reading server preface: the connection was closed; " +
+			"if the server uses TLS, set PeerTLS; if it is an HTTP server, use the URL of the node's handler", err}
+	}
+	return err
+}
+
+// connectError says in a short text why no connection to a node opens.
+type connectError struct {
+	text  string
+	cause error
+}
+
+func (e connectError) Error() string { return e.text }
+func (e connectError) Unwrap() error { return e.cause }
+
+// GRPCStatus lets callers find the text as they do for a refused tunnel.
+func (e connectError) GRPCStatus() *status.Status { return status.New(codes.Unavailable, e.text) }
