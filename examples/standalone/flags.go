@@ -80,7 +80,7 @@ func (f *flags) addNodeFlags(s *flag.FlagSet) {
 			"three round trips between the nodes, and the same on all nodes")
 	s.StringVar(&f.dataDir, "data-dir", "", "the data `directory` of the node (default ./data/ID);\n"+
 		"without --id, a directory that keeps the data of the demo cluster")
-	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port;\n"+
+	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port or a URL;\n"+
 		"separate several addresses with commas; without --expect, the node\nnever forms a cluster")
 	s.IntVar(&f.expect, "expect", 0, "the `number` of nodes that form a new cluster with those of --join,\n"+
 		"if there is no cluster; the same on all nodes")

@@ -72,7 +72,10 @@ func (f flags) findSeeds() (seeds []string, expect int, err error) {
 // the node. It comes from --host and --port, or from --config-file.
 func (f flags) advertisedAddress() (string, error) {
 	host, port := "localhost", ""
-	if addr := f.servers[f.id]; addr != "" {
+	if addr := f.servers[f.id]; config.IsURL(addr) {
+		return "", config.UsageErrorf("in %s, server %q has a URL; standalone serves gRPC, so give it a host:port",
+			f.configFile, f.id)
+	} else if addr != "" {
 		host, port, _ = net.SplitHostPort(addr) // config.Read has checked the form
 	}
 	switch given := strconv.Itoa(f.port); {

@@ -24,10 +24,13 @@ type website struct {
 
 func (s *website) url() string { return s.scheme + "://" + s.addr }
 
-// nodeOrigins returns the origins of all nodes.
+// nodeOrigins returns the origins of all nodes, except those with a URL as
+// their address, which run in other applications.
 func (s *website) nodeOrigins() (origins []string) {
 	for _, server := range s.node.Status().Servers {
-		origins = append(origins, s.scheme+"://"+server.Address)
+		if !config.IsURL(server.Address) {
+			origins = append(origins, s.scheme+"://"+server.Address)
+		}
 	}
 	return origins
 }

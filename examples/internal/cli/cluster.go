@@ -25,6 +25,9 @@ var errNotConnected = errors.New("no node answers")
 // waits up to dialTimeout for slow servers, but returns immediately if all
 // servers refuse the connection.
 func withClient(ctx context.Context, s *session, f flags, token client.Option, do func() error) (err error) {
+	if slices.ContainsFunc(f.servers, config.IsURL) {
+		return usagef("only the commands for operators accept URLs; give this client the host:port of a gRPC server")
+	}
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err := config.CheckServers(dialCtx, f.servers, f.tls); errors.As(err, new(config.TLSError)) {
@@ -74,6 +77,11 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 		// isMember is also false if the user is not logged in, because only
 		// users get the list of servers.
 		server, isMember := servers[addr]
+		if config.IsURL(addr) {
+			s.out.print(map[string]any{"node": server.ID, "address": addr, "voter": server.Voter},
+				"%-8s %s has no address for this client", server.ID, addr)
+			continue
+		}
 		node, err := s.requestStatus(ctx, addr)
 		if err != nil {
 			s.out.print(map[string]any{"node": server.ID, "address": addr, "error": err.Error()},

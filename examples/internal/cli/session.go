@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/client"
 )
 
@@ -100,7 +101,7 @@ func (s *session) knownServers(ctx context.Context) []string {
 	// The session also works without further addresses, so an error is ignored.
 	status, _ := s.client.Status(ctx)
 	for _, server := range status.Servers {
-		if server.Address != "" {
+		if server.Address != "" && !config.IsURL(server.Address) {
 			addrs = append(addrs, server.Address)
 		}
 	}

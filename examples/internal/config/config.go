@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ const servers = "servers"
 // File is the content of a configuration file.
 type File struct {
 	// Servers maps the IDs of the nodes that form the cluster to their
-	// addresses, host:port.
+	// addresses, each host:port or a URL.
 	Servers map[string]string
 
 	// Flags maps the names of flags to their values.
@@ -91,8 +90,8 @@ func parseServers(values map[string]any) (map[string]string, error) {
 	addrs := map[string]string{}
 	for id, value := range values {
 		addrs[id], _ = value.(string)
-		if _, _, err := net.SplitHostPort(addrs[id]); err != nil {
-			return nil, fmt.Errorf("server %q: %v is not an address of the form host:port", id, value)
+		if !isAddress(addrs[id]) {
+			return nil, fmt.Errorf("server %q: %v is not an address of the form host:port, or a URL", id, value)
 		}
 	}
 	return addrs, nil

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -23,7 +25,7 @@ type Connection struct {
 // AddFlags adds the flags --servers, --json and those of TLS.
 func (c *Connection) AddFlags(s *flag.FlagSet) {
 	s.StringVar(&c.servers, "servers", "", "the `addresses` of nodes, host:port, separated by commas;\n"+
-		"one that answers is enough")
+		"one that answers is enough; operators can also use URLs")
 	s.BoolVar(&c.JSON, "json", false, "print one JSON object per line")
 	c.TLS.AddFlags(s)
 }
@@ -35,11 +37,22 @@ func (c Connection) Servers() ([]string, error) {
 	}
 	addrs := strings.Split(c.servers, ",")
 	for _, addr := range addrs {
-		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return nil, fmt.Errorf("server %q is not of the form host:port", addr)
+		if !isAddress(addr) {
+			return nil, fmt.Errorf("server %q is not of the form host:port, or a URL", addr)
 		}
 	}
 	return addrs, nil
+}
+
+// IsURL reports whether the address of a node is the URL of its HTTP handler.
+// Nodes and operators can connect to a URL, but the Go client cannot.
+func IsURL(addr string) bool { return strings.Contains(addr, "://") }
+
+// isAddress reports whether addr is host:port or a URL. The library checks the
+// details of a URL.
+func isAddress(addr string) bool {
+	_, _, err := net.SplitHostPort(addr)
+	return IsURL(addr) || err == nil && !strings.Contains(addr, "/")
 }
 
 // TLS contains the values of the flags for TLS, which are the names of PEM
@@ -127,6 +140,9 @@ func CheckServers(ctx context.Context, addrs []string, c *tls.Config) error {
 }
 
 func checkServer(ctx context.Context, addr string, c *tls.Config) error {
+	if IsURL(addr) {
+		return checkURL(ctx, addr)
+	}
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return fmt.Errorf("%s: %w", addr, rootCause(err))
@@ -155,6 +171,21 @@ func checkServer(ctx context.Context, addr string, c *tls.Config) error {
 		return TLSError{fmt.Errorf("%s: %w; use the --tls-ca of the nodes, "+
 			"and an address for which their certificates are valid", addr, err)}
 	}
+}
+
+// checkURL returns an error if the host of a URL accepts no connection. The
+// library explains all other mistakes immediately.
+func checkURL(ctx context.Context, addr string) error {
+	u, err := url.Parse(addr)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return errors.New("a URL is not of the form http://host:port/chat/")
+	}
+	hostPort := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", hostPort)
+	if err != nil {
+		return fmt.Errorf("%s: %w", u.Host, rootCause(err))
+	}
+	return conn.Close()
 }
 
 // rootCause returns the error of the system call inside a network error.

@@ -12,6 +12,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/client"
 )
 
 const (
@@ -49,11 +50,12 @@ func (c *call) connect(ctx context.Context) (*admin.Client, error) {
 	operator, err := admin.Dial(ctx, admin.Options{
 		Addresses: c.servers, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old, PeerTLS: c.tls,
 	})
-	if err != nil {
+	// The errors about a wrong address name their own fix.
+	if err != nil && !errors.Is(err, client.ErrNoLeader) && !errors.Is(err, client.ErrInvalid) {
 		return nil, fmt.Errorf("%w; check that --secret-file is the file of the nodes, "+
-			"that they use it without its line break, and that they serve gRPC at this address", err)
+			"and that they use it without its line break", err)
 	}
-	return operator, nil
+	return operator, err
 }
 
 // requestStatus returns the status of the leader, and waits for an election if
