@@ -1,6 +1,7 @@
 //go:build linux && (heavy || long || race)
 
-// Package faulttest runs nodes on real file systems that fail.
+// Package faulttest runs nodes in real processes and on real file systems
+// that fail.
 package faulttest
 
 import (
