@@ -130,7 +130,7 @@ func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb
 		return nil, grpcerr.Invalid("message.target", "is neither a room nor a thread")
 	}
 	message, err := s.newSendPayload(r.Message)
-	if err != nil {
+	if err := cmp.Or(rejectNestedID("message", r.Message.OperationId), err); err != nil {
 		return nil, err
 	}
 	command := &state.PostMessage{Message: message}
@@ -141,7 +141,7 @@ func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb
 		}
 		senders = append(senders, command.Sender)
 	}
-	result, err := s.proposeWithAccounts(ctx, r.Message.OperationId, command, senders...)
+	result, err := s.proposeWithAccounts(ctx, r.OperationId, command, senders...)
 	if err != nil {
 		err = explain(err, chaterr.ErrInvalid, "a reply has no thread of its own; name the root of its thread")
 		return nil, explainUploader(err)
@@ -154,17 +154,26 @@ func (s hostService) UpdatePost(
 ) (*adminpb.UpdatePostResponse, error) {
 	u := r.Update
 	room, err := parseRoomID(u.GetRoomId())
-	if err != nil {
+	if err := cmp.Or(rejectNestedID("update", u.GetOperationId()), err); err != nil {
 		return nil, err
 	}
 	update := &state.UpdateMessage{
 		Room: room, Seq: u.Seq, Text: u.Text, MentionsEveryone: u.MentionsEveryone, Data: u.Data, Revision: u.Revision,
 	}
 	if update.Mentions, update.Attachments, err = s.convertContent(u); err == nil {
-		_, err = s.proposeCommand(ctx, u.OperationId, &state.UpdatePost{Update: update})
+		_, err = s.proposeCommand(ctx, r.OperationId, &state.UpdatePost{Update: update})
 	}
 	err = explain(err, chaterr.ErrInvalid, "a message with a type needs a text")
 	return &adminpb.UpdatePostResponse{}, explainUploader(err)
+}
+
+// rejectNestedID rejects the operation ID of a request within a request. If it
+// were ignored, its caller would wrongly believe that a retry is safe.
+func rejectNestedID(field, id string) error {
+	if id == "" {
+		return nil
+	}
+	return grpcerr.Invalid(field+".operation_id", "must be empty; set operation_id at the top level of the request")
 }
 
 func (s hostService) ReadMessages(

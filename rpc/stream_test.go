@@ -215,7 +215,7 @@ func TestAppendPost(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
 	send := newSendRequest(h.createLobby(alice), "a")
-	send.Stream = true
+	send.Stream, send.OperationId = true, ""
 	host := hostService{Service: h.Service}
 	posted, err := host.Post(t.Context(), &adminpb.PostRequest{Message: send})
 	if err != nil {

@@ -135,13 +135,15 @@ func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d 
 }
 
 func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest) (client.Receipt, error) {
-	resp, err := c.host.Post(ctx, &adminpb.PostRequest{Message: m, Sender: sender})
+	id := m.OperationId
+	m.OperationId = ""
+	resp, err := c.host.Post(ctx, &adminpb.PostRequest{OperationId: id, Message: m, Sender: sender})
 	if err != nil {
-		return client.Receipt{OperationID: m.OperationId}, describe("post", err)
+		return client.Receipt{OperationID: id}, describe("post", err)
 	}
 	r := resp.Receipt
 	return client.Receipt{
-		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: m.OperationId,
+		RoomID: r.RoomId, Seq: r.Seq, Time: r.CreateTime.AsTime(), Duplicate: r.Duplicate, OperationID: id,
 	}, nil
 }
 
@@ -171,11 +173,12 @@ func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d 
 // message, [client.ErrRevisionChanged] if [client.Draft.Revision] is set.
 func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.Draft) error {
 	content := shared.SendRequest(d, client.ToRoom(roomID))
-	_, err := c.host.UpdatePost(ctx, &adminpb.UpdatePostRequest{Update: &chatpb.UpdateMessageRequest{
-		OperationId: cmp.Or(d.OperationID, ulid.Make().String()), RoomId: roomID, Seq: seq, Revision: d.Revision,
+	update := &chatpb.UpdateMessageRequest{
+		RoomId: roomID, Seq: seq, Revision: d.Revision,
 		Text: d.Text, Mentions: d.Mentions, MentionsEveryone: d.MentionsEveryone, Attachments: content.Attachments,
 		Data: d.Data,
-	}})
+	}
+	_, err := c.host.UpdatePost(ctx, &adminpb.UpdatePostRequest{OperationId: d.OperationID, Update: update})
 	return describe("edit", err)
 }
 

@@ -416,12 +416,14 @@ func (*RemoveMembersResponse) Descriptor() ([]byte, []int) {
 }
 
 type PostRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its target is not a user. A thread_root starts the thread if necessary.
-	Message *chatpb.SendRequest `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	// Its target is not a user, and its own operation_id must be empty. A
+	// thread_root starts the thread if necessary.
+	Message *chatpb.SendRequest `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// The user in whose name the message is sent, and whose read marker moves to
 	// it. Empty sends a message with raftchat.v1.Message.system.
-	Sender        string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
+	Sender        string `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -454,6 +456,13 @@ func (x *PostRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use PostRequest.ProtoReflect.Descriptor instead.
 func (*PostRequest) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PostRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
 }
 
 func (x *PostRequest) GetMessage() *chatpb.SendRequest {
@@ -517,8 +526,11 @@ func (x *PostResponse) GetReceipt() *chatpb.Receipt {
 
 type AppendPostRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As for a bot.
-	Append        *chatpb.AppendMessageRequest `protobuf:"bytes,1,opt,name=append,proto3" json:"append,omitempty"`
+	// Clients recognize a change by this field. The cluster ignores it, because
+	// the offset makes an append idempotent.
+	OperationId string `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	// As for a bot. Its own operation_id is ignored too.
+	Append        *chatpb.AppendMessageRequest `protobuf:"bytes,2,opt,name=append,proto3" json:"append,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -551,6 +563,13 @@ func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use AppendPostRequest.ProtoReflect.Descriptor instead.
 func (*AppendPostRequest) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AppendPostRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
 }
 
 func (x *AppendPostRequest) GetAppend() *chatpb.AppendMessageRequest {
@@ -597,9 +616,10 @@ func (*AppendPostResponse) Descriptor() ([]byte, []int) {
 }
 
 type UpdatePostRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The message and its new content.
-	Update        *chatpb.UpdateMessageRequest `protobuf:"bytes,1,opt,name=update,proto3" json:"update,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	// The message and its new content. Its own operation_id must be empty.
+	Update        *chatpb.UpdateMessageRequest `protobuf:"bytes,2,opt,name=update,proto3" json:"update,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,6 +652,13 @@ func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use UpdatePostRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePostRequest) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *UpdatePostRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
 }
 
 func (x *UpdatePostRequest) GetUpdate() *chatpb.UpdateMessageRequest {
@@ -1425,17 +1452,20 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x18\n" +
 	"\amembers\x18\x03 \x03(\tR\amembers\"\x17\n" +
-	"\x15RemoveMembersResponse\"Y\n" +
-	"\vPostRequest\x122\n" +
-	"\amessage\x18\x01 \x01(\v2\x18.raftchat.v1.SendRequestR\amessage\x12\x16\n" +
-	"\x06sender\x18\x02 \x01(\tR\x06sender\">\n" +
+	"\x15RemoveMembersResponse\"|\n" +
+	"\vPostRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x122\n" +
+	"\amessage\x18\x02 \x01(\v2\x18.raftchat.v1.SendRequestR\amessage\x12\x16\n" +
+	"\x06sender\x18\x03 \x01(\tR\x06sender\">\n" +
 	"\fPostResponse\x12.\n" +
-	"\areceipt\x18\x01 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"N\n" +
-	"\x11AppendPostRequest\x129\n" +
-	"\x06append\x18\x01 \x01(\v2!.raftchat.v1.AppendMessageRequestR\x06append\"\x14\n" +
-	"\x12AppendPostResponse\"N\n" +
-	"\x11UpdatePostRequest\x129\n" +
-	"\x06update\x18\x01 \x01(\v2!.raftchat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
+	"\areceipt\x18\x01 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"q\n" +
+	"\x11AppendPostRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x129\n" +
+	"\x06append\x18\x02 \x01(\v2!.raftchat.v1.AppendMessageRequestR\x06append\"\x14\n" +
+	"\x12AppendPostResponse\"q\n" +
+	"\x11UpdatePostRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x129\n" +
+	"\x06update\x18\x02 \x01(\v2!.raftchat.v1.UpdateMessageRequestR\x06update\"\x14\n" +
 	"\x12UpdatePostResponse\"M\n" +
 	"\x13ReadMessagesRequest\x126\n" +
 	"\x05query\x18\x01 \x01(\v2 .raftchat.v1.ListMessagesRequestR\x05query\"M\n" +

@@ -33,6 +33,28 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 }
 `
 
+// lostResponse loses the first response to each call, and prints the number of
+// attempts that have the operation ID of the first one. No node serves
+// HostService over HTTP, so the program responds itself.
+const lostResponse = `import { createClient } from "@connectrpc/connect";
+import { Client } from "chat-client";
+import { HostService } from "./node_modules/chat-client/dist/gen/raftchat/admin/v1/host_pb.js";
+
+let ids;
+globalThis.fetch = async (_, { body, headers }) => {
+  const id = (await new Response(body).text()).match(/[0-9A-Z]{26}/)?.[0];
+  if (ids.push(id) === 1) throw new TypeError("no network");
+  const type = new Headers(headers).get("Content-Type");
+  return new Response(type.includes("json") ? "{}" : "", { headers: { "Content-Type": type, "Chat-Index": "1" } });
+};
+const host = createClient(HostService, new Client({ endpoints: ["https://chat.example"] }).transport);
+for (const call of [host.post, host.updatePost]) {
+  ids = [];
+  await call({});
+  console.log(ids.filter((id) => id && id === ids[0]).length);
+}
+`
+
 // TestPackage: an empty project installs the npm package. The examples of its
 // README and a program compile, and the program runs in Node.js with and
 // without a bundler.
@@ -43,6 +65,7 @@ func TestPackage(t *testing.T) {
 	for name, text := range map[string]string{
 		"package.json": `{ "type": "module" }`,
 		"program.ts":   program,
+		"lost.js":      lostResponse,
 		"readme.ts":    readExamples(t, packageSource+"/README.md", "ts"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -56,6 +79,9 @@ func TestPackage(t *testing.T) {
 		if got := runCommand(t, dir, "node", file, carol); got != "from Node.js" {
 			t.Errorf("%s: got %q", file, got)
 		}
+	}
+	if got := runCommand(t, dir, "node", "lost.js"); got != "2\n2" {
+		t.Errorf("got %q attempts with one operation ID, want 2 for both Post and UpdatePost", got)
 	}
 }
 
