@@ -87,3 +87,15 @@ func FuzzVerifyImage(f *testing.F) {
 		}
 	})
 }
+
+type panickingReader struct{}
+
+func (panickingReader) Read([]byte) (int, error) { panic("a bug in a parser") }
+
+// No interceptor covers the goroutine of Start, so a panic there would end the
+// process.
+func TestVerify_Panic(t *testing.T) {
+	if got := Verify("image/png", panickingReader{}); got != (File{Type: Unknown}) {
+		t.Errorf("got %v, want %s", got, Unknown)
+	}
+}

@@ -75,7 +75,14 @@ type File struct {
 // Verify examines a file, and reads only as much of it as necessary. claimed is
 // the result of [Claimed]. An image gets the type [Unknown] if it is too large,
 // or if its size is unreadable.
-func Verify(claimed string, content io.Reader) File {
+func Verify(claimed string, content io.Reader) (f File) {
+	// The parsers read untrusted input, and a panic on the goroutine of Start
+	// would end the application.
+	defer func() {
+		if recover() != nil {
+			f = File{Type: Unknown}
+		}
+	}()
 	r := bufio.NewReader(content)
 	head, _ := r.Peek(headBytes) // a file may be shorter
 	mediaType := matchSignature(claimed, head)
