@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"example.com/chat/fsm/state"
 	"example.com/chat/rpc/adminpb"
 )
 
@@ -35,7 +36,7 @@ var unauditedMethods = []string{
 // strings may be passwords or messages, which must stay out of the log.
 var auditedStrings = []protoreflect.Name{
 	"confirmed_users", "direct_users", "key", "label", "members", "name", "operation_id", "pattern", "report_id",
-	"resolution", "room_id", "room_key", "room_name", "sender", "source_id", "uri", "user",
+	"room_id", "room_key", "room_name", "sender", "source_id", "user",
 }
 
 // These limits keep the line for an invalid request short.
@@ -102,9 +103,16 @@ func redactValue(f protoreflect.FieldDescriptor, v protoreflect.Value) protorefl
 		return protoreflect.ValueOfMessage(redact(v.Message()))
 	case f.Kind() != protoreflect.StringKind:
 		return v
-	case slices.Contains(auditedStrings, f.Name()):
+	case slices.Contains(auditedStrings, f.Name()), f.Name() == "uri" && isFileURI(v.String()):
 		return protoreflect.ValueOfString(fmt.Sprintf("%.*s", maxAuditedChars, v.String()))
 	default:
 		return protoreflect.ValueOfString("(hidden)")
 	}
+}
+
+// isFileURI reports whether a URI names a stored file. Any other URI may be a
+// signed URL.
+func isFileURI(uri string) bool {
+	id, ok := state.FileID(uri)
+	return ok && state.ValidFileID(id)
 }

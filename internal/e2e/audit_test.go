@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,5 +59,11 @@ func TestAudit_Reads(t *testing.T) {
 			mustGet(newFileCaller(t, c, n, reader).download(file.URI, 0))
 		}
 		expectLine("DownloadFile", file.URI)
+
+		// An erasure removes the note from the report, but not from a log.
+		_, _ = tool.ResolveReport(ctx, &adminpb.ResolveReportRequest{ReportId: "unknown", Resolution: "secret"})
+		expectLine("ResolveReport", "unknown")
+		expectError(t, tool.Download(ctx, "https://chat.example/files/1?token=secret", io.Discard), client.ErrNoSuchFile)
+		expectLine("ReadFile", "error:")
 	})
 }
