@@ -68,3 +68,16 @@ func TestFold_RareChars(t *testing.T) {
 		t.Errorf("a rare ideograph needs %v allocations", n)
 	}
 }
+
+// Each pass of foldEmojiVariants allocates, so nested variants would show here
+// if each of them needed a pass.
+func TestFold_NestedVariants(t *testing.T) {
+	for _, left := range []string{"\u200d", "\u200d\ufe0f", "\u200d🏽", "\u200d\u200d♀", "🫱\u200d", "👩\u200d"} {
+		for _, right := range []string{"♀", "\u200d🫲", "\u200d👨"} {
+			s := "🤷" + strings.Repeat(left, 200) + strings.Repeat(right, 200)
+			if n := testing.AllocsPerRun(1, func() { Fold(s) }); n > 40 {
+				t.Errorf("%+q and %+q need %v allocations", left, right, n)
+			}
+		}
+	}
+}
