@@ -52,17 +52,24 @@ func (o order) json() string {
 
 // orderTable stands for the database of the shop.
 type orderTable struct {
-	mu   sync.Mutex // guards rows
-	rows []order
+	mu     sync.Mutex // guards the fields below
+	rows   []order
+	lastID int
 }
 
-// add stores an order, and returns it with its ID.
-func (t *orderTable) add(o order) order {
+// newID returns the ID for a new order.
+func (t *orderTable) newID() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	o.ID = strconv.Itoa(len(t.rows) + 1)
+	t.lastID++
+	return strconv.Itoa(t.lastID)
+}
+
+// add stores an order.
+func (t *orderTable) add(o order) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	t.rows = append(t.rows, o)
-	return o
 }
 
 // of returns the orders that a user has placed or received.
@@ -84,9 +91,14 @@ func (s *shop) placeOrder(ctx context.Context, name string) (id string, err erro
 	if i < 0 {
 		return "", errNoSuchItem
 	}
-	o := s.orders.add(order{Item: catalog[i], Buyer: buyer, Seller: seller})
+	o := order{ID: s.orders.newID(), Item: catalog[i], Buyer: buyer, Seller: seller}
 	// The card counts towards the buyer's quota, and is erased with the buyer.
-	return o.ID, s.openConversation(chat.OnBehalfOf(ctx, buyer.ID), o)
+	// It comes first, so that a buyer who gets an error has ordered nothing.
+	if err := s.openConversation(chat.OnBehalfOf(ctx, buyer.ID), o); err != nil {
+		return "", err
+	}
+	s.orders.add(o)
+	return o.ID, nil
 }
 
 // orderServiceDesc describes the gRPC service of the shop, whose server has no

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -53,6 +54,12 @@ func TestOrders_LeaderDies(t *testing.T) {
 		}
 		if _, err := stranger.OpenDirect(ctx, alice.ID); !errors.Is(err, client.ErrNotAllowed) {
 			t.Errorf("a conversation without an order: got %v", err)
+		}
+
+		must(c.Leader().Admin().UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: alice.ID, QuotaBytes: new(int64(1))}))
+		err := conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String("a pen"), new(wrapperspb.StringValue))
+		if orders := s.orders.of(alice); err == nil || len(orders) != 2 {
+			t.Errorf("above the quota: got %v and %d orders, want an error and 2 orders", err, len(orders))
 		}
 	})
 }
