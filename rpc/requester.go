@@ -11,15 +11,15 @@ import (
 // call. Only commands that add data have a requester, so that no quota prevents
 // a ban or a deletion.
 func (s *Service) setRequester(ctx context.Context, c *state.Command) error {
-	user, ok := requester.FromCall(ctx)
-	if !ok || !state.AddsData(c) {
+	user, hasUser := requester.FromCall(ctx)
+	hasLimits := c.Account != 0 && requester.CallHasUserLimits(ctx)
+	if !hasUser && !hasLimits || !state.AddsData(c) {
 		return nil
 	}
-	if user.IsCaller && c.Account != 0 { // anybody may give up privileges
+	if hasLimits { // anybody may give up privileges
 		c.Requester, c.Exempt, c.RateRoom = new(c.Account), false, 0
-		return nil
 	}
-	if !isLocal(ctx) {
+	if !isLocal(ctx) || hasLimits && user.Name == "" {
 		return nil
 	}
 	account, err := s.findRequester(ctx, user)

@@ -1882,13 +1882,18 @@ type Message struct {
 	// exactly the messages that sinks do not know.
 	AppendTimeMs int64    `protobuf:"varint,28,opt,name=append_time_ms,json=appendTimeMs,proto3" json:"append_time_ms,omitempty"`
 	Choices      []string `protobuf:"bytes,29,rep,name=choices,proto3" json:"choices,omitempty"`
-	// Account on whose behalf the message was sent, or 0. It pays for the message
-	// in place of the sender, and remains when the message is deleted.
+	// Account on whose behalf the message was sent, and whose erasure deletes it,
+	// or 0. Like payer and paid_answers, it remains when the message is deleted.
 	Requester uint64 `protobuf:"varint,30,opt,name=requester,proto3" json:"requester,omitempty"`
 	// Whether readers may know the requester.
 	ShowsRequester bool `protobuf:"varint,31,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Account that pays for the message with the quota of a user: the requester
+	// or the sender. If it is 0, the sender pays, perhaps without a quota.
+	Payer uint64 `protobuf:"varint,32,opt,name=payer,proto3" json:"payer,omitempty"`
+	// Number of bots' replies to this message for which its sender has paid.
+	PaidAnswers   uint32 `protobuf:"varint,33,opt,name=paid_answers,json=paidAnswers,proto3" json:"paid_answers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -2136,6 +2141,20 @@ func (x *Message) GetShowsRequester() bool {
 		return x.ShowsRequester
 	}
 	return false
+}
+
+func (x *Message) GetPayer() uint64 {
+	if x != nil {
+		return x.Payer
+	}
+	return 0
+}
+
+func (x *Message) GetPaidAnswers() uint32 {
+	if x != nil {
+		return x.PaidAnswers
+	}
+	return 0
 }
 
 // File describes an object in the bucket. Its key is the ID of the file.
@@ -4134,7 +4153,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0earchive_number\x18\x1c \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x18\x1d \x01(\bR\n" +
 	"byStranger\x12,\n" +
-	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\xd4\b\n" +
+	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\x8d\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4168,7 +4187,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0eappend_time_ms\x18\x1c \x01(\x03R\fappendTimeMs\x12\x18\n" +
 	"\achoices\x18\x1d \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x18\x1e \x01(\x04R\trequester\x12'\n" +
-	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\"\xfd\x02\n" +
+	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\x12\x14\n" +
+	"\x05payer\x18  \x01(\x04R\x05payer\x12!\n" +
+	"\fpaid_answers\x18! \x01(\rR\vpaidAnswers\"\xfd\x02\n" +
 	"\x04File\x123\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1b.raftchat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +

@@ -816,6 +816,20 @@ func (m *Message) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.PaidAnswers != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PaidAnswers))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x88
+	}
+	if m.Payer != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Payer))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.ShowsRequester {
 		i--
 		if m.ShowsRequester {
@@ -1918,6 +1932,12 @@ func (m *Message) SizeVT() (n int) {
 	}
 	if m.ShowsRequester {
 		n += 3
+	}
+	if m.Payer != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Payer))
+	}
+	if m.PaidAnswers != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.PaidAnswers))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -5037,6 +5057,44 @@ func (m *Message) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ShowsRequester = bool(v != 0)
+		case 32:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Payer", wireType)
+			}
+			m.Payer = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Payer |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 33:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PaidAnswers", wireType)
+			}
+			m.PaidAnswers = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PaidAnswers |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -43,7 +43,11 @@ func (t *tx) takeOverFile(f *fsmpb.File, requester uint64) (refusal *Result) {
 	if requester != 0 && requester != f.Requester {
 		u := t.fileUsage(requester)
 		quota, grants := t.fileQuota(t.settings(), t.reader.account(requester), u)
-		if quota != 0 && (u.Bytes+int64(f.SizeBytes))/grants > quota {
+		bytes := u.Bytes
+		if requester != filePayer(f) {
+			bytes += int64(f.SizeBytes)
+		}
+		if quota != 0 && bytes/grants > quota {
 			return newRefusal(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)
 		}
 	}

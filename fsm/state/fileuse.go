@@ -14,8 +14,9 @@ import (
 // attachFiles replaces the attachments of the message seq of a room. It returns
 // a refusal if the sender may not use one of the stored files.
 func (t *tx) attachFiles(room, seq uint64, m *fsmpb.Message, attachments []*Attachment) *Result {
-	use := fileUse{status: fileInMessage, account: m.Sender, requester: m.Requester, room: room, seq: seq}
-	if r := t.replaceFiles(filesOf(m.Attachments), filesOf(attachments), use); r != nil {
+	files := filesOf(attachments)
+	use := fileUse{status: fileInMessage, account: m.Sender, requester: t.payerOfFiles(m, files), room: room, seq: seq}
+	if r := t.replaceFiles(filesOf(m.Attachments), files, use); r != nil {
 		return r
 	}
 	for _, a := range attachments {
@@ -118,7 +119,7 @@ func appendFileID(ids []string, uri string) []string {
 type fileUse struct {
 	status             fsmpb.FileStatus
 	account, room, seq uint64
-	requester          uint64 // of the message, or 0
+	requester          uint64 // who pays for the files of a message, or 0
 }
 
 // replaceFiles changes the files of a place. It keeps those that are in both

@@ -122,7 +122,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		if r.Room, r.Seq = p.Append.Room, p.Append.Seq; reason != 0 {
 			return reason
 		}
-		return msg.append(p.Append)
+		return msg.append(p.Append, m.hasDeletedPayer(msg))
 	case *InterruptMessages:
 		for _, seen := range p.Messages {
 			msg, reason := m.anyMessage(seen.Room, seen.Seq)

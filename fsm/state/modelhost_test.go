@@ -97,6 +97,7 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 		room = m.rooms[r.Room]
 	}
 	msg := modelMessage{sender: sender, typ: p.Message.Type, sentMS: m.nowMS, reactions: map[string][]uint64{}}
+	m.setRequester(room, &msg)
 	m.setContent(room, &msg, p.Message)
 	room.messages = append(room.messages, msg)
 	r.Seq = uint64(len(room.messages))

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -10,6 +11,8 @@ import (
 
 type modelMessage struct {
 	sender, requester uint64
+	payer             uint64
+	paidAnswers       int
 	text, data, typ   string
 	sentMS            int64
 	revision          uint32
@@ -76,7 +79,7 @@ func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
 
 // delete keeps only the sender and the time.
 func (m *modelMessage) delete() {
-	*m = modelMessage{sender: m.sender, requester: m.requester, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
+	*m = modelMessage{sender: m.sender, requester: m.requester, payer: m.payer, paidAnswers: m.paidAnswers, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
 }
 
 // changeMessage applies a command of a member to a message.
@@ -86,7 +89,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	}
 	msg, role := &room.messages[seq-1], room.role(account)
 	if _, ok := payload.(*DeleteMessages); ok {
-		if msg.sender != account && (msg.requester != account || msg.typ != "") && role < RoleModerator {
+		if msg.sender != account && (msg.payer != account || msg.typ != "") && role < RoleModerator {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {
@@ -123,6 +126,8 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case m.isOlder(msg, m.settings.GetEditWindowMs()):
 			return fsmpb.Reason_REASON_TOO_LATE
+		case m.hasDeletedPayer(msg):
+			return fsmpb.Reason_REASON_NO_SUCH_USER
 		case msg.stream == StreamOpen:
 			return fsmpb.Reason_REASON_STREAM_OPEN
 		}
@@ -168,4 +173,39 @@ func (m *model) edit(room *modelRoom, seq uint64, p *UpdateMessage) {
 		}
 	}
 	msg.revision++
+}
+
+func (m *model) hasDeletedPayer(msg *modelMessage) bool {
+	return msg.payer != 0 && m.accounts[msg.payer].deleted
+}
+
+// setRequester completes a message that is about to be added to a room.
+func (m *model) setRequester(room *modelRoom, msg *modelMessage) {
+	seq, members := msg.replyTo, 0
+	for account := range room.members {
+		if room.role(account) >= RoleReader {
+			members++
+		}
+	}
+	if seq == 0 && (room.parent != nil || members == 2 && !room.isDirect()) {
+		if seq = uint64(len(room.messages)); seq == 0 && room.parent != nil {
+			room, seq = room.parent, room.rootSeq
+		}
+	}
+	if seq == 0 || seq < room.first || m.sender(msg).kind != Bot {
+		return
+	}
+	question := &room.messages[seq-1]
+	asker, isRecent := cmp.Or(question.requester, question.sender), !m.isOlder(question, answerWindow.Milliseconds())
+	switch a := m.accounts[asker]; {
+	case a == nil || a.deleted || a.kind == Bot, msg.replyTo == 0 && !isRecent:
+	case msg.replyTo == 0:
+		msg.requester = asker
+	case isRecent && question.sender == asker && question.paidAnswers < maxPaidAnswers &&
+		room.role(asker) >= RoleReader && !a.blocks[msg.sender]:
+		msg.requester, msg.payer = asker, asker
+		question.paidAnswers++
+	default:
+		msg.requester, msg.payer = asker, msg.sender
+	}
 }

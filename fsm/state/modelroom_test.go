@@ -311,20 +311,18 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		if p.ReplyTo > last || p.ReplyTo != 0 && p.ReplyTo < room.first {
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
-		var requester uint64
 		if p.ReplyTo != 0 && m.accounts[account].kind == Bot {
 			question := room.messages[p.ReplyTo-1]
 			asker := cmp.Or(question.requester, question.sender)
 			if a := m.accounts[asker]; a != nil && a.deleted {
 				return fsmpb.Reason_REASON_NO_SUCH_USER
-			} else if a != nil && a.kind != Bot {
-				requester = asker
 			}
 		}
 		if reason := m.useFiles(account, nil, filesOf(p.Attachments), thumbnailsOf(p.Attachments)); reason != 0 {
 			return reason
 		}
-		msg := modelMessage{sender: account, requester: requester, typ: p.Type, sentMS: m.nowMS, replyTo: p.ReplyTo, silent: p.Silent, reactions: map[string][]uint64{}}
+		msg := modelMessage{sender: account, typ: p.Type, sentMS: m.nowMS, replyTo: p.ReplyTo, silent: p.Silent, reactions: map[string][]uint64{}}
+		m.setRequester(room, &msg)
 		m.setContent(room, &msg, p)
 		room.messages = append(room.messages, msg)
 		room.addFollowers(last, append([]uint64{account}, msg.mentions...)...)

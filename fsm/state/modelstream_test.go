@@ -22,14 +22,14 @@ func (m *model) changeStream(room *modelRoom, account uint64, msg *modelMessage,
 		isAppend && msg.typ != "" && !m.accounts[account].hostBot:
 		return fsmpb.Reason_REASON_NOT_ALLOWED
 	case isAppend:
-		return msg.append(p)
+		return msg.append(p, m.hasDeletedPayer(msg))
 	case msg.stream == StreamOpen:
 		msg.stream = StreamStopped
 	}
 	return 0
 }
 
-func (m *modelMessage) append(p *AppendMessage) fsmpb.Reason {
+func (m *modelMessage) append(p *AppendMessage, hasDeletedPayer bool) fsmpb.Reason {
 	text, fits := m.text, int(p.Offset) <= len(m.text)
 	for i := 0; fits && i < len(p.Text); i++ {
 		if int(p.Offset)+i == len(text) {
@@ -50,6 +50,8 @@ func (m *modelMessage) append(p *AppendMessage) fsmpb.Reason {
 		return 0
 	case !fits:
 		return fsmpb.Reason_REASON_WRONG_OFFSET
+	case hasDeletedPayer && text != m.text:
+		return fsmpb.Reason_REASON_NO_SUCH_USER
 	case p.Interrupt:
 		m.stream = StreamInterrupted
 	case p.Finish:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/chat/internal/chaterr"
 )
@@ -100,6 +101,7 @@ func TestRequester_Deleted(t *testing.T) {
 	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve"})
 	r.checkRefused(bot, nil, &AppendMessage{Room: r.room, Seq: 2, Offset: 1, Text: "b"}, chaterr.ErrNoSuchUser)
 	r.mustApply(bot, &AppendMessage{Room: r.room, Seq: 2, Offset: 1, Interrupt: true})
+	r.checkRefused(bot, nil, &UpdateMessage{Room: r.room, Seq: 2, Text: "longer"}, chaterr.ErrNoSuchUser)
 	if m := r.newView().message(r.room, 2); m.Text != "a" {
 		t.Errorf("the answer is %v", m)
 	}
@@ -120,4 +122,63 @@ func TestRequester_Report(t *testing.T) {
 		}
 		r.mustApply(Actor{}, &AdminResolveReport{Report: id})
 	}
+}
+
+// A bot that replies without end costs a user at most a few answers to a recent
+// message. The bot pays for the rest, up to the quota of a user.
+func TestRequester_BoundedReplies(t *testing.T) {
+	for name, tt := range map[string]struct {
+		prepare func(*team)
+		want    int64 // answers that eve pays
+	}{
+		"recent":  {func(*team) {}, 4},
+		"old":     {func(r *team) { r.nowMS += (2 * time.Hour).Milliseconds() }, 0},
+		"left":    {func(r *team) { r.mustApply(r.eve, &LeaveRoom{Room: r.room}) }, 0},
+		"blocked": {func(r *team) { r.mustApply(r.eve, &BlockAccount{Name: "bot"}) }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, bot := newHelpDesk(t)
+			tt.prepare(r)
+			r.setQuota(20_000)
+			start := r.usage(r.eve.Account).Bytes
+			var err error
+			for i := uint64(0); i < 40 && err == nil; i++ { // to the question and to an answer in turn
+				err = Err(r.apply(bot, nil, &SendMessage{Target: ToRoom(r.room), Text: strings.Repeat("x", 1000), ReplyTo: 1 + i%2}))
+			}
+			if got := r.usage(r.eve.Account).Bytes - start; got != tt.want*(messageBytes+1000) || !errors.Is(err, chaterr.ErrQuotaExceeded) {
+				t.Errorf("eve pays %d bytes, want %d answers; the bot got %v", got, tt.want, err)
+			}
+			r.checkUsage()
+		})
+	}
+}
+
+func TestRequester_BoundedFiles(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	const size = 6 << 20
+	first, second := r.upload(bot, "text/plain", size), r.upload(bot, "text/plain", size)
+	r.mustApply(bot, &SendMessage{Target: ToRoom(r.room), ReplyTo: 1, Attachments: attach(first)})
+	r.mustApply(bot, &UpdateMessage{Room: r.room, Seq: 2, Attachments: attach(first, second)})
+	r.mustApply(bot, &SendMessage{Target: ToRoom(r.room), ReplyTo: 1, Attachments: attach(r.upload(bot, "text/plain", 2*size))})
+	if got := r.newView().fileUsage(r.eve.Account).Bytes; got != size {
+		t.Errorf("eve pays for %d bytes of files, want %d", got, size)
+	}
+}
+
+// A user can neither prevent nor delete a notice that quotes the user.
+func TestRequester_Notice(t *testing.T) {
+	r, _ := newHelpDesk(t)
+	r.setQuota(1)
+	notice := &PostMessage{Message: &SendMessage{Target: ToRoom(r.room), Text: "a", ReplyTo: 1, Stream: true}}
+	start := r.usage(r.eve.Account).Bytes
+	r.mustApply(Actor{}, notice)
+	r.mustApply(Actor{}, &AppendPost{Append: &AppendMessage{Room: r.room, Seq: 2, Offset: 1, Text: "b", Finish: true}})
+	r.checkRefused(r.eve, nil, &DeleteMessages{Room: r.room, Seqs: []uint64{2}}, chaterr.ErrNotAllowed)
+	r.mustApply(Actor{}, &AdminDeleteMessages{Room: r.room, Seqs: []uint64{2}})
+	if got := r.usage(r.eve.Account).Bytes - start; got != deletedBytes {
+		t.Errorf("eve pays %d bytes for a deleted notice, want %d", got, deletedBytes)
+	}
+	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve"})
+	r.mustApply(Actor{}, notice)
+	r.checkUsage()
 }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"strings"
 
 	"example.com/chat/fsm/fsmpb"
@@ -63,7 +62,7 @@ func (t *tx) appendText(m *openedMessage, c *AppendMessage) *Result {
 	case len(m.Text)+len(added) > MaxText:
 		return newRefusal(fsmpb.Reason_REASON_TEXT_TOO_LONG)
 	}
-	if t.requester = cmp.Or(m.Requester, t.requester); added == "" {
+	if t.inheritRequester(m.Message); added == "" {
 		t.requester = 0 // a complete answer gets its choices even above the quota
 	}
 	offset := uint32(len(m.Text))

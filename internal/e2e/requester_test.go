@@ -108,6 +108,7 @@ func TestRequester_Erasure(t *testing.T) {
 			card := client.Draft{Type: "card", Text: text, Attachments: []client.Attachment{file}}
 			mustGet(q.Client.Send(ctx, client.ToRoom(q.Room.ID), card))
 			mustGet(c.Nodes[0].Admin().PostAs(ctx, "", staff, client.Draft{Text: "internal: " + text}))
+			mustGet(q.Client.Send(client.WithUserLimits(ctx), client.ToRoom(q.Room.ID), client.Draft{Text: text}))
 			_, err := io.WriteString(a, strings.Repeat(text, 2000)) // in two messages
 			return err
 		}
@@ -132,6 +133,16 @@ func TestRequester_Erasure(t *testing.T) {
 		mustGet(io.WriteString(w, strings.Repeat(address, 2000)))
 		must(w.Close())
 		rooms = append(rooms, client.ToRoom(mustGet(remote.Send(ctx, client.ToUser("alice"), client.Draft{Text: address})).RoomID))
+		mustGet(remote.Send(client.WithUserLimits(ctx), group, reply))
+		pair := roomWith(t, c, "pair", "alice", "remote")
+		root := ask(t, alice, roomWith(t, c, "trio", "alice", "bob", "remote"), address)
+		ask(t, alice, pair, address)
+		for _, to := range []client.Target{pair, pair, client.ToThread(root.RoomID, root.Seq)} {
+			rooms = append(rooms, client.ToRoom(mustGet(remote.Send(ctx, to, client.Draft{Text: address})).RoomID))
+		}
+		mustGet(remote.Send(ctx, group, client.Draft{Text: "stays"}))
+		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "remote", QuotaBytes: new(int64(1 << 20))}))
+		mustGet(remote.Send(ctx, group, reply))
 		mustGet(host.PostAs(ctx, "", group, reply))
 		mustGet(host.PostAs(chat.OnBehalfOf(ctx, "Alice"), "", group, client.Draft{Text: address}))
 		mustGet(host.PostAs(chat.OnBehalfOf(ctx, ""), "", group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
@@ -166,8 +177,8 @@ func TestRequester_Erasure(t *testing.T) {
 				}
 			}
 		}
-		if kept != 5 {
-			t.Errorf("%d messages of others remain, want 5", kept)
+		if kept != 7 {
+			t.Errorf("%d messages of others remain, want 7", kept)
 		}
 	})
 }

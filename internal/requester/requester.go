@@ -25,44 +25,47 @@ type User struct {
 	// Account is the ID of the user's account, or 0 if it is not known. It
 	// tells a deleted account from a new account with the same name.
 	Account uint64
-
-	// IsCaller replaces the other fields: the calls are on behalf of the
-	// account that makes them, with the limits of an ordinary user.
-	IsCaller bool
 }
 
-type contextKey struct{}
+type (
+	contextKey struct{}
+	limitsKey  struct{}
+)
 
 // NewContext returns a context whose calls are on behalf of a user.
 func NewContext(ctx context.Context, u User) context.Context {
 	return context.WithValue(ctx, contextKey{}, u)
 }
 
-// IsCaller reports whether ctx is from [NewContext] with [User.IsCaller].
-func IsCaller(ctx context.Context) bool {
-	u, _ := ctx.Value(contextKey{}).(User)
-	return u.IsCaller
+// WithUserLimits returns a context whose calls have the limits of an ordinary
+// user. It is independent of [NewContext].
+func WithUserLimits(ctx context.Context) context.Context {
+	return context.WithValue(ctx, limitsKey{}, true)
 }
 
+// HasUserLimits reports whether ctx is from [WithUserLimits].
+func HasUserLimits(ctx context.Context) bool { return ctx.Value(limitsKey{}) != nil }
+
 // Metadata returns the keys and values that a client adds to a call, or nil if
-// ctx is not from [NewContext].
-func Metadata(ctx context.Context) []string {
-	u, ok := ctx.Value(contextKey{}).(User)
-	if !ok {
-		return nil
+// ctx has no value of this package.
+func Metadata(ctx context.Context) (kv []string) {
+	if u, ok := ctx.Value(contextKey{}).(User); ok {
+		kv = append(kv, nameKey, u.Name, accountKey, strconv.FormatUint(u.Account, 10))
 	}
-	if u.IsCaller {
-		return []string{callerKey, "true"}
+	if HasUserLimits(ctx) {
+		kv = append(kv, callerKey, "true")
 	}
-	return []string{nameKey, u.Name, accountKey, strconv.FormatUint(u.Account, 10)}
+	return kv
+}
+
+// CallHasUserLimits is [HasUserLimits] for an incoming call.
+func CallHasUserLimits(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, callerKey)) > 0
 }
 
 // FromCall returns the user in the metadata of an incoming call. Trust a name
 // only for a call within the process.
 func FromCall(ctx context.Context) (u User, ok bool) {
-	if len(metadata.ValueFromIncomingContext(ctx, callerKey)) > 0 {
-		return User{IsCaller: true}, true
-	}
 	names := metadata.ValueFromIncomingContext(ctx, nameKey)
 	accounts := metadata.ValueFromIncomingContext(ctx, accountKey)
 	if len(names) == 0 || len(accounts) == 0 {

@@ -108,7 +108,9 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 // Post sends a message without a sender to any room or thread; see
 // [client.Message.System]. The rules of the room and the hooks of the host
 // program do not apply. A reply to a user counts towards that user's quota, and
-// is erased with that user. chat.OnBehalfOf does the same for any post.
+// is erased with that user, who can neither prevent nor delete it.
+// chat.OnBehalfOf does the same for any post, but the post then fails if the
+// user is above the quota or deleted.
 //
 // After [client.ErrUnknownOutcome], the message may have been sent. Set
 // [client.Draft.OperationID] to the OperationID of the returned receipt, and

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/chat"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
@@ -201,9 +202,10 @@ func TestAnswer(t *testing.T) {
 // TestAnswer_Delete: members can delete the answers for which they pay.
 func TestAnswer_Delete(t *testing.T) {
 	pages.enter(t)
-	_, ben, room := newPair(t)
+	ann, ben, room := newPair(t)
 	question := ben.send(room, "Where do I live?")
-	_, err := room.site.node.Admin().Post(t.Context(), room.ID, client.Draft{Text: "In Elm Road", ReplyTo: question})
+	_, err := room.site.node.Admin().PostAs(chat.OnBehalfOf(t.Context(), ben.name), ann.name, client.ToRoom(room.ID),
+		client.Draft{Text: "In Elm Road", ReplyTo: question})
 	must(t, err)
 	tab := ben.openRoom(room)
 	tab.openMenu("In Elm Road", "Delete for everybody")

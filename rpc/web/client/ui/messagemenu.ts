@@ -41,7 +41,7 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const row = anchor.closest<HTMLElement>(".row")!; // the button may disappear
   const isOwn = m.sender === user;
   const isThread = room.id !== key;
-  const isPayer = isOwn || (m.requester === user && !m.type);
+  const isPayer = isOwn || (m.requester === user && !m.type && !m.system);
   const mayDelete = (isPayer && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
   const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
   const items = [

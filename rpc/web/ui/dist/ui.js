@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-D5AD73AT.js";
-export * from "./ui/index-L3HBDAOX.js";
+import "./ui/chunk-C7E2H2V4.js";
+export * from "./ui/index-O4NVCEEF.js";

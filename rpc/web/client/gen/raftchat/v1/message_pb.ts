@@ -200,7 +200,7 @@ export type Message = Message$1<"raftchat.v1.Message"> & {
    * message counts towards the quota of that user, who can delete it, and is
    * erased with that user. The field is only set in a reply to that user, and
    * in that user's direct room with the sender. The user cannot delete a
-   * message with a type.
+   * message with a type or without a sender.
    *
    * @generated from field: string requester = 49;
    */
@@ -467,9 +467,12 @@ export type SendRequest = Message$1<"raftchat.v1.SendRequest"> & {
    * The sequence number of a message in the same room that this message replies
    * to.
    *
-   * The reply of a bot to a user belongs to that user, unless the bot has a
-   * quota of its own; see Message.requester. It fails with QUOTA_EXCEEDED if
-   * the user is above the quota, and with NO_SUCH_USER if the user is deleted.
+   * The reply of a bot to a user is erased with that user, and fails with
+   * NO_SUCH_USER if the user is deleted. The user pays for up to 4 replies
+   * within an hour of the message, each with up to 10 MiB of files; see
+   * Message.requester. The bot pays for the rest, with the quota of a user. It
+   * pays for all if it has a quota of its own, or if the user has left or
+   * blocks it. The call fails with QUOTA_EXCEEDED if the payer has no space.
    *
    * @generated from field: uint64 reply_to = 4;
    */
