@@ -4,20 +4,24 @@
 //
 //	go run ./examples/webhook
 //
-// Copy sender.go into your host program. receiver.go shows the other side;
-// libraries for Standard Webhooks do the same in other languages. The body of a
-// request is one raftchat.v1.Event as JSON. Events that are private to one
-// user, such as read markers, are not sent.
+// Copy sender.go and poison.go into your application. receiver.go shows the
+// other side; libraries for Standard Webhooks do the same in other languages.
+// The body of a request is one raftchat.v1.Event as JSON. Events that are
+// private to one user, such as read markers, are not sent.
 //
 // A receiver responds with one of these statuses:
 //
-//   - 2xx if it has processed the event, or does not know its kind. That
-//     includes a ping, which is the empty event {}.
+//   - 2xx if it has processed the event, or does not know its kind.
 //   - 5xx or 429 if it has a fault of its own. The event is retried, and later
 //     events wait.
-//   - 4xx if it can never process this event. The sender skips and logs the
-//     event, but only if the receiver accepts pings. So a receiver that rejects
-//     everything, for example because of a wrong secret, loses nothing.
+//   - 4xx if it can never process this event.
+//
+// The sender skips and logs an event that gets 4xx, or that still gets 5xx or
+// no response after two minutes, but only while the receiver accepts a probe.
+// So a receiver that rejects everything, for example because of a wrong secret,
+// loses nothing. The probe is a later event, which thus arrives early and more
+// than once. After two minutes, it can also be a stub: the event without its
+// content, and with a cursor that ends in ".stub".
 package main
 
 import (

@@ -27,7 +27,7 @@ const (
 // signature. An event can arrive more than once. If that matters, process
 // should store the cursor of the event in the same transaction as its result,
 // and ignore events whose cursor it has stored before. It must ignore unknown
-// kinds of events, such as pings, and return an error only if a retry can help.
+// kinds of events, and return an error only if a retry can help.
 func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))

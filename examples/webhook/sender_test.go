@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
@@ -20,14 +22,17 @@ import (
 
 var testSender = sender{"http://receiver.example", []byte("secret")}
 
+// These statuses stand for no response.
+const reset, hang = -1, -2
+
 // proxy stands before a receiver, and rejects some requests.
 type proxy struct {
 	mu     sync.Mutex            // guards the fields below
-	status func(bytes int64) int // 0 passes the request on
+	status func(body string) int // 0 passes the request on; see also reset and hang
 	texts  []string              // of the received messages, each once
 }
 
-func newProxy(t *testing.T, status func(bytes int64) int) *proxy {
+func newProxy(t *testing.T, status func(body string) int) *proxy {
 	p := &proxy{status: status}
 	httpClient.Transport = p
 	t.Cleanup(func() { httpClient.Transport = nil })
@@ -38,7 +43,16 @@ func (p *proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := httptest.NewRecorder()
-	if status := p.status(r.ContentLength); status != 0 {
+	body, _ := io.ReadAll(r.Body) // from memory
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	switch status := p.status(string(body)); status {
+	case 0:
+	case reset:
+		return nil, io.ErrUnexpectedEOF
+	case hang:
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	default:
 		w.WriteHeader(status)
 		return w.Result(), nil
 	}
@@ -59,8 +73,8 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 	log.SetOutput(&logged)
 	synctest.Test(t, func(t *testing.T) {
 		repair := time.Now().Add(10 * time.Second)
-		p := newProxy(t, func(size int64) int {
-			if size > 10_000 || time.Now().Before(repair) {
+		p := newProxy(t, func(body string) int {
+			if len(body) > 10_000 || time.Now().Before(repair) {
 				return http.StatusRequestEntityTooLarge
 			}
 			return 0
@@ -76,7 +90,7 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		c.Leader().Kill()
-		time.Sleep(20 * time.Second)
+		time.Sleep(40 * time.Second)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if want := []string{"first", "last"}; !slices.Equal(p.texts, want) {
@@ -88,30 +102,77 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 	}
 }
 
+// newEvent returns an event with a message.
+func newEvent(sender, text string) chat.Event {
+	return chat.Event{
+		Event: client.Event{Kind: client.MessageSent, Time: time.Now()},
+		Proto: &chatpb.Event{Kind: &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}},
+	}
+}
+
+// However a poison event fails, it blocks others only for the grace period.
+func TestDeliver_AnyFailure(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(io.Discard)
+	for _, status := range []int{400, 500, 503, reset, hang} {
+		synctest.Test(t, func(t *testing.T) {
+			newProxy(t, func(body string) int {
+				if strings.Contains(body, "poison") || !strings.Contains(body, "text") {
+					return status
+				}
+				return 0
+			})
+			good, bad := newEvent("alice", "hi"), newEvent("eve", "poison")
+			cases := map[string][]chat.Event{
+				"content": {bad, good}, "last event": {bad}, "sender": {newEvent("poison", "hi"), good},
+			}
+			if status != hang {
+				cases["flood"] = slices.Repeat([]chat.Event{bad}, 20)
+			}
+			if err := testSender.deliver(t.Context(), nil, cases["content"]); (err == nil) != (status == 400) {
+				t.Errorf("%d during the grace period: got %v", status, err)
+			}
+			time.Sleep(gracePeriod + time.Second)
+			for name, events := range cases {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				if err := testSender.deliver(ctx, nil, events); err != nil {
+					t.Errorf("%s with %d: %v", name, status, err)
+				}
+				cancel()
+			}
+		})
+	}
+}
+
 // An event that is not at fault is either accepted, or fails and is retried.
 func TestDeliver_LosesNothing(t *testing.T) {
-	events := []chat.Event{{Proto: &chatpb.Event{Cursor: strings.Repeat("1", 300)}}}
-	check := func(name string, status int, fails func(request int, size int64) bool) {
-		requests, accepted := 0, false
-		newProxy(t, func(size int64) int {
-			if requests++; fails(requests, size) {
-				return status
+	events := []chat.Event{
+		newEvent("alice", "first"+strings.Repeat("x", 200)), {Proto: &chatpb.Event{}},
+		newEvent("alice", strings.Repeat("x", 200)),
+	}
+	events[0].Time = time.Time{} // after a long outage
+	check := func(name string, status int, fails func(request int, body string) bool) {
+		for n := range events {
+			requests, accepted := 0, false
+			newProxy(t, func(body string) int {
+				if requests++; fails(requests, body) {
+					return status
+				}
+				accepted = accepted || strings.Contains(body, "first")
+				return 0
+			})
+			if testSender.deliver(t.Context(), nil, events[:n+1]) == nil && !accepted {
+				t.Errorf("%s with %d: the first of %d events is lost", name, status, n+1)
 			}
-			accepted = accepted || size != pingBytes
-			return 0
-		})
-		if testSender.deliver(t.Context(), nil, events) == nil && !accepted {
-			t.Errorf("%s with %d: the event is lost", name, status)
 		}
 	}
-	for _, status := range []int{400, 401, 403, 404, 410, 413, 422} {
-		check("tiny size limit", status, func(_ int, size int64) bool { return size > 100 })
-		for n := 1; n < 15; n++ {
-			check("recovery", status, func(i int, _ int64) bool { return i <= n })
-			check("one good instance", status, func(i int, _ int64) bool { return i%n != 0 })
+	for _, status := range []int{400, 401, 413, 500, reset} {
+		check("tiny size limit", status, func(_ int, body string) bool { return len(body) > 150 })
+		check("only other kinds work", status, func(_ int, body string) bool { return strings.Contains(body, "text") })
+		for n := 1; n < 25; n++ {
+			check("recovery", status, func(i int, _ string) bool { return i <= n })
+			check("one good instance", status, func(i int, _ string) bool { return i%n != 0 })
 		}
 	}
-	for _, status := range []int{408, 429, 500, 503} {
-		check("only pings work", status, func(_ int, size int64) bool { return size != pingBytes })
-	}
+	check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
 }
