@@ -180,6 +180,7 @@ func (c *importCall) addUser(field, user string) (uint32, error) {
 	c.command.Users = append(c.command.Users, &state.ImportedUser{
 		Name: name, Skeleton: text.Skeleton(name), DisplayName: displayName,
 		Unconfirmed: c.options.Authenticator == nil && !c.confirmed[name],
+		Key:         importKey(c.request.UserSourceIds[user]),
 	})
 	return c.users[user], nil
 }

@@ -45,8 +45,7 @@ func (c *importCall) addMembers(ctx context.Context) error {
 }
 
 // findReaders returns the room of the request, and the names of its members and
-// invited users. It omits the names unless the request has both members and
-// messages.
+// invited users. It omits the names unless the request has messages.
 func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers map[string]bool, err error) {
 	readers = map[string]bool{}
 	add := func(m state.Member) bool {
@@ -57,7 +56,7 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 	}
 	err = c.withCancelableView(ctx, func(v *state.View) (err error) {
 		room, err = v.ImportRoom(c.command)
-		if err != nil || len(c.request.Members) == 0 || len(c.request.Messages) == 0 {
+		if err != nil || len(c.request.Messages) == 0 {
 			return err
 		}
 		if _, err = v.Members(room.ID, 0, 0, math.MaxInt, add); err == nil {
@@ -80,7 +79,7 @@ func (c *importCall) checkReaders(room state.Room, unlisted []string) error {
 			"set it if everybody may read the new messages too, or choose another name", id)
 	case room.Kind == state.PrivateRoom && len(unlisted) > 0:
 		return grpcerr.Invalid("members", "lacks %q, who would read the new messages in the room %s; "+
-			"remove these users from the room, list them as members, or choose another name or key",
+			"remove these users from the room, list them as members, use room_id, or choose another name or key",
 			unlisted[:min(len(unlisted), maxNamedAccounts)], id)
 	default:
 		return nil

@@ -6360,8 +6360,11 @@ type ImportMessages_User struct {
 	Skeleton    string                 `protobuf:"bytes,2,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	DisplayName string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// Refuses the command with NAME_TAKEN if the account has a password or is
-	// no person, unless an earlier import has made this account a member.
-	Unconfirmed   bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
+	// no person, unless an earlier import has made this account a member. Also
+	// does so if an earlier import has used the account with another key.
+	Unconfirmed bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
+	// Hash of the ID that the user has in the source, or 0.
+	Key           uint64 `protobuf:"fixed64,5,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6422,6 +6425,13 @@ func (x *ImportMessages_User) GetUnconfirmed() bool {
 		return x.Unconfirmed
 	}
 	return false
+}
+
+func (x *ImportMessages_User) GetKey() uint64 {
+	if x != nil {
+		return x.Key
+	}
+	return 0
 }
 
 // Message is an old message.
@@ -6713,7 +6723,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\x96\b\n" +
+	"_requester\"\xa9\b\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -6727,12 +6737,13 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\n" +
 	" \x03(\v2$.raftchat.fsm.v1.ImportMessages.UserR\x05users\x12\x16\n" +
 	"\x06public\x18\v \x01(\bR\x06public\x12\x1b\n" +
-	"\tsource_id\x18\f \x01(\tR\bsourceId\x1a{\n" +
+	"\tsource_id\x18\f \x01(\tR\bsourceId\x1a\x8d\x01\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12 \n" +
-	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x1a\xd2\x03\n" +
+	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\xd2\x03\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +

@@ -137,6 +137,9 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	for _, room := range t.invitations(account) {
 		t.endInvitation(account, room)
 	}
+	if k := accountSourceKey(t.batch.meta, account); t.has(k) {
+		t.remove(k)
+	}
 	if k := key(keyProfile, account); t.has(k) {
 		t.remove(k)
 	}

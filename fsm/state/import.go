@@ -203,15 +203,18 @@ func (im *importer) createNamedRoom() (room uint64, refusal *Result) {
 // source has told its users apart, so names that look alike are no obstacle.
 func (im *importer) ensureAccount(user uint32) uint64 {
 	u := im.command.Users[user]
-	if im.accounts[user] == 0 {
-		im.accounts[user] = im.accountID(u.Name)
+	if im.accounts[user] != 0 {
+		return im.accounts[user]
 	}
-	if im.accounts[user] == 0 {
+	if im.accounts[user] = im.accountID(u.Name); im.accounts[user] == 0 {
 		// The name is valid and free, so there is no refusal.
 		im.accounts[user], _, _ = im.addAccount(newName{u.Name, u.Skeleton, true}, noPassword)
 		if u.DisplayName != "" {
 			im.put(key(keyProfile, im.accounts[user]), &fsmpb.Profile{DisplayName: u.DisplayName})
 		}
+	}
+	if u.Key != 0 {
+		im.rememberSource(accountSourceKey(im.batch.meta, im.accounts[user]), u.Key)
 	}
 	return im.accounts[user]
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"slices"
+	"strconv"
 	"strings"
 
 	"example.com/chat/fsm/fsmpb"
@@ -41,6 +42,12 @@ func userSourceKey(meta *fsmpb.Meta, u *ImportedUser) []byte {
 
 func userSourcePrefix(meta *fsmpb.Meta, skeleton string) []byte {
 	return sourceKey(meta, "skeleton", skeleton)[:1+sha256.Size/2]
+}
+
+// accountSourceKey returns the key of the record that has the first
+// ImportedUser.Key of an account.
+func accountSourceKey(meta *fsmpb.Meta, account uint64) []byte {
+	return sourceKey(meta, "account", strconv.FormatUint(account, 10))
 }
 
 // findImportRoom returns the room of a command, or 0 if it does not exist yet.
@@ -81,7 +88,7 @@ func (r *reader) isDeletedUser(meta *fsmpb.Meta, u *ImportedUser) bool {
 
 // doubtfulUsers returns the names of the unconfirmed users of a command whose
 // accounts may belong to somebody else. An account that an earlier import
-// has made a member was created or confirmed then.
+// has made a member was created or confirmed then, but only for that source.
 func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []string) {
 	for _, u := range c.Users {
 		if !u.Unconfirmed {
@@ -89,7 +96,12 @@ func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []str
 		}
 		id := r.accountID(u.Name)
 		a := r.activeAccount(id)
-		if a != nil && (a.PasswordHash != noPassword || kindOf(a) != Person) && r.readID(userSourceKey(meta, u)) != id {
+		if a == nil {
+			continue
+		}
+		wasMember, firstKey := r.readID(userSourceKey(meta, u)) == id, r.readID(accountSourceKey(meta, id))
+		isNamesake := firstKey != u.Key && (wasMember || firstKey != 0)
+		if isNamesake || !wasMember && (a.PasswordHash != noPassword || kindOf(a) != Person) {
 			names = append(names, u.Name)
 		}
 	}

@@ -33,8 +33,8 @@ var emojiVariants = strings.NewReplacer(
 )
 
 // foldEmojiVariants applies emojiVariants until no variant is left. That takes
-// only a few passes: Fold keeps no two joiners in a row, so variants cannot nest
-// deeply.
+// only a few passes: Fold keeps no two joiners in a row, so variants cannot
+// nest deeply.
 func foldEmojiVariants(s string) string {
 	for before := ""; s != before && strings.ContainsRune(s, zeroWidthJoiner); {
 		before, s = s, emojiVariants.Replace(s)

@@ -933,9 +933,9 @@ type ImportMessagesRequest struct {
 	// it. So a second import brings nobody back who has left or was deleted.
 	// Senders do not become members.
 	//
-	// A request with messages lists all members, or none to keep those of earlier
-	// calls. For room_key and room_name, it fails if it would add messages to a
-	// private room with a member or an invited user who is not listed.
+	// Each request with messages lists all members. For room_key and room_name,
+	// it fails if it would add messages to a private room with a member or an
+	// invited user who is not listed. Use room_id to accept the current readers.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	// Up to 1,000 messages. Times must not decrease within the room, or within a
 	// thread, which begins with its root message.
@@ -948,10 +948,15 @@ type ImportMessagesRequest struct {
 	// does not check that reply_to and thread_root exist, or count pins.
 	ValidateOnly bool `protobuf:"varint,9,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Users of this request whose accounts are known to be theirs, although they
-	// have a password.
+	// have a password or come from another source.
 	ConfirmedUsers []string `protobuf:"bytes,11,rep,name=confirmed_users,json=confirmedUsers,proto3" json:"confirmed_users,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The IDs that users have in their source, by the user names in this request.
+	// Two sources may have different users with one name. So a user needs a
+	// confirmation if an earlier import has used the account with another ID, or
+	// if only one of the two imports has an ID. The cluster stores only a hash.
+	UserSourceIds map[string]string `protobuf:"bytes,14,rep,name=user_source_ids,json=userSourceIds,proto3" json:"user_source_ids,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessagesRequest) Reset() {
@@ -1071,6 +1076,13 @@ func (x *ImportMessagesRequest) GetValidateOnly() bool {
 func (x *ImportMessagesRequest) GetConfirmedUsers() []string {
 	if x != nil {
 		return x.ConfirmedUsers
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetUserSourceIds() map[string]string {
+	if x != nil {
+		return x.UserSourceIds
 	}
 	return nil
 }
@@ -1478,7 +1490,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\xc3\x04\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xea\x05\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -1493,8 +1505,12 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\bmessages\x18\a \x03(\v2\".raftchat.admin.v1.ImportedMessageR\bmessages\x12_\n" +
 	"\rdisplay_names\x18\b \x03(\v2:.raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
 	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x12'\n" +
-	"\x0fconfirmed_users\x18\v \x03(\tR\x0econfirmedUsers\x1a?\n" +
+	"\x0fconfirmed_users\x18\v \x03(\tR\x0econfirmedUsers\x12c\n" +
+	"\x0fuser_source_ids\x18\x0e \x03(\v2;.raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntryR\ruserSourceIds\x1a?\n" +
 	"\x11DisplayNamesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
+	"\x12UserSourceIdsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x03\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
@@ -1560,7 +1576,7 @@ func file_raftchat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: raftchat.admin.v1.ImportNoteKind
 	(*EnsureRoomRequest)(nil),           // 1: raftchat.admin.v1.EnsureRoomRequest
@@ -1585,59 +1601,61 @@ var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(*ImportMessagesResponse)(nil),      // 20: raftchat.admin.v1.ImportMessagesResponse
 	(*ImportNote)(nil),                  // 21: raftchat.admin.v1.ImportNote
 	nil,                                 // 22: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	(*chatpb.Rules)(nil),                // 23: raftchat.v1.Rules
-	(*chatpb.Room)(nil),                 // 24: raftchat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 25: raftchat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 26: raftchat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 27: raftchat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 28: raftchat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 29: raftchat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 30: raftchat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 31: raftchat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 32: google.protobuf.Timestamp
+	nil,                                 // 23: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	(*chatpb.Rules)(nil),                // 24: raftchat.v1.Rules
+	(*chatpb.Room)(nil),                 // 25: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 26: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 27: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 28: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 29: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 30: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 31: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 32: raftchat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 33: google.protobuf.Timestamp
 }
 var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
-	23, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
-	24, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
-	24, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
-	25, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
-	26, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
-	27, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
-	28, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
-	29, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
-	30, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
-	31, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	24, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
+	25, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	25, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	26, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	27, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	28, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	29, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	30, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	31, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	32, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
 	18, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
 	22, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	32, // 12: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	32, // 13: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	19, // 14: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	31, // 15: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	21, // 16: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
-	0,  // 17: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	1,  // 18: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	3,  // 19: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	5,  // 20: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	7,  // 21: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	9,  // 22: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	11, // 23: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	13, // 24: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	15, // 25: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	17, // 26: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	2,  // 27: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	4,  // 28: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	6,  // 29: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	8,  // 30: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	10, // 31: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	12, // 32: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	14, // 33: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	16, // 34: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	20, // 35: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	27, // [27:36] is the sub-list for method output_type
-	18, // [18:27] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	23, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	33, // 13: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	33, // 14: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	19, // 15: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	32, // 16: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	21, // 17: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 18: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	1,  // 19: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	3,  // 20: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	5,  // 21: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	7,  // 22: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	9,  // 23: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	11, // 24: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	13, // 25: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	15, // 26: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	17, // 27: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	2,  // 28: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	4,  // 29: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	6,  // 30: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	8,  // 31: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	10, // 32: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	12, // 33: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	14, // 34: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	16, // 35: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	20, // 36: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	28, // [28:37] is the sub-list for method output_type
+	19, // [19:28] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_host_proto_init() }
@@ -1652,7 +1670,7 @@ func file_raftchat_admin_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,7 +60,7 @@ type importer struct {
 
 	displayNames map[string]string // of users
 	confirmed    map[string]bool   // the values of Users
-	rooms        map[uint64]bool   // by checker.key
+	sourceIDs    map[string]string // by the names of users in lower case
 	pending      map[room]*batch   // by room.folded
 	members      map[room][]string // all that the file has listed
 	pendingBytes int
@@ -67,8 +68,9 @@ type importer struct {
 	// that its batches stay in order.
 	queues [workerCount]chan *batch
 
-	mu      sync.Mutex // guards summary
+	mu      sync.Mutex // guards the fields below
 	summary Summary
+	rooms   map[uint64]bool // by checker.key
 }
 
 // batch is a request with the places of its messages in the file.
@@ -96,7 +98,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	im := &importer{
 		Options: o, cluster: cluster, checker: newChecker(),
 		displayNames: map[string]string{}, rooms: map[uint64]bool{}, pending: map[room]*batch{},
-		confirmed: map[string]bool{}, members: map[room][]string{},
+		confirmed: map[string]bool{}, members: map[room][]string{}, sourceIDs: map[string]string{},
 	}
 	for _, user := range o.Users {
 		im.confirmed[user] = true
@@ -142,6 +144,9 @@ func (im *importer) add(r record) {
 	}
 	if r.user != "" {
 		im.displayNames[r.user] = r.displayName
+	}
+	if r.sourceID != "" {
+		im.sourceIDs[strings.ToLower(r.user)] = r.sourceID
 	}
 	switch {
 	case r.message != nil:
@@ -235,7 +240,7 @@ func (im *importer) batchOf(r record) *batch {
 		if r.room.direct != [2]string{} {
 			b.request.DirectUsers = slices.Clone(r.room.direct[:])
 		}
-		im.pending[folded], im.rooms[im.checker.key(r.room, "")] = b, true
+		im.pending[folded] = b
 	}
 	return b
 }
@@ -253,22 +258,28 @@ func (im *importer) flushAll() {
 }
 
 // flush passes the batch of a room to its worker, together with the display
-// names and the confirmations of its users.
+// names, source IDs and confirmations of its users.
 func (im *importer) flush(r room) {
 	r = r.folded()
 	b := im.pending[r]
 	delete(im.pending, r)
 	im.pendingBytes -= b.bytes
-	b.request.DisplayNames = map[string]string{}
+	b.request.DisplayNames, b.request.UserSourceIds = map[string]string{}, map[string]string{}
 	confirmed := map[string]bool{}
+	identify := func(user string) {
+		if id := im.sourceIDs[strings.ToLower(user)]; id != "" {
+			b.request.UserSourceIds[user] = id
+		}
+		if im.confirmed[user] {
+			confirmed[user] = true
+		}
+	}
 	describe := func(users ...string) {
 		for _, user := range users {
 			if name := im.displayNames[user]; name != "" {
 				b.request.DisplayNames[user] = name
 			}
-			if im.confirmed[user] {
-				confirmed[user] = true
-			}
+			identify(user)
 		}
 	}
 	describe(slices.Concat(b.request.Members, b.request.DirectUsers)...)
@@ -281,9 +292,7 @@ func (im *importer) flush(r room) {
 	if len(b.request.Messages) > 0 { // the cluster checks that nobody else would read them
 		b.request.Members = im.members[b.room]
 		for _, user := range b.request.Members {
-			if im.confirmed[user] {
-				confirmed[user] = true
-			}
+			identify(user)
 		}
 	}
 	b.request.ConfirmedUsers = slices.Collect(maps.Keys(confirmed))
@@ -302,6 +311,10 @@ func (im *importer) send(ctx context.Context, b *batch) error {
 	}
 	im.mu.Lock()
 	defer im.mu.Unlock()
+	// A name without members or messages creates no room.
+	if b.room.name == "" || len(b.request.Members) > 0 || resp.Added+resp.Existing > 0 {
+		im.rooms[im.checker.key(b.room, "")] = true
+	}
 	im.summary.Added += int(resp.Added)
 	im.summary.Existing += int(resp.Existing)
 	for _, n := range resp.Notes {

@@ -22,6 +22,7 @@ import (
 // line is a line of JSON. It describes a user, a room or a message.
 type line struct {
 	User        string `json:"user"`
+	SourceID    string `json:"source_id"`
 	DisplayName string `json:"display_name"`
 
 	Room    string   `json:"room"`
@@ -105,7 +106,10 @@ func parseLine(text []byte) (rec record, err error) {
 		return rec, errors.New("a message has user, display_name, topic or members; " +
 			"name its author in sender, and describe users and rooms on lines of their own")
 	case l.User != "":
+		rec.sourceID = l.SourceID
 		return rec, nil
+	case l.SourceID != "":
+		return rec, errors.New("source_id describes a user; add user, or remove it")
 	}
 	if rec.room, err = l.parseRoom(); err == nil && isMessage {
 		rec.message, err = l.parseMessage()

@@ -95,6 +95,8 @@ func TestImport_LaterReaders(t *testing.T) {
 			// ben has lost the access at the source.
 			expectImport(t, n.Admin(), roomLines(room, "1", members...), Options{}, "0 1")
 			expectRejected(t, n, roomLines(room, "2", members...), Options{}, `["ben"]`)
+			_, withoutMembers, _ := strings.Cut(roomLines(room, "2"), "\n")
+			expectRejected(t, n, withoutMembers, Options{}, `"ben"`)
 			expectReadable(t, n, "ben", "1")
 			id := must(n.Admin().ListRooms(t.Context(), &adminpb.ListRoomsRequest{})).Rooms[0].Id
 			must(0, n.Admin().RemoveMembers(t.Context(), id, "ben"))
@@ -121,5 +123,41 @@ func TestImport_ExplicitReaders(t *testing.T) {
 		must(n.Admin().CreateAccount(t.Context(),
 			&adminpb.CreateAccountRequest{Name: "robin", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
 		expectRejected(t, n, roomLines(`"room":"new"`, "6", "robin"), Options{}, `["robin"]`)
+	})
+}
+
+// The members of a room count for each spelling of its name.
+func TestImport_Spellings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := chattest.Start(t, 1).Leader()
+		file := roomLines(`"room":"café"`, "1", "ada") + "\n" + roomLines(`"room":"ＣＡＦＥ\u0301"`, "2", "ben") +
+			"\n" + `{"room":"unused"}`
+		for _, dryRun := range []bool{true, false} {
+			if s, err := importText(t, n.Admin(), file, Options{DryRun: dryRun}); err != nil || s.Rooms != 1 {
+				t.Errorf("dry run %v: got %d rooms and %v, want 1 room", dryRun, s.Rooms, err)
+			}
+		}
+		expectReadable(t, n, "ben", "1", "2")
+	})
+}
+
+// Two sources have a user with the same name.
+func TestImport_Namesakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := chattest.Start(t, 1).Leader()
+		export := func(id string) string {
+			return pack(t, "users.json", `[{"id":"U`+id+`","name":"sam"}]`,
+				"channels.json", `[{"id":"C`+id+`","name":"general","members":["U`+id+`"]}]`,
+				"general/1996-03-01.json", `[{"ts":"825674400.1","user":"U`+id+`","text":"`+id+`"}]`)
+		}
+		expectImport(t, n.Admin(), export("1"), Options{}, "1 0")
+		expectRejected(t, n, export("2"), Options{}, `["sam"]`)
+		expectRejected(t, n, roomLines(`"room":"plans"`, "x", "sam"), Options{}, `["sam"]`)
+		expectImport(t, n.Admin(), export("2"), Options{Users: map[string]string{"sam": "sam2"}}, "1 0")
+		expectImport(t, n.Admin(), export("3"), Options{Users: map[string]string{"sam": "sam"}}, "1 0")
+		expectImport(t, n.Admin(), export("1"), Options{}, "0 1")
+		expectImport(t, n.Admin(), `{"user":"sam","source_id":"slack:U1"}`+"\n"+roomLines(`"room":"plans"`, "4", "sam"), Options{}, "1 0")
+		expectReadable(t, n, "sam", "1", "3", "4")
+		expectReadable(t, n, "sam2", "2")
 	})
 }

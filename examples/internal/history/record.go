@@ -14,6 +14,8 @@ import (
 	"os"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"example.com/chat/rpc/adminpb"
 )
 
@@ -37,10 +39,11 @@ type room struct {
 	sourceID      string // of a room with a name; may be empty
 }
 
-// canonicalForm returns the same value for all spellings of a room. It keeps
-// the case of users, because only the cluster knows whether that counts.
+// canonicalForm returns the same value for the usual spellings of a room. It
+// keeps the case of users, because only the cluster knows whether that counts.
 func (r room) canonicalForm() room {
-	if r.name = strings.ToLower(r.name); strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
+	r.name = strings.ToLower(norm.NFKC.String(r.name))
+	if strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
 		r.direct = [2]string{r.direct[1], r.direct[0]}
 	}
 	return r
@@ -64,6 +67,7 @@ type record struct {
 	topic   string
 
 	user        string
+	sourceID    string // of the user; may be empty
 	displayName string // of the user if there is one, and otherwise of the room
 
 	// note says why the record was changed or skipped.

@@ -163,7 +163,9 @@ func (e *slackExport) readUsers(yield func(record) error) error {
 			e.names[u.ID] = u.Name
 			e.nameCounts[strings.ToLower(u.Name)]++
 			ids = append(ids, u.ID)
-			users = append(users, record{place: at, user: u.Name, displayName: u.Profile.RealName})
+			users = append(users, record{
+				place: at, user: u.Name, sourceID: "slack:" + u.ID, displayName: u.Profile.RealName,
+			})
 		}
 		return nil
 	})
