@@ -30,7 +30,8 @@ func TestImage_Pixels(t *testing.T) {
 			uri := func() *string { return new(upload(side, side).URI) }
 			expectError(t, errorOf(eve.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: uri()})), want)
 			expectError(t, errorOf(eve.UpdateRoom(ctx, room, client.RoomUpdate{AvatarURI: uri()})), want)
-			expectError(t, send(client.Attachment{URI: "https://example.com", ThumbnailURI: *uri()}), want)
+			thumbnail := upload(side-1024, side-1024).URI
+			expectError(t, send(client.Attachment{URI: "https://example.com", ThumbnailURI: thumbnail}), want)
 		}
 		must(send(upload(16_000, 16_000), upload(8000, 6000), upload(300, 400)))
 		files := collect(t, eve.History(ctx, client.ToRoom(room), client.Query{}))[0].Attachments

@@ -542,7 +542,7 @@ type Attachment struct {
 	Data string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
 	// A small image that stands for the file, or empty. It has the form and the
 	// limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
-	// image of at most 5 MiB and 2,048 by 2,048 pixels.
+	// image of at most 5 MiB and 1,024 by 1,024 pixels.
 	ThumbnailUri string `protobuf:"bytes,7,opt,name=thumbnail_uri,json=thumbnailUri,proto3" json:"thumbnail_uri,omitempty"`
 	// The size of an image or a video in pixels, so that clients can reserve its
 	// place before it has loaded. The sender sets them, and 0 means unknown. An

@@ -61,7 +61,7 @@ type Attachment struct {
 	// ThumbnailURI names a small image that stands for the file, such as a
 	// second upload. It may be empty, and has at most 2,048 bytes. A file of
 	// the cluster must be a PNG, JPEG, GIF or WebP image of up to 5 MiB and
-	// 2,048 by 2,048 pixels.
+	// 1,024 by 1,024 pixels.
 	ThumbnailURI string
 
 	// Width and Height are the size of an image or a video in pixels, so that

@@ -2224,7 +2224,7 @@ definitions:
         description: |-
           A small image that stands for the file, or empty. It has the form and the
           limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
-          image of at most 5 MiB and 2,048 by 2,048 pixels.
+          image of at most 5 MiB and 1,024 by 1,024 pixels.
       width:
         type: integer
         format: int64

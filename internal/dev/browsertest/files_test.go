@@ -257,6 +257,29 @@ func TestFiles_Pixels(t *testing.T) {
 	tab.waitFor(`$$("button.file").length === 3 && $$(".photo").length === 1 && !!$find(".photo", "3000.png")`)
 }
 
+// TestFiles_PageBudget: the limit in pixels also holds across messages, and
+// includes thumbnails and posters.
+func TestFiles_PageBudget(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	wide := noisePNG(t, 1, 1)
+	binary.BigEndian.PutUint32(wide[16:], 16<<10)
+	binary.BigEndian.PutUint32(wide[20:], 1<<10)
+	video := ben.upload("a.webm", "video/webm", []byte("\x1a\x45\xdf\xa3"))
+	video.ThumbnailURI = ben.upload("poster.png", "", noisePNG(t, 1, 1)).URI
+	var seqs []uint64
+	for range 4 { // together they have the whole budget
+		seqs = append(seqs, ben.attach(room, ben.upload("wide.png", "", wide)))
+	}
+	ben.attach(room, video)
+	// The images are corrupt, and would disappear if they were loaded.
+	tab := ann.open(room.tag(), pageOptions{script: `Object.getPrototypeOf(chat.files).show = () => {}`})
+	const loaded = `$$("chat-attachments").filter((e) => e.isNear).length === %d && $$(".tile img").length === 4`
+	tab.waitFor(loaded, 5)
+	must(t, ben.Delete(t.Context(), room.ID, seqs[3]))
+	tab.waitFor(loaded, 4)
+}
+
 // TestFiles_Hostile: no name, type, size or address runs a script, loads from
 // another host, or leaves its message.
 func TestFiles_Hostile(t *testing.T) {

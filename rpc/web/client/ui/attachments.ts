@@ -1,5 +1,5 @@
 import { isStoredFile, type Attachment } from "chat-client";
-import { css, html, nothing } from "lit";
+import { css, html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { onDemand } from "./dialog.ts";
 import { storedSource, style } from "./directives.ts";
@@ -17,8 +17,41 @@ const minSide = 64;
 const maxPreviewBytes = 10e6;
 const maxPreviewPixels = 4096 * 4096; // of all originals in a message
 
+/** The node enforces this limit. The real size of a thumbnail is unknown. */
+const maxThumbnailPixels = 1024 * 1024;
+const maxPagePixels = 4 * maxPreviewPixels; // of all messages together
+
 /** Files are loaded only when their message comes near the screen. */
 let observer: IntersectionObserver | undefined;
+
+/** seen has the elements of the page that have come near the screen. */
+const seen = new Set<Attachments>();
+
+/** shareBudget lets the messages nearest to the screen show their images. */
+function shareBudget() {
+  const candidates = [...seen].map((element) => {
+    const { top, height } = element.getBoundingClientRect();
+    return { element, distance: height ? Math.abs(top + (height - innerHeight) / 2) : Number.MAX_VALUE };
+  });
+  let pixelsLeft = maxPagePixels;
+  for (const { element } of candidates.sort((a, b) => a.distance - b.distance)) {
+    const pixels = countPixels(element.attachments);
+    element.fitsBudget = pixels <= pixelsLeft;
+    if (element.fitsBudget) pixelsLeft -= pixels;
+  }
+}
+
+let isSharingQueued = false;
+
+/** queueSharing calls shareBudget once for all changes of a rendering. */
+function queueSharing() {
+  if (isSharingQueued) return;
+  isSharingQueued = true;
+  queueMicrotask(() => {
+    isSharingQueued = false;
+    shareBudget();
+  });
+}
 
 /**
  * Attachments shows the photos, videos, recordings and other files of a
@@ -26,9 +59,10 @@ let observer: IntersectionObserver | undefined;
  * file arrives or fails.
  */
 class Attachments extends ChatElement {
-  static properties = { attachments: { attribute: false }, isNear: { state: true } };
+  static properties = { attachments: { attribute: false }, isNear: { state: true }, fitsBudget: { state: true } };
   declare attachments: readonly Attachment[];
   declare isNear: boolean;
+  declare fitsBudget: boolean;
 
   static styles = css`
     chat-attachments { display: grid; grid-template-columns: minmax(0, 1fr); justify-items: start; gap: 6px; }
@@ -87,7 +121,14 @@ class Attachments extends ChatElement {
   connectedCallback() {
     super.connectedCallback();
     observer ??= new IntersectionObserver(
-      (entries) => entries.forEach((e) => ((e.target as Attachments).isNear ||= e.isIntersecting)),
+      (entries) => {
+        for (const entry of entries) {
+          const element = entry.target as Attachments;
+          element.isNear ||= entry.isIntersecting;
+          if (element.isNear && element.isConnected) seen.add(element);
+        }
+        queueSharing();
+      },
       { rootMargin: "600px", scrollMargin: "600px" } as IntersectionObserverInit,
     );
     observer.observe(this);
@@ -96,6 +137,11 @@ class Attachments extends ChatElement {
   disconnectedCallback() {
     super.disconnectedCallback();
     observer!.unobserve(this);
+    if (seen.delete(this)) queueSharing();
+  }
+
+  protected updated(changed: PropertyValues) {
+    if (changed.has("attachments") && seen.has(this)) queueSharing();
   }
 
   protected sessionChanged() {
@@ -114,12 +160,13 @@ class Attachments extends ChatElement {
     // Rows have three photos. The first ones have two if that avoids a gap.
     const paired = [0, 4, 2][photos.length % 3];
     const fallback = html`<span class="cover">${icon("image")}<span>${t("photoFailed")}</span></span>`;
+    const placeholder = html`<span class="cover">${icon("image")}</span>`;
     const tiles = photos.map((a, i) => {
       const [width, height] = photos.length === 1 ? fit(a) : i < paired ? [4, 3] : [1, 1];
       return html`<button type="button" class="tile photo" part="photo" @click=${() => this.#view(photos, i)}
         ${style({ "--width": `${width}px`, "--shape": width / height, "--span": i < paired ? 3 : 2 })}>
         <span class="spoken">${t("viewFile", { name: attachmentName(a) })}</span>
-        ${this.#renderImage(previews.get(a)!, fallback)}
+        ${this.fitsBudget === false ? placeholder : this.#renderImage(previews.get(a)!, fallback)}
       </button>`;
     });
     return tiles.length > 1 ? html`<div class="photos">${tiles}</div>` : tiles;
@@ -127,7 +174,7 @@ class Attachments extends ChatElement {
 
   #renderImage(uri: string, fallback: unknown = nothing) {
     if (this.#failed.has(uri)) return fallback;
-    return this.isNear && isStoredFile(uri) ? keyed(uri, html`<img alt="" ${this.#source(uri)} />`) : nothing;
+    return this.fitsBudget && isStoredFile(uri) ? keyed(uri, html`<img alt="" ${this.#source(uri)} />`) : nothing;
   }
 
   #source(uri: string) {
@@ -206,6 +253,17 @@ function findPreviews(attachments: readonly Attachment[]) {
     if (uri) previews.set(a, uri);
   }
   return previews;
+}
+
+/** countPixels returns the most pixels that a message loads without a click. */
+function countPixels(attachments: readonly Attachment[]) {
+  const previews = findPreviews(attachments);
+  let pixels = 0;
+  for (const a of attachments) {
+    if (previews.get(a) === a.uri) pixels += a.width * a.height;
+    else if (isStoredFile(a.thumbnailUri)) pixels += maxThumbnailPixels;
+  }
+  return pixels;
 }
 
 /** fit returns the size of a photo in a message, whatever its sender claims. */

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-C7E2H2V4.js";
-export * from "./ui/index-O4NVCEEF.js";
+import "./ui/chunk-RQTPUQMM.js";
+export * from "./ui/index-7JFRO4P5.js";

@@ -296,7 +296,7 @@ export type Attachment = Message$1<"raftchat.v1.Attachment"> & {
   /**
    * A small image that stands for the file, or empty. It has the form and the
    * limit of uri. A file of the cluster must be a PNG, JPEG, GIF or WebP
-   * image of at most 5 MiB and 2,048 by 2,048 pixels.
+   * image of at most 5 MiB and 1,024 by 1,024 pixels.
    *
    * @generated from field: string thumbnail_uri = 7;
    */
