@@ -168,6 +168,10 @@ func (p *followerProgress) lastSent() uint64 {
 // sendQueueLocked sends one message with the first entries of the queue, unless
 // other entries are on their way to the follower.
 func (t *Transport) sendQueueLocked(id raft.ServerID, p *followerProgress) {
+	// The message continues after match, which a snapshot can have advanced.
+	for len(p.queue) > 0 && p.queue[0].Index <= p.match.index {
+		p.queue = p.queue[1:]
+	}
 	if p.call != nil || len(p.queue) == 0 {
 		return
 	}

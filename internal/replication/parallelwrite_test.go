@@ -81,6 +81,26 @@ func TestParallelWrite_Queue(t *testing.T) {
 	})
 }
 
+// A snapshot can overtake the queue. The next message then continues after the
+// snapshot.
+func TestParallelWrite_OvertakenQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, b := newLeader(t)
+		leader.sendNewEntries(newEntries(11, 11, 3))
+		slow := <-b.messages
+		leader.sendNewEntries(newEntries(12, 14, 3))
+		afterSnapshot := sendToB(leader, newRequest(13, nil))
+		b.accept()
+		<-afterSnapshot
+		slow.response <- &raft.AppendEntriesResponse{Success: true}
+		next := <-b.messages
+		if next.PrevLogEntry != 13 || next.Entries[0].Index != 14 {
+			t.Errorf("sent entry %d after entry %d, want 14 after 13", next.Entries[0].Index, next.PrevLogEntry)
+		}
+		next.response <- nil
+	})
+}
+
 func TestParallelWrite_MaxAppendEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
