@@ -94,6 +94,9 @@ func (n network) TimeoutNow(
 // call sends a message, which may still arrive after the call has timed out.
 func call[Response any](n network, m message, resp *Response) error {
 	if n.closed.Load() {
+		// During its shutdown, raft retries a leadership transfer without
+		// backoff. Such a loop would stop the fake clock.
+		time.Sleep(time.Millisecond)
 		return raft.ErrTransportShutdown
 	}
 	if n.happens(&n.rates.repeated) || m.data != nil && n.happens(&n.rates.badSnapshot) {
