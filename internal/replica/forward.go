@@ -58,10 +58,13 @@ func (r *Replica) forwardPart(part []*admission.Proposal) {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
 	defer cancel()
-	// The commands are executed, even if this node does not apply them in time.
-	// The client sends the index with its next call, and that call waits for
-	// the index again.
-	_ = r.WaitApplied(ctx, index)
+	if err := r.WaitApplied(ctx, index); err != nil {
+		// Callers read their own writes from this node's state, so they must
+		// not see a success. A retry gets the result by its operation ID.
+		r.proposals.Fail(part, fmt.Errorf("%w: this node has not applied the command: %s",
+			chaterr.ErrUnknownOutcome, err.Error()))
+		return
+	}
 	r.proposals.Finish(part, func(i int) admission.Outcome { return outcomes[i] })
 }
 
