@@ -6,6 +6,7 @@ package drain
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -60,11 +61,10 @@ type Drainer struct {
 	options      Options
 	reverseOnce  sync.Once
 	started      atomic.Bool
-	abrupt       atomic.Bool   // Drain was called with an ended context
 	done         chan struct{} // closed when the first call of Drain returns
 	transferring chan struct{} // one slot; held by TransferLeadership
 
-	ctx        context.Context // canceled by Close
+	ctx        context.Context // canceled by Close and Abort
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 }
@@ -80,8 +80,12 @@ func New(o Options) *Drainer {
 // application's servers. The node continues as a follower. Later calls wait for
 // the first call or for the end of ctx, and return nil.
 func (d *Drainer) Drain(ctx context.Context) error {
-	if ctx.Err() != nil {
-		d.abrupt.Store(true)
+	// A context that is already canceled is usually the one whose end has begun
+	// the shutdown, and so says nothing about the time that is left.
+	if errors.Is(ctx.Err(), context.Canceled) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(d.ctx, closeTimeout)
+		defer cancel()
 	}
 	if d.started.Swap(true) {
 		waitUntil(ctx, d.done)
@@ -199,12 +203,14 @@ func (d *Drainer) stepDownLoop() {
 	}
 }
 
+// Abort makes Close skip all its steps, so that tests can simulate a crash.
+func (d *Drainer) Abort() { d.cancel() }
+
 // Close drains the node if necessary, rejects all calls, and flushes the
-// continuous backup. It waits for nothing if the node has failed, or if Drain
-// was called with an ended context. Call it once.
+// continuous backup. It waits for nothing if the node has failed. Call it once.
 func (d *Drainer) Close() {
 	o := d.options
-	if d.abrupt.Load() || wait.IsClosed(o.Replica.Done()) {
+	if wait.IsClosed(o.Replica.Done()) {
 		d.cancel()
 	}
 	// Errors are ignored: without a transfer the other nodes elect a leader,

@@ -122,8 +122,13 @@ func TestDrain_Application(t *testing.T) {
 // first, that the answer ends, and that the next leader gets the next question.
 func TestDrain_Bot(t *testing.T) {
 	for name, stop := range map[string]func(context.Context, *chat.Node, *grpc.Server) error{
-		"Drain":          func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Drain(ctx) },
-		"Leave":          func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Leave(ctx) },
+		"Drain": func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Drain(ctx) },
+		"Leave": func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Leave(ctx) },
+		"signal context": func(ctx context.Context, n *chat.Node, _ *grpc.Server) error {
+			ctx, cancel := context.WithCancel(ctx)
+			cancel()
+			return n.Drain(ctx)
+		},
 		"Stop and Close": func(_ context.Context, n *chat.Node, s *grpc.Server) error { s.Stop(); return n.Close() },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -204,7 +209,7 @@ func TestDrain_GRPCOnHTTPServer(t *testing.T) {
 }
 
 // TestDrain_Deadline expects that Close transfers the leadership even if a bot
-// has used up the time of Drain, but not after an abrupt stop.
+// or an earlier step of the shutdown has used up the time of Drain.
 func TestDrain_Deadline(t *testing.T) {
 	for _, timeout := range []time.Duration{0, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
@@ -216,7 +221,7 @@ func TestDrain_Deadline(t *testing.T) {
 				expectError(t, leader.Drain(within(t, timeout)), context.DeadlineExceeded)
 				must(leader.Close())
 			})
-			if got := c.Others(leader)[0].Status().Leader; (got == leader.Name) != (timeout == 0) {
+			if got := c.Others(leader)[0].Status().Leader; got == leader.Name {
 				t.Errorf("after a drain of %v on %s, the leader is %q", timeout, leader.Name, got)
 			}
 		})

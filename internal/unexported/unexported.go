@@ -24,6 +24,9 @@ var ErrClusterStopped = fmt.Errorf("%w: this node is shutting down and reaches n
 // methods; see the type shared in that package.
 var Client any
 
+// SkipDrain makes Close of a *chat.Node stop the node abruptly, like a crash.
+var SkipDrain func(node any)
+
 // NewAdminClient returns an *admin.Client that makes its calls through conn.
 var NewAdminClient func(conn AdminConn) any
 

@@ -79,6 +79,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/memdisk"
 	"example.com/chat/internal/testenv"
+	"example.com/chat/internal/unexported"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -337,9 +338,7 @@ func (n *Node) Move(host string) {
 // leadership transfer.
 func (n *Node) stopAbruptly() {
 	n.server.Stop()
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = n.Drain(ctx) // returns the error of ctx
+	unexported.SkipDrain(n.Node)
 	n.closeNode()
 }
 

@@ -155,7 +155,7 @@ var allowedImports = map[string][]string{
 	"internal/dev/mutant":     {},
 	"internal/dev/simtest":    {},
 	// for the tests of host programs
-	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/memdisk", "internal/dev/simnet", "fsm/bucket/buckettest"},
+	"rpc/chattest": {"", "rpc/client", "rpc/admin", "internal/testenv", "internal/unexported", "internal/memdisk", "internal/dev/simnet", "fsm/bucket/buckettest"},
 }
 
 const (
