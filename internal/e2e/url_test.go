@@ -149,6 +149,26 @@ func TestURL_Grow(t *testing.T) {
 	})
 }
 
+// The gRPC server for nodes may be private, or demand certificates. The public
+// handler must not be a second way in, even for a caller with the secret.
+func TestURL_ClosedUnlessAdvertised(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newURLCluster(t)
+		o := c.options("n1")
+		o.Advertise, o.Seeds, o.BootstrapExpect = "n1:9", nil, 1
+		c.start("n1", o)
+		operator, err := admin.Dial(t.Context(), admin.Options{
+			Addresses: []string{"http://n1/chat/"}, ClusterSecret: urlSecret, Dial: c.net.Dialer("operator"),
+		})
+		if err == nil {
+			must(operator.Close())
+		}
+		if !strings.Contains(fmt.Sprint(err), "use the host:port in its Advertise") {
+			t.Errorf("got %v, want a rejection with the fix", err)
+		}
+	})
+}
+
 // The nodes need no listener after they are ready: they replicate, drain, and
 // change the leader a minute after all HTTP servers have stopped.
 func TestURL_ServersStopFirst(t *testing.T) {

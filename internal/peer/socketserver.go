@@ -57,6 +57,9 @@ func (t *Tunnels) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch {
+	case t.options.RejectSockets:
+		reject(http.StatusNotFound, "the node accepts nodes and operators only on its gRPC server: "+
+			"use the host:port in its Advertise, or set Advertise to this URL")
 	case !isUpgrade(r):
 		reject(http.StatusBadRequest, "the request has arrived without its upgrade to a WebSocket: "+
 			"a proxy must pass on the headers Upgrade and Connection over HTTP/1.1")
