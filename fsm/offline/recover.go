@@ -305,16 +305,17 @@ func tryConnect(ctx context.Context, addr string) error {
 		return err
 	}
 	_ = conn.Close() // nothing was written
-	if node.IsURL(addr) && isBadGateway(ctx, addr) {
+	if node.IsURL(addr) && isOnlyProxy(ctx, addr) {
 		return errors.New("a proxy cannot reach the node")
 	}
 	return nil
 }
 
-// isBadGateway reports whether a proxy responds at the URL of a node, and says
-// that it cannot reach the node. A proxy outlives its nodes, so it must not
-// prevent a recovery.
-func isBadGateway(ctx context.Context, nodeURL string) bool {
+// isOnlyProxy reports whether the URL of a node seems to lead to a proxy that
+// cannot reach the node, still waits for it, or has dropped its route. A proxy
+// outlives its nodes, so it must not prevent a recovery. The node may still
+// run, so the operator has to confirm its loss.
+func isOnlyProxy(ctx context.Context, nodeURL string) bool {
 	// A node responds on this path with 400, also without a quorum.
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeURL+"tunnel", nil)
 	if err != nil {
@@ -325,10 +326,10 @@ func isBadGateway(ctx context.Context, nodeURL string) bool {
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return false
+		return ctx.Err() != nil
 	}
 	_ = resp.Body.Close() // only the status counts
-	return resp.StatusCode >= http.StatusBadGateway && resp.StatusCode <= http.StatusGatewayTimeout
+	return resp.StatusCode >= http.StatusBadGateway || resp.StatusCode == http.StatusNotFound
 }
 
 // unusedName returns the first name among prefix-1, prefix-2 and so on that no

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -140,6 +141,7 @@ func TestRecover_DamagedSnapshot(t *testing.T) {
 func TestRecover_URL(t *testing.T) {
 	for code, want := range map[int]error{
 		http.StatusBadRequest: ErrQuorumAlive, http.StatusBadGateway: ErrServersNotNamed,
+		http.StatusForbidden: ErrQuorumAlive, http.StatusNotFound: ErrServersNotNamed,
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
 		dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(server.URL + "/chat/")})
@@ -147,6 +149,18 @@ func TestRecover_URL(t *testing.T) {
 			t.Errorf("with the status %d: got %v, want %v", code, err, want)
 		}
 		server.Close()
+	}
+}
+
+// A proxy waits for a lost machine much longer than Recover waits for the
+// proxy.
+func TestTryConnect_WaitingProxy(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer proxy.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if tryConnect(ctx, proxy.URL+"/chat/") == nil {
+		t.Error("the proxy counts as a running server")
 	}
 }
 
