@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"path"
@@ -15,15 +16,21 @@ func Mount(prefix string, next http.Handler) http.Handler {
 	escaped := (&url.URL{Path: prefix}).EscapedPath()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		whole := "/" + strings.TrimPrefix(r.URL.EscapedPath(), "/") // a router may have stripped the slash
+		// The links of a page are relative to the path that the browser has
+		// requested, so its last slash counts even if a middleware removes it.
+		requested, _, _ := strings.Cut(cmp.Or(r.RequestURI, whole), "?")
+		hasSlash := strings.HasSuffix(requested, "/")
+		if hasSlash && !strings.HasSuffix(whole, "/") {
+			whole += "/"
+		}
 		rest, ok := strings.CutPrefix(whole, escaped)
 		switch {
 		case whole != cleanPath(whole):
 			// Cleaning it would bypass middleware that decides by the path.
 			writeError(w, http.StatusNotFound, "the path %q is not clean: use %q", whole, cleanPath(whole))
-		case ok && rest == "":
-			// The links of the page are relative, so its path needs the slash.
-			to := url.URL{Path: "./" + path.Base(prefix) + "/", RawQuery: r.URL.RawQuery}
-			w.Header().Set("Location", to.String())
+		case ok && (rest == "" || r.URL.Path == "" && !hasSlash):
+			query := url.URL{RawQuery: r.URL.RawQuery}
+			w.Header().Set("Location", "./"+path.Base(requested)+"/"+query.String())
 			w.WriteHeader(http.StatusTemporaryRedirect)
 		case !ok || rest[0] != '/':
 			writeError(w, http.StatusNotFound, "the path %q is not below the prefix %q: pass to Node.Handler the path "+

@@ -39,6 +39,25 @@ func TestMount(t *testing.T) {
 	}
 }
 
+// TestMount_RewrittenPath: the links of the page are relative to the URL in the
+// browser, whatever the router has made of it.
+func TestMount_RewrittenPath(t *testing.T) {
+	echo := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = fmt.Fprint(w, r.URL) })
+	for _, tt := range []struct{ prefix, target, rewritten, want string }{
+		{"/", "/chat?as=bob", "", "307 ./chat/?as=bob"}, // http.StripPrefix
+		{"/", "/chat/", "", "200 /"},
+		{"/chat/", "/chat/?as=bob", "/chat", "200 /?as=bob"}, // StripSlashes of chi
+		{"/chat/", "/chat/admin/", "/chat/admin", "200 /admin/"},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", tt.target, nil)
+		r.URL.Path = tt.rewritten
+		web.Mount(tt.prefix, echo).ServeHTTP(w, r)
+		if got := fmt.Sprint(w.Code, " ", w.Header().Get("Location"), w.Body); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}
+
 // TestHandler_Ready: a node that drains tells its load balancer, and still
 // serves the page.
 func TestHandler_Ready(t *testing.T) {
