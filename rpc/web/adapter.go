@@ -186,6 +186,8 @@ func (a *adapter) flushAll() error {
 	for range maxWrappers {
 		wrapper, canUnwrap := w.(unwrapper)
 		switch w.(type) {
+		case interface{ Result() *http.Response }: // httptest.ResponseRecorder, a popular buffer
+			return http.ErrNotSupported
 		case http.Flusher, interface{ FlushError() error }:
 			if needsFlush {
 				if err := http.NewResponseController(w).Flush(); err != nil || isBare(w) {

@@ -7,8 +7,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -87,6 +89,17 @@ func compressing(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	_ = z.Close() // fails if the client has disconnected
 }
 
+// recording is the usual way to cache a response or to compute its ETag.
+func recording(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer time.AfterFunc(time.Minute, cancel).Stop() // a failing test must end
+	buffer := httptest.NewRecorder()
+	next.ServeHTTP(buffer, r.WithContext(ctx))
+	maps.Copy(w.Header(), buffer.Header())
+	w.WriteHeader(buffer.Code)
+	_, _ = buffer.Body.WriteTo(w) // fails if the client has disconnected
+}
+
 type rewindingBody struct{ *bytes.Reader }
 
 func (b rewindingBody) Read(p []byte) (int, error) {
@@ -139,6 +152,7 @@ func TestMiddleware(t *testing.T) {
 		{"embeds", embedding, true, false},
 		{"compresses", compressing, true, false},
 		{"hides", hiding, true, true},
+		{"records", recording, true, true},
 		{"fails", breaking(func() error { return errors.New("no") }), true, true},
 		{"panics", breaking(func() error { panic("no") }), true, true},
 		{"TimeoutHandler", func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -222,6 +236,10 @@ func TestMiddleware_Uploads(t *testing.T) {
 				_, _ = io.Copy(io.Discard, r.Body) // the handler reports the loss
 				next.ServeHTTP(w, r)
 			}, 0, "without restoring"},
+			{func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				r.Body = io.NopCloser(io.LimitReader(r.Body, 1)) // a logger restores only what it has logged
+				next.ServeHTTP(w, r)
+			}, 0, "exempt the routes"},
 		} {
 			use(c.middleware)
 			r, _ := http.NewRequestWithContext(t.Context(), "PUT", h.url("files"), slowBody(c.pause)) // cannot fail

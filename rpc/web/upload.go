@@ -47,6 +47,10 @@ func (s *serviceMux) uploadHandler(path string, m grpc.StreamDesc, service any) 
 		}
 		c.extendWriteDeadline()
 		if err != nil {
+			// If the client had sent too little, net/http would not report EOF.
+			if errors.Is(c.readErr, io.EOF) && c.bodyBytes < r.ContentLength {
+				c.readErr = errBodyConsumed
+			}
 			if cause := c.explainReadError(); cause != "" {
 				err = grpcerr.ToStatus(grpcerr.Invalid("request", "%s", cause))
 			}
