@@ -43,6 +43,9 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 		return clientAddress{isShared: true}
 	}
 	addr, isIP := limit.ParseAddr(p.Addr)
+	if proxies.mayBeForged(ctx, p.Addr) {
+		addr = netip.IPv4Unspecified() // all such calls share the limits of one client
+	}
 	local, _ := limit.ParseAddr(p.LocalAddr)
 	isInternal := addr.IsLoopback() || addr.IsPrivate() || addr.IsLinkLocalUnicast()
 	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil

@@ -3,12 +3,15 @@ package rpc
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+
+	"example.com/chat/internal/limit"
 )
 
 // Proxies are the networks of the trusted proxies in front of a node.
@@ -57,14 +60,36 @@ func (p Proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 	if from, err := netip.ParseAddrPort(conn.Addr.String()); err == nil && !p.contain(from.Addr()) {
 		return netip.Addr{}, false
 	}
-	header := strings.Join(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), ",")
-	var addr netip.Addr
+	addr := p.lastClient(forwardedFor(ctx))
+	return addr, addr.IsValid()
+}
+
+// mayBeForged reports whether a client may have chosen the peer address of its
+// call. Middleware such as gorilla's ProxyHeaders copies that address from the
+// start of X-Forwarded-For. With a port, the copy looks like the address of a
+// client that has bypassed the proxies, so neither it nor the header is proof.
+func (p Proxies) mayBeForged(ctx context.Context, from net.Addr) bool {
+	addr, isIP := limit.ParseAddr(from)
+	if len(p) == 0 || !isIP {
+		return false
+	}
+	host, _, err := net.SplitHostPort(from.String())
+	header := forwardedFor(ctx)
+	return header != "" && (err != nil || strings.Contains(header, host)) && p.lastClient(header) != addr
+}
+
+func forwardedFor(ctx context.Context) string {
+	return strings.Join(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), ",")
+}
+
+// lastClient returns the client in X-Forwarded-For, or the zero Addr.
+func (p Proxies) lastClient(header string) (addr netip.Addr) {
 	for _, hop := range slices.Backward(strings.Fields(strings.ReplaceAll(header, ",", " "))) {
 		if addr = parseHop(hop); !p.contain(addr) {
 			break
 		}
 	}
-	return addr, addr.IsValid()
+	return addr
 }
 
 // parseHop returns the address in an element of X-Forwarded-For, or the zero
