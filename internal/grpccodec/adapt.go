@@ -6,15 +6,19 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
+
+	"example.com/chat/internal/grpcerr"
 )
 
 // Message gives a message the methods that codecs and interceptors expect of
 // generated code: those of github.com/golang/protobuf, gogo and vtprotobuf.
-type Message struct{ proto.Message }
+type Message struct {
+	proto.Message
+	usesVT bool // the codec has called UnmarshalVT
+}
 
 // Unwrap returns the content of a [Message], and any other value unchanged.
 func Unwrap(v any) any {
@@ -40,28 +44,22 @@ func (m *Message) Unmarshal(data []byte) error { return proto.Unmarshal(data, m.
 func (m *Message) MarshalVT() ([]byte, error) { return proto.Marshal(m.Message) }
 
 // UnmarshalVT decodes for vtprotobuf.
-func (m *Message) UnmarshalVT(data []byte) error { return m.Unmarshal(data) }
-
-// Adapt returns a registrar whose services work with the registered codec. If
-// that codec rejects ordinary messages, it receives each one as a [Message].
-// Usually it accepts them, and Adapt returns r.
-func Adapt(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
-	if _, ok := r.(interface{ IgnoresRegisteredCodec() }); ok || acceptsOrdinaryMessages() {
-		return r
-	}
-	return adaptingRegistrar{r}
+func (m *Message) UnmarshalVT(data []byte) error {
+	m.usesVT = true
+	return m.Unmarshal(data)
 }
 
-func acceptsOrdinaryMessages() (ok bool) {
-	defer func() { _ = recover() }() // a codec may assert its type without a check
-	var err error
-	if codec := encoding.GetCodec(grpcproto.Name); codec != nil {
-		_, err = codec.Marshal(&durationpb.Duration{})
-	} else {
-		_, err = encoding.GetCodecV2(grpcproto.Name).Marshal(&durationpb.Duration{})
-	}
-	return err == nil
+// MarshalJSON shows the fields to loggers that use encoding/json.
+func (m *Message) MarshalJSON() ([]byte, error) {
+	return protojson.Marshal(m.ProtoReflect().Interface())
 }
+
+// Adapt returns a registrar whose services work with the codecs of any server.
+//
+// If the codec has decoded a unary request with [Message.UnmarshalVT], it gets
+// the response as a [Message]. Interceptors would see such a wrapper in a
+// stream, so the responses of streams have these methods themselves.
+func Adapt(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return adaptingRegistrar{r} }
 
 type adaptingRegistrar struct{ grpc.ServiceRegistrar }
 
@@ -69,27 +67,44 @@ func (r adaptingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	adapted := *d
 	adapted.Methods, adapted.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 	for i, m := range d.Methods {
-		adapted.Methods[i].Handler = func(
-			srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor,
-		) (any, error) {
-			resp, err := m.Handler(srv, ctx, func(req any) error { return decode(wrap(req)) }, intercept)
-			return wrap(resp), err
-		}
+		adapted.Methods[i].Handler = adaptUnary(m.Handler)
 	}
 	for i, m := range d.Streams {
-		adapted.Streams[i].Handler = func(srv any, s grpc.ServerStream) error { return m.Handler(srv, stream{s}) }
+		adapted.Streams[i].Handler = func(srv any, s grpc.ServerStream) error {
+			if err := checkFormat(s.Context()); err != nil {
+				return err
+			}
+			return m.Handler(srv, s)
+		}
 	}
 	r.ServiceRegistrar.RegisterService(&adapted, impl)
 }
 
-type stream struct{ grpc.ServerStream }
-
-func (s stream) SendMsg(m any) error { return s.ServerStream.SendMsg(wrap(m)) }
-func (s stream) RecvMsg(m any) error { return s.ServerStream.RecvMsg(wrap(m)) }
-
-func wrap(v any) any {
-	if m, ok := Unwrap(v).(proto.Message); ok {
-		return &Message{m}
+func adaptUnary(handle grpc.MethodHandler) grpc.MethodHandler {
+	return func(srv any, ctx context.Context, decode func(any) error, i grpc.UnaryServerInterceptor) (any, error) {
+		if err := checkFormat(ctx); err != nil {
+			return nil, err
+		}
+		var request *Message
+		resp, err := handle(srv, ctx, func(req any) error {
+			request, _ = req.(*Message)
+			return decode(req)
+		}, i)
+		if m, ok := resp.(proto.Message); ok && request != nil && request.usesVT {
+			resp = &Message{Message: m}
+		}
+		return resp, err
 	}
-	return v
+}
+
+// checkFormat rejects a gRPC call that selects another codec, such as the one
+// for JSON that Kratos registers. That codec would decode the request of an
+// unauthenticated client without our limits on its content.
+func checkFormat(ctx context.Context) error {
+	call, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ ContentSubtype() string })
+	if !ok || call.ContentSubtype() == "" || call.ContentSubtype() == grpcproto.Name {
+		return nil
+	}
+	return grpcerr.ToStatus(grpcerr.Invalid("content-type",
+		"selects the codec %.40q: use application/grpc, or send JSON to the HTTP handler", call.ContentSubtype()))
 }

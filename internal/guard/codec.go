@@ -40,7 +40,7 @@ func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 // buffer that ends the reservation when gRPC frees the buffer. A shared frame
 // has no reservation, and is encoded only once.
 func (c serverCodec) Marshal(v any) (mem.BufferSlice, error) {
-	m, ok := grpccodec.Unwrap(v).(generatedMessage)
+	m, ok := v.(generatedMessage)
 	if !ok {
 		return c.Codec.Marshal(v)
 	}

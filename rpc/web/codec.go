@@ -49,10 +49,6 @@ type codec struct {
 
 var _ connect.Codec = codec{}
 
-// IgnoresRegisteredCodec tells package grpccodec that the handler has codecs of
-// its own, so that messages need no wrapper.
-func (*serviceMux) IgnoresRegisteredCodec() {}
-
 // newProtoCodec returns the binary format. It ignores unknown fields, so that a
 // newer client can call an older node.
 func newProtoCodec(turns codingTurns) codec {

@@ -103,7 +103,6 @@ func (s limitingStream) RecvMsg(m any) error { return guard.ReceiveRequest(s.Ser
 type unwrappingStream struct{ grpc.ServerStream }
 
 func (s unwrappingStream) RecvMsg(m any) error { return s.ServerStream.RecvMsg(unwrapMessage(m)) }
-func (s unwrappingStream) SendMsg(m any) error { return s.ServerStream.SendMsg(unwrapMessage(m)) }
 
 func unwrapMessage(m any) proto.Message { return m.(proto.Message).ProtoReflect().Interface() }
 

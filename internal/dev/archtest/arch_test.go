@@ -84,7 +84,7 @@ var allowedImports = map[string][]string{
 	"internal/memory":      {},
 	"internal/wait":        {},
 	"internal/grpcdial":    {"internal/grpccodec"},
-	"internal/grpccodec":   {},
+	"internal/grpccodec":   {"internal/grpcerr"},
 	"internal/grpcerr":     {},
 	"internal/zaplog":      {},
 	"internal/node":        {},
