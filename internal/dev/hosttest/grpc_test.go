@@ -27,10 +27,12 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"example.com/chat"
 	"example.com/chat/internal/grpccodec"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -198,6 +200,39 @@ func TestCodec(t *testing.T) {
 		})
 		t.Run(name+"/cluster", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { chattest.TestHost(t) }) })
 	}
+}
+
+// TestForcedCodec: the strict codec of vtprotobuf is an option of one server,
+// so the registry does not have it.
+func TestForcedCodec(t *testing.T) {
+	t.Parallel()
+	var log messageLog
+	unary, stream := log.interceptors()
+	node := startNode(t, chat.Options{NodeID: "n1", Advertise: "n1.invalid:1", BootstrapExpect: 1, ClusterSecret: clusterSecret})
+	l := serveGRPC(t, grpc.NewServer(grpc.ForceServerCodec(vtcodec.Codec{}),
+		grpc.UnaryInterceptor(unary), grpc.StreamInterceptor(stream)), node, listen(t))
+	c, err := admin.Dial(testContext(t), admin.Options{Addresses: []string{l.Addr().String()}, ClusterSecret: clusterSecret})
+	check(t, err)
+	check(t, c.Close())
+	log.check(t, checkGRPC(t, node, l), "*chatpb.LoginResponse", "*chatpb.SubscribeResponse", `{"name":"invoice.txt"`)
+}
+
+// TestKratos_JSONCodec: the import of Kratos registers a codec that any client
+// can select, and which would decode a request without our limits.
+func TestKratos_JSONCodec(t *testing.T) {
+	t.Parallel()
+	l := serveGRPC(t, grpc.NewServer(), startNode(t, chat.Options{}), listen(t))
+	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultCallOptions(grpc.CallContentSubtype("json")))
+	check(t, err)
+	defer func() { _ = conn.Close() }()
+	for _, method := range []string{"v1.MessageService/Send", "v1.EventService/Subscribe", "peer.v1.TunnelService/Tunnel"} {
+		err := conn.Invoke(testContext(t), "/raftchat."+method, &emptypb.Empty{}, &emptypb.Empty{})
+		if err == nil || !strings.Contains(err.Error(), "use application/grpc") {
+			t.Errorf("%s: got %v", method, err)
+		}
+	}
+	check(t, conn.Invoke(testContext(t), "/shop.Shop/Order", newOrder(1), newOrder(0)))
 }
 
 // registerOwnSchema does what the generated code of the application would do.

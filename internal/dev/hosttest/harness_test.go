@@ -56,7 +56,25 @@ func asAlice(context.Context) (chat.Identity, error) { return chat.Identity{ID: 
 // newHandler returns the handler of a new node for the path /chat/.
 func newHandler(t *testing.T) http.Handler {
 	t.Helper()
-	return startNode(t, chat.Options{Authenticator: asAlice}).Handler("/chat/")
+	return startNode(t, chat.Options{
+		Authenticator: asAlice, NodeID: "n1", Advertise: "n1.invalid:1", BootstrapExpect: 1, ClusterSecret: clusterSecret,
+	}).Handler("/chat/")
+}
+
+var clusterSecret = []byte("the secret of the nodes in this test")
+
+// checkTunnel opens a tunnel to the result of newHandler, as another node does.
+// If the middleware blocks WebSockets, the error must say so.
+func checkTunnel(t *testing.T, url string, isBlocked bool) {
+	t.Helper()
+	c, err := admin.Dial(testContext(t), admin.Options{Addresses: []string{url + "/chat/"}, ClusterSecret: clusterSecret})
+	if err == nil {
+		defer func() { _ = c.Close() }()
+		_, err = c.EnsureRoom(testContext(t), admin.Room{Key: "order"})
+	}
+	if isBlocked != (err != nil) || isBlocked && !strings.Contains(err.Error(), "blocks WebSockets: let this path bypass") {
+		t.Errorf("tunnel: got the error %v, want blocked = %v", err, isBlocked)
+	}
 }
 
 // shopPage is the response of GET /shop, the application's own route.

@@ -54,6 +54,10 @@ func newChi(h http.Handler) http.Handler {
 	return r
 }
 
+type silentFlusher struct{ http.ResponseWriter }
+
+func (silentFlusher) Flush() {}
+
 func TestHTTP(t *testing.T) {
 	gin.SetMode(gin.ReleaseMode)
 	t.Parallel()
@@ -79,6 +83,9 @@ func TestHTTP(t *testing.T) {
 				h.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
 			}))
 		},
+		"silent Flush": func(h http.Handler) http.Handler {
+			return newMux(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(silentFlusher{w}, r) }))
+		},
 		"buffer": func(h http.Handler) http.Handler {
 			return newMux(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				buffer := httptest.NewRecorder()
@@ -91,7 +98,9 @@ func TestHTTP(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			checkHTTP(t, serve(t, newApplication(newHandler(t))))
+			url := serve(t, newApplication(newHandler(t)))
+			checkTunnel(t, url, name == "buffer" || strings.Contains(name, "TimeoutHandler"))
+			checkHTTP(t, url)
 		})
 	}
 }
@@ -112,6 +121,34 @@ func TestChi_ProxyAndCORS(t *testing.T) {
 			t.Errorf("from %s: got %s, %v, want %s", origin, got, err, want)
 		}
 		check(t, res.Body.Close())
+	}
+}
+
+// TestForgedAddress: these middlewares take the first address in
+// X-Forwarded-For, which the client has written. That must not lift the rate
+// limit for registrations.
+func TestForgedAddress(t *testing.T) {
+	t.Parallel()
+	handler := startNode(t, chat.Options{
+		TrustedProxies: []string{"192.0.2.1"}, Limits: chat.Limits{RegistrationsPerHour: 1},
+	}).Handler("/")
+	users := 0
+	for name, h := range map[string]http.Handler{"gorilla": handlers.ProxyHeaders(handler), "chi": chimiddleware.RealIP(handler)} {
+		for _, forged := range []string{"127.0.0.%d", "127.0.0.%d:5"} {
+			var w *httptest.ResponseRecorder
+			for range 3 {
+				users++
+				r := httptest.NewRequest("POST", "https://shop.example/raftchat.v1.AccountService/Register",
+					strings.NewReader(fmt.Sprintf(`{"name":"user%d","password":%q}`, users, password)))
+				r.Header.Set("Content-Type", "application/json")
+				r.Header.Set("X-Forwarded-For", fmt.Sprintf(forged, users)+", 203.0.113.7")
+				w = httptest.NewRecorder()
+				h.ServeHTTP(w, r)
+			}
+			if w.Code != http.StatusTooManyRequests {
+				t.Errorf("%s with %s: got %d %s", name, forged, w.Code, w.Body)
+			}
+		}
 	}
 }
 

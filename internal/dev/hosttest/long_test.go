@@ -29,7 +29,9 @@ func TestPocketBase(t *testing.T) {
 	router.GET("/shop", apis.WrapStdHandler(http.HandlerFunc(serveShop)))
 	mux, err := router.BuildMux()
 	check(t, err)
-	checkHTTP(t, serve(t, mux))
+	url := serve(t, mux)
+	checkTunnel(t, url, false)
+	checkHTTP(t, url)
 }
 
 // TestGoZero changes the global logger and tracer, so it is not parallel.
@@ -49,7 +51,9 @@ func TestGoZero(t *testing.T) {
 	server.AddRoute(rest.Route{Method: "GET", Path: "/shop", Handler: serveShop})
 	routes, err := rest.NewServerless(server)
 	check(t, err)
-	checkHTTP(t, serve(t, http.HandlerFunc(routes.Serve)))
+	url := serve(t, http.HandlerFunc(routes.Serve))
+	checkTunnel(t, url, false)
+	checkHTTP(t, url)
 }
 
 // TestConsul: the client of Consul shares modules with raft and memberlist, so
