@@ -12,16 +12,19 @@
 // A receiver responds with one of these statuses:
 //
 //   - 2xx if it has processed the event, or does not know its kind.
-//   - 5xx or 429 if it has a fault of its own. The event is retried, and later
-//     events wait.
+//   - 429, or 5xx with the header Retry-After, if it has a fault of its own. The
+//     event is retried with backoff, and later events wait.
 //   - 4xx if it can never process this event.
 //
-// The sender skips and logs an event that gets 4xx, or that still gets 5xx or
-// no response after two minutes, but only while the receiver accepts a probe.
-// So a receiver that rejects everything, for example because of a wrong secret,
-// loses nothing. The probe is a later event, which thus arrives early and more
+// The sender skips and logs an event that gets 4xx, or that still gets
+// another 5xx or no response after two minutes, but only while the receiver
+// accepts a probe. So a receiver that rejects everything, for example because
+// of a wrong secret, loses nothing.
+//
+// The probe is one of the next 255 events, which thus arrives early and more
 // than once. After two minutes, it can also be a stub: the event without its
-// content, and with a cursor that ends in ".stub".
+// content, and with a cursor that ends in ".stub". If all of these fail, the
+// receiver counts as broken. So respond with 2xx to ignore a user or a room.
 package main
 
 import (
@@ -73,7 +76,7 @@ func run() (err error) {
 		// This node needs no server, because it is alone and only the program
 		// calls it. examples/embed has a node with a server.
 		DataDir: dir,
-		Sinks:   map[string]chat.Sink{"webhook": {Deliver: sender{receiver.URL, secret}.deliver}},
+		Sinks:   map[string]chat.Sink{"webhook": {Deliver: newSender(receiver.URL, secret).deliver}},
 	})
 	if err != nil {
 		return err

@@ -67,7 +67,7 @@ func TestDeliver_Fails(t *testing.T) {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	for _, path := range []string{"/other-secret", "/down", "/moved", "/broken", "/%"} {
-		err := sender{server.URL + path + "?key=confidential", secret}.deliver(t.Context(), nil, []chat.Event{{Proto: &chatpb.Event{}}})
+		err := newSender(server.URL+path+"?key=confidential", secret).deliver(t.Context(), nil, []chat.Event{{Proto: &chatpb.Event{}}})
 		if err == nil || strings.Contains(err.Error(), "confidential") {
 			t.Errorf("%s: got %v, want an error without the URL", path, err)
 		}
@@ -83,7 +83,7 @@ func TestDeliver_Private(t *testing.T) {
 	events := []chat.Event{
 		{Event: client.Event{Kind: client.MarkerMoved}}, {Event: client.Event{Kind: client.BlocksChanged}},
 	}
-	if err := (sender{server.URL, []byte("secret")}).deliver(t.Context(), nil, events); err != nil {
+	if err := newSender(server.URL, []byte("secret")).deliver(t.Context(), nil, events); err != nil {
 		t.Error(err)
 	}
 }

@@ -68,7 +68,7 @@ func (s sender) retryOrSkip(ctx context.Context, d *delivery, later []*delivery,
 
 func (d *delivery) mayBePoison(err error) bool {
 	return errors.Is(err, errRejected) ||
-		err != nil && !errors.Is(err, errRateLimited) && time.Since(d.Time) > gracePeriod
+		err != nil && !errors.Is(err, errRetryLater) && time.Since(d.Time) > gracePeriod
 }
 
 // retry sends an event until it succeeds, or its failure is confirmed. One
@@ -96,7 +96,7 @@ func (s sender) findProbe(ctx context.Context, d *delivery, later []*delivery) *
 		switch err := s.post(ctx, other.Proto); {
 		case err == nil:
 			return other.Proto
-		case errors.Is(err, errRateLimited):
+		case errors.Is(err, errRetryLater):
 			return nil
 		}
 		other.failedAsProbe = true

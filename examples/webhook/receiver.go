@@ -42,6 +42,7 @@ func newReceiver(secret []byte, process func(client.Event) error) http.HandlerFu
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		} else if err := process(client.EventFromProto(&e)); err != nil {
+			w.Header().Set("Retry-After", "1") // the sender must not skip the event
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// errRateLimited is the only failure that cannot be the fault of an event.
-var errRateLimited = errors.New("too many requests")
+// errRetryLater is the only failure that cannot be the fault of an event.
+var errRetryLater = errors.New("the receiver asks for a later retry")
 
 // errRejected stands for a status with which a receiver blames the request.
 var errRejected = errors.New("the request was rejected")
@@ -38,6 +38,15 @@ var httpClient = &http.Client{
 type sender struct {
 	url    string
 	secret []byte
+
+	// done has the cursors of the events that failed calls have delivered or
+	// skipped. The node passes these events again, but perhaps without the
+	// later events that have exposed a poison event. Calls never overlap.
+	done map[string]bool
+}
+
+func newSender(url string, secret []byte) sender {
+	return sender{url: url, secret: secret, done: map[string]bool{}}
 }
 
 // deliver is the function for [chat.Sink.Deliver]. It needs no queue and no
@@ -50,7 +59,9 @@ func (s sender) deliver(ctx context.Context, _ *chat.Node, events []chat.Event) 
 			// These events are private to their user. Read markers would also
 			// cause most of the requests.
 		default:
-			queue = append(queue, &delivery{Event: e})
+			if !s.done[e.Cursor] {
+				queue = append(queue, &delivery{Event: e})
+			}
 		}
 	}
 	for i, d := range queue {
@@ -59,6 +70,10 @@ func (s sender) deliver(ctx context.Context, _ *chat.Node, events []chat.Event) 
 				return err
 			}
 		}
+		s.done[d.Cursor] = true
+	}
+	for _, e := range events {
+		delete(s.done, e.Cursor)
 	}
 	return nil
 }
@@ -88,8 +103,8 @@ func (s sender) post(ctx context.Context, e *chatpb.Event) error {
 	switch code := res.StatusCode; {
 	case code/100 == 2:
 		return nil
-	case code == http.StatusTooManyRequests:
-		return fmt.Errorf("%s: %w", req.URL.Host, errRateLimited)
+	case code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
+		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, res.Status, errRetryLater)
 	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
 		return fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)
 	default:

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"io"
 	"log"
 	"net/http"
@@ -20,7 +21,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-var testSender = sender{"http://receiver.example", []byte("secret")}
+const testURL = "http://receiver.example"
+
+var testSecret = []byte("secret")
 
 // These statuses stand for no response.
 const reset, hang = -1, -2
@@ -56,7 +59,7 @@ func (p *proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.WriteHeader(status)
 		return w.Result(), nil
 	}
-	newReceiver(testSender.secret, func(e client.Event) error {
+	newReceiver(testSecret, func(e client.Event) error {
 		if e.Kind == client.MessageSent && !slices.Contains(p.texts, e.Message.Text) {
 			p.texts = append(p.texts, e.Message.Text)
 		}
@@ -80,7 +83,7 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 			return 0
 		})
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) {
-			o.Sinks = map[string]chat.Sink{"webhook": {Deliver: testSender.deliver}}
+			o.Sinks = map[string]chat.Sink{"webhook": {Deliver: newSender(testURL, testSecret).deliver}}
 		}))
 		eve, large := c.Client("eve"), strings.Repeat("x", 10_000)
 		for _, text := range []string{"first", large, large, large, "last"} {
@@ -105,7 +108,7 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 // newEvent returns an event with a message.
 func newEvent(sender, text string) chat.Event {
 	return chat.Event{
-		Event: client.Event{Kind: client.MessageSent, Time: time.Now()},
+		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: rand.Text()},
 		Proto: &chatpb.Event{Kind: &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}},
 	}
 }
@@ -127,15 +130,17 @@ func TestDeliver_AnyFailure(t *testing.T) {
 				"content": {bad, good}, "last event": {bad}, "sender": {newEvent("poison", "hi"), good},
 			}
 			if status != hang {
-				cases["flood"] = slices.Repeat([]chat.Event{bad}, 20)
+				for range 20 {
+					cases["flood"] = append(cases["flood"], newEvent("eve", "poison"))
+				}
 			}
-			if err := testSender.deliver(t.Context(), nil, cases["content"]); (err == nil) != (status == 400) {
+			if err := newSender(testURL, testSecret).deliver(t.Context(), nil, cases["content"]); (err == nil) != (status == 400) {
 				t.Errorf("%d during the grace period: got %v", status, err)
 			}
 			time.Sleep(gracePeriod + time.Second)
 			for name, events := range cases {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				if err := testSender.deliver(ctx, nil, events); err != nil {
+				if err := newSender(testURL, testSecret).deliver(ctx, nil, events); err != nil {
 					t.Errorf("%s with %d: %v", name, status, err)
 				}
 				cancel()
@@ -161,7 +166,7 @@ func TestDeliver_LosesNothing(t *testing.T) {
 				accepted = accepted || strings.Contains(body, "first")
 				return 0
 			})
-			if testSender.deliver(t.Context(), nil, events[:n+1]) == nil && !accepted {
+			if newSender(testURL, testSecret).deliver(t.Context(), nil, events[:n+1]) == nil && !accepted {
 				t.Errorf("%s with %d: the first of %d events is lost", name, status, n+1)
 			}
 		}
@@ -175,4 +180,49 @@ func TestDeliver_LosesNothing(t *testing.T) {
 		}
 	}
 	check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
+}
+
+// A receiver is too slow for a whole batch, and rejects a user's event and also
+// its stub. So each call fails, unless it knows the progress of earlier calls.
+func TestDeliver_PoisonBeforeBacklog(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(io.Discard)
+	synctest.Test(t, func(t *testing.T) {
+		newProxy(t, func(body string) int {
+			if strings.Contains(body, "poison") {
+				return http.StatusBadRequest
+			} else if strings.Contains(body, "slow") {
+				return hang
+			}
+			return 0
+		})
+		s := newSender(testURL, testSecret)
+		events := []chat.Event{newEvent("poison", "hi"), newEvent("alice", "hi"), newEvent("alice", "slow")}
+		if s.deliver(t.Context(), nil, events) == nil {
+			t.Fatal("the batch has succeeded")
+		}
+		// After a failure, the node continues with single events.
+		for i := range 2 {
+			if err := s.deliver(t.Context(), nil, events[i:i+1]); err != nil {
+				t.Errorf("event %d: %v", i, err)
+			}
+		}
+	})
+}
+
+// A receiver whose database is down still accepts the messages that it ignores.
+// They must not count as proof that the other messages are poison.
+func TestDeliver_PartialOutage(t *testing.T) {
+	server := httptest.NewServer(newReceiver(testSecret, func(e client.Event) error {
+		if e.Message.Text == "/order" {
+			return io.ErrClosedPipe
+		}
+		return nil
+	}))
+	defer server.Close()
+	events := []chat.Event{newEvent("alice", "/order"), newEvent("alice", "hi")}
+	events[0].Time = time.Now().Add(-time.Hour)
+	if newSender(server.URL, testSecret).deliver(t.Context(), nil, events) == nil {
+		t.Error("the order is lost")
+	}
 }
