@@ -86,14 +86,15 @@ func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess
 // The messages of an erased account and expired messages stay until the cleanup
 // reaches them. Their files do not wait for that.
 func (v *View) readsFileOfMessage(account uint64, f *fsmpb.File, nowMS int64) (ok bool) {
-	if v.has(key(keyList, 0, listErasedAccounts, f.Account)) ||
-		f.Requester != 0 && v.has(key(keyList, 0, listErasedAccounts, f.Requester)) {
+	parent, message := v.parentOf(v.room(f.Room)), v.message(f.Room, f.Seq)
+	if message == nil || v.has(key(keyList, 0, listErasedAccounts, f.Account)) ||
+		v.has(key(keyList, 0, listErasedAccounts, v.erasedWith(parent, message))) {
 		return false
 	}
 	if account == f.Account {
 		account = Host
 	}
-	retention := retentionMS(v.parentOf(v.room(f.Room)).GetRules(), v.settings())
+	retention := retentionMS(parent.GetRules(), v.settings())
 	_, err := v.Messages(account, f.Room, f.Seq, f.Seq, AllMessages, false, 1, func(m Message) bool {
 		ok = retention == 0 || nowMS-m.TimeMS <= retention
 		return true

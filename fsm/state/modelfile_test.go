@@ -131,7 +131,11 @@ func (m *model) checkFiles(h *harness, v *View) {
 	h.t.Helper()
 	for id, f := range m.files {
 		p, hasPlace := m.placeOf(id)
-		if p.seq != 0 && (m.accounts[f.account].deleted || p.room.top().rules.GetRetentionMs() != 0) {
+		mayBeErased := false
+		for account, a := range m.accounts {
+			mayBeErased = mayBeErased || a.deleted && p.seq != 0 && m.isErasedWith(p.room, &p.room.messages[p.seq-1], account)
+		}
+		if p.seq != 0 && (mayBeErased || p.room.top().rules.GetRetentionMs() != 0) {
 			continue
 		}
 		for reader, a := range m.accounts {

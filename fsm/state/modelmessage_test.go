@@ -65,9 +65,7 @@ func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
 			continue
 		}
 		msg := &room.messages[seq-1]
-		isBotToUser := msg.requester == 0 && room.isDirect() && room.role(p.Account) == RoleMember &&
-			m.sender(msg).kind == Bot && !m.sender(msg).deleted
-		if msg.sender == p.Account || msg.requester == p.Account || isBotToUser {
+		if m.isErasedWith(room, msg, p.Account) {
 			msg.delete()
 		}
 		for key := range msg.reactions {
@@ -177,6 +175,13 @@ func (m *model) edit(room *modelRoom, seq uint64, p *UpdateMessage) {
 
 func (m *model) hasDeletedPayer(msg *modelMessage) bool {
 	return msg.payer != 0 && m.accounts[msg.payer].deleted
+}
+
+// isErasedWith reports whether the erasure of an account deletes a message.
+func (m *model) isErasedWith(room *modelRoom, msg *modelMessage, account uint64) bool {
+	isBotToUser := msg.requester == 0 && room.isDirect() && room.role(account) == RoleMember &&
+		m.sender(msg).kind == Bot && !m.sender(msg).deleted
+	return msg.sender == account || msg.requester == account || isBotToUser
 }
 
 // setRequester completes a message that is about to be added to a room.

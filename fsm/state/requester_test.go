@@ -182,3 +182,14 @@ func TestRequester_Notice(t *testing.T) {
 	r.mustApply(Actor{}, notice)
 	r.checkUsage()
 }
+
+// An erasure hides the file of an answer immediately, even if the bot pays.
+func TestRequester_ErasedFile(t *testing.T) {
+	r, bot := newHelpDesk(t)
+	files := attach(r.upload(bot, "text/plain", maxPaidFileBytes+1))
+	r.mustApply(bot, &SendMessage{Target: ToRoom(r.room), ReplyTo: 1, Attachments: files})
+	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve", Erase: true})
+	if _, err := r.newView().File(r.alice.Account, filesOf(files)[0], r.nowMS); !errors.Is(err, chaterr.ErrNoSuchFile) {
+		t.Errorf("got %v, want ErrNoSuchFile", err)
+	}
+}
