@@ -20,7 +20,7 @@ func (t *tx) attachFiles(room, seq uint64, m *fsmpb.Message, attachments []*Atta
 		return r
 	}
 	for _, a := range attachments {
-		if id, ok := FileID(a.ThumbnailUri); ok && !isSmallImage(t.file(id), MaxThumbnailSide) {
+		if id, ok := FileID(a.ThumbnailUri); ok && !isSmallImage(t.file(id)) {
 			return newRefusal(fsmpb.Reason_REASON_BAD_AVATAR)
 		}
 		if id, ok := FileID(a.Uri); ok {
@@ -146,9 +146,9 @@ var avatarTypes = []string{"image/png", "image/jpeg", "image/gif", "image/webp"}
 
 // isSmallImage reports whether a file may be an avatar or a thumbnail. Clients
 // load these files without asking their users.
-func isSmallImage(f *fsmpb.File, side uint64) bool {
+func isSmallImage(f *fsmpb.File) bool {
 	return f.GetSizeBytes() <= MaxAvatarBytes && slices.Contains(avatarTypes, f.GetMediaType()) &&
-		uint64(f.GetWidth())*uint64(f.GetHeight()) <= side*side
+		uint64(f.GetWidth())*uint64(f.GetHeight()) <= MaxAvatarSide*MaxAvatarSide
 }
 
 // useFile gives an upload its place. The file of another account is refused
@@ -160,7 +160,7 @@ func (t *tx) useFile(id string, use fileUse) (refusal *Result) {
 		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_FILE)
 	case f.Status != fileUnused:
 		return newRefusal(fsmpb.Reason_REASON_FILE_IN_USE)
-	case use.status != fileInMessage && !isSmallImage(f, MaxAvatarSide):
+	case use.status != fileInMessage && !isSmallImage(f):
 		return newRefusal(fsmpb.Reason_REASON_BAD_AVATAR)
 	}
 	if r := t.takeOverFile(f, use.requester); r != nil {

@@ -42,8 +42,8 @@ var reasonErrors = map[fsmpb.Reason]error{
 		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
 	fsmpb.Reason_REASON_BAD_AVATAR: fmt.Errorf(
 		"%w: an avatar or a thumbnail must be a PNG, JPEG, GIF or WebP image of at most %d MiB and %d by %[3]d "+
-			"pixels (a thumbnail %d by %[4]d); scale it down or convert it, and upload it again",
-		chaterr.ErrInvalid, MaxAvatarBytes>>20, MaxAvatarSide, MaxThumbnailSide),
+			"pixels; scale it down or convert it, and upload it again",
+		chaterr.ErrInvalid, MaxAvatarBytes>>20, MaxAvatarSide),
 	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
 		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
 	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(

@@ -26,12 +26,11 @@ func TestImage_Pixels(t *testing.T) {
 		send := func(files ...client.Attachment) error {
 			return errorOf(eve.Send(ctx, client.ToRoom(room), client.Draft{Attachments: files}))
 		}
-		for side, want := range map[uint32]error{2048: nil, 2049: client.ErrInvalid, 16_000: client.ErrInvalid} {
+		for side, want := range map[uint32]error{1024: nil, 1025: client.ErrInvalid, 16_000: client.ErrInvalid} {
 			uri := func() *string { return new(upload(side, side).URI) }
 			expectError(t, errorOf(eve.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: uri()})), want)
 			expectError(t, errorOf(eve.UpdateRoom(ctx, room, client.RoomUpdate{AvatarURI: uri()})), want)
-			thumbnail := upload(side-1024, side-1024).URI
-			expectError(t, send(client.Attachment{URI: "https://example.com", ThumbnailURI: thumbnail}), want)
+			expectError(t, send(client.Attachment{URI: "https://example.com", ThumbnailURI: *uri()}), want)
 		}
 		must(send(upload(16_000, 16_000), upload(8000, 6000), upload(300, 400)))
 		files := collect(t, eve.History(ctx, client.ToRoom(room), client.Query{}))[0].Attachments

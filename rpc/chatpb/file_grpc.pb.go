@@ -38,7 +38,7 @@ const (
 // Use: Only the uploader can use a file, and only once: in one message, or as
 // one avatar. A second use fails with INVALID, so upload the file again.
 // Retries and edits keep the files of their message. An avatar must be a PNG,
-// JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+// JPEG, GIF or WebP image of at most 5 MiB and 1,024 by 1,024 pixels. When the
 // host program posts or imports a message, the uploader must be its sender.
 //
 // Access: A user may download a file if the user may read the message, has sent
@@ -201,7 +201,7 @@ func (c *fileServiceClient) BatchGetFileURLs(ctx context.Context, in *BatchGetFi
 // Use: Only the uploader can use a file, and only once: in one message, or as
 // one avatar. A second use fails with INVALID, so upload the file again.
 // Retries and edits keep the files of their message. An avatar must be a PNG,
-// JPEG, GIF or WebP image of at most 5 MiB and 2,048 by 2,048 pixels. When the
+// JPEG, GIF or WebP image of at most 5 MiB and 1,024 by 1,024 pixels. When the
 // host program posts or imports a message, the uploader must be its sender.
 //
 // Access: A user may download a file if the user may read the message, has sent
