@@ -67,8 +67,24 @@ func decodeRecord[M proto.Message](value []byte, m M) M {
 	return m
 }
 
-func (s storedRecords) get(letter byte, id uint64) []byte {
-	return s[string(binary.BigEndian.AppendUint64([]byte{letter}, id))]
+func (s storedRecords) get(letter byte, ids ...uint64) []byte {
+	key := []byte{letter}
+	for _, id := range ids {
+		key = binary.BigEndian.AppendUint64(key, id)
+	}
+	return s[string(key)]
+}
+
+// reads reports whether an account can read a message in one of its rooms, or
+// in a thread that it follows.
+func (s storedRecords) reads(account, room, seq uint64) bool {
+	r := decodeRecord(s.get('r', room), &fsmpb.Room{})
+	if r.Parent != 0 {
+		return s.get('f', account, room) != nil && s.reads(account, r.Parent, r.RootSeq)
+	}
+	member := s.get('b', account, room)
+	m := decodeRecord(member, &fsmpb.Member{})
+	return member != nil && !m.Left && (!r.Rules.GetHideHistory() || seq > m.JoinedSeq)
 }
 
 func (s storedRecords) isDeleted(room uint64) bool {
@@ -100,7 +116,8 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 			addIf(n[0] == account && !s.isDeleted(n[1]), "room", formatRoomID(n[1]), r.ReadSeq, r.Settings.GetMarkedUnread())
 		case 'M':
 			r := decodeRecord(value, &fsmpb.Message{})
-			addIf(r.Sender == account && !s.isDeleted(n[0]), "message", formatRoomID(n[0]), n[1], r.Text, r.Data)
+			isOwn := r.Sender == account || r.Requester == account && s.reads(account, n[0], n[1])
+			addIf(isOwn && !s.isDeleted(n[0]), "message", formatRoomID(n[0]), n[1], r.Text, r.Data)
 		case 'y':
 			addIf(n[2] == account && !s.isDeleted(n[0]), "reactions", formatRoomID(n[0]), n[1], decodeRecord(value, &fsmpb.Reactions{}).Keys)
 		case 'h':
