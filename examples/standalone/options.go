@@ -41,6 +41,12 @@ func (f flags) nodeOptions() (o chat.Options, err error) {
 		return o, config.UsageErrorf("a node with --tls-ca needs --tls-cert and --tls-key, too")
 	}
 	o.TrustedProxies = splitList(f.proxies)
+	for _, proxy := range o.TrustedProxies {
+		if _, _, err := net.ParseCIDR(proxy); err != nil && net.ParseIP(proxy) == nil {
+			return o, config.UsageErrorf("--proxies: %q is neither an IP address, such as 10.0.0.1, "+
+				"nor a network, such as 10.0.0.0/24", proxy)
+		}
+	}
 	return o, nil
 }
 
