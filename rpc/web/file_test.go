@@ -60,7 +60,7 @@ func (h *fileHost) put(path string, body io.Reader, size int, header ...string) 
 	h.t.Helper()
 	r, err := http.NewRequestWithContext(h.t.Context(), "PUT", h.url(path), body)
 	if err != nil {
-		h.t.Fatal(err)
+		return nil, err.Error()
 	}
 	r.ContentLength = int64(size)
 	for i := 0; i < len(header); i += 2 {

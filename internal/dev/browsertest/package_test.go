@@ -38,8 +38,8 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 // HostService over HTTP, so the program responds itself.
 const lostResponse = `import { createClient } from "@connectrpc/connect";
 import { Client } from "chat-client";
-import { HostService } from "./node_modules/chat-client/dist/gen/raftchat/admin/v1/host_pb.js";
 
+const { HostService } = await import(new URL("gen/raftchat/admin/v1/host_pb.js", import.meta.resolve("chat-client")));
 let ids;
 globalThis.fetch = async (_, { body, headers }) => {
   const id = (await new Response(body).text()).match(/[0-9A-Z]{26}/)?.[0];
