@@ -22,7 +22,6 @@ var advice = []struct {
 	{syscall.EROFS, "choose a directory on a writable file system"},
 	{fs.ErrPermission, "run the program as a user with read and write permission; " +
 		"after restore or recover as root, use chown -R"},
-	{chat.ErrOtherNode, "use the --id of that node, or choose another --data-dir"},
 	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
