@@ -1,3 +1,6 @@
+// Package chatpb contains the messages and the gRPC services of raftchat.v1,
+// the API for users. Hooks and interceptors see these messages. To call the
+// services from Go, use package rpc/client, which adds failover and retries.
 package chatpb
 
 import "google.golang.org/protobuf/proto"

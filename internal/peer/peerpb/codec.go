@@ -1,3 +1,5 @@
+// Package peerpb contains the messages and the gRPC services that nodes use
+// among themselves.
 package peerpb
 
 import "google.golang.org/protobuf/proto"
