@@ -12,8 +12,8 @@
 // A receiver responds with one of these statuses:
 //
 //   - 2xx if it has processed the event, or does not know its kind.
-//   - 429, or 5xx with the header Retry-After, if it has a fault of its own. The
-//     event is retried with backoff, and later events wait.
+//   - 429, or 5xx with the header Retry-After, if it has a fault of its own.
+//     The event is retried with backoff, and later events wait.
 //   - 4xx if it can never process this event.
 //
 // The sender skips and logs an event that gets 4xx, or that still gets
