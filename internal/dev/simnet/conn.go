@@ -73,6 +73,12 @@ func (p *pipe) read(b []byte) (n int, untilArrival time.Duration) {
 	return n, 0
 }
 
+func (p *pipe) empty() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.chunks) == 0
+}
+
 // signal fills the slot of a one-slot channel. It never blocks.
 func signal(c chan<- struct{}) {
 	select {
@@ -133,8 +139,10 @@ func (c *conn) Read(b []byte) (int, error) {
 		case <-linksChanged:
 		case <-deadlineChanged:
 		case <-peerClosed:
-			timer.Stop()
-			return 0, io.EOF
+			if c.in.empty() { // the peer may have written since the read above
+				timer.Stop()
+				return 0, io.EOF
+			}
 		case <-c.closed:
 			timer.Stop()
 			return 0, net.ErrClosed

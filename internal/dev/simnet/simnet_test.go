@@ -132,3 +132,18 @@ func TestConn_WriteDeadline(t *testing.T) {
 		}
 	})
 }
+
+// A server that responds and closes races with the client's Read, which must
+// return the response before io.EOF.
+func TestConn_CloseKeepsData(t *testing.T) {
+	for range 20_000 {
+		a, b := connect(t, New(0))
+		go func() {
+			_, _ = b.Write([]byte("x"))
+			_ = b.Close()
+		}()
+		if got, err := io.ReadAll(a); string(got) != "x" || err != nil {
+			t.Fatalf("got %q and %v, want the byte that was written before Close", got, err)
+		}
+	}
+}
