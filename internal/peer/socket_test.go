@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -226,6 +227,33 @@ func TestSocket_WrongAddress(t *testing.T) {
 		})
 	}
 }
+
+// An HTTP server can close the connection between two writes of gRPC's
+// handshake. gRPC then reports the failed write, and not the server's response.
+func TestSocket_WrongAddressFailsWrite(t *testing.T) {
+	for _, cause := range []error{syscall.EPIPE, syscall.ECONNRESET} {
+		synctest.Test(t, func(t *testing.T) {
+			a, _, _ := socketSetup{change: func(a, _ *Options) {
+				dial := a.Dial
+				a.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+					conn, err := dial(ctx, addr)
+					return failedWrites{conn, cause}, err
+				}
+			}}.start(t)
+			_, err := dial(t, a, Call, "b", "b:1")
+			if want := "such as http://b:1/chat/"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("after %v: got %v, want an error with %q", cause, err, want)
+			}
+		})
+	}
+}
+
+type failedWrites struct {
+	net.Conn
+	err error
+}
+
+func (c failedWrites) Write([]byte) (int, error) { return 0, c.err }
 
 // Without the secret, a client gets no socket.
 func TestSocket_UntrustedClient(t *testing.T) {

@@ -158,9 +158,11 @@ func explainGRPCError(addr string, err error) error {
 		(has("unexpected HTTP status") || has("content-type")) && status.Code(err) != codes.Unavailable:
 		return connectError{"an HTTP server or a proxy responds instead of gRPC: route " + ServiceName +
 			" to the node, or use the URL of the node's handler, such as https://" + addr + "/chat/", err}
-	case has("server preface") && (has("EOF") || has("connection reset")):
-		return connectError{"error reading server preface: the connection was closed; " +
-			"if the server uses TLS, set PeerTLS; if it is an HTTP server, use the URL of the node's handler", err}
+	case has("server preface") && has("EOF"), has("connection reset"), has("broken pipe"):
+		// A server that rejects gRPC's first bytes closes the connection.
+		// Whether a read or a write notices that first is a race.
+		return connectError{"the server has closed the connection: if it uses TLS, set PeerTLS; " +
+			"if it is an HTTP server, use the URL of the node's handler, such as http://" + addr + "/chat/", err}
 	}
 	return err
 }
