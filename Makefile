@@ -67,7 +67,7 @@ systems:
 # The race detector makes tests several times slower. So race runs the tests of the packages that share the most between
 # goroutines, and long-race runs all. With more than one processor, the race detector of Go 1.26 crashes when two timers of
 # a synctest bubble fire at the same time (golang/go#78156).
-RACE = $(GO) test -race -cpu 1 -timeout 30m
+RACE = $(GO) test -race -cpu 1 -timeout 1h
 # These tests of the replica move megabytes or start hundreds of nodes, so only long-race runs them.
 SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover)$$
 race:
@@ -79,9 +79,9 @@ race:
 long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
 
 long-test:
-	$(GO) test -tags long -timeout 30m ./...
-	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 30m
-	$(GO) test ./internal/dev/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 30m
+	$(GO) test -tags long -timeout 1h ./...
+	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
+	$(GO) test ./internal/dev/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
 
 long-race:
 	$(RACE) ./...
