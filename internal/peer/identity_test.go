@@ -109,7 +109,7 @@ func TestIdentity_TLS(t *testing.T) {
 			a.TLS.Certificates, host.ClientCAs = other.issue(t, "a"), other.pool
 		}, "b", Call, true, "is not from a trusted authority"},
 		"authorities of the system":        {func(_, b *Options, _ *tls.Config) { b.TLS.RootCAs = nil }, "b", Call, true, "no authorities are configured"},
-		"certificate of another authority": {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = other.issue(t, "a") }, "b", Call, false, "code = Unavailable"},
+		"certificate of another authority": {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = other.issue(t, "a") }, "b", Call, false, "Unavailable"},
 		"the host is another node": {func(_, _ *Options, host *tls.Config) { host.Certificates = ours.issue(t, "host", "c") },
 			"b", Call, false, `the certificate is not one of node "b"`},
 		"the seed is another node": {func(_, _ *Options, host *tls.Config) { host.Certificates = ours.issue(t, "host", "c") },
@@ -153,7 +153,10 @@ func TestIdentity_TLS(t *testing.T) {
 					}
 					return
 				}
-				if err == nil || !strings.Contains(err.Error(), tt.want) || errors.Is(err, chaterr.ErrPeerRefused) != tt.refused {
+				// For a rejected certificate, a read or a write can be the
+				// first to fail, so only the code is certain.
+				got := fmt.Sprint(status.Code(err), err)
+				if err == nil || !strings.Contains(got, tt.want) || errors.Is(err, chaterr.ErrPeerRefused) != tt.refused {
 					t.Errorf("got %v, want %q", err, tt.want)
 				}
 				if len(accepted) != 0 {

@@ -161,7 +161,8 @@ func explainGRPCError(addr string, err error) error {
 	case has("server preface") && has("EOF"), has("connection reset"), has("broken pipe"):
 		// A server that rejects gRPC's first bytes closes the connection.
 		// Whether a read or a write notices that first is a race.
-		return connectError{"the server has closed the connection: if it uses TLS, set PeerTLS; " +
+		return connectError{"the server has closed the connection: " +
+			"if it uses TLS, set PeerTLS with a certificate that the server accepts; " +
 			"if it is an HTTP server, use the URL of the node's handler, such as http://" + addr + "/chat/", err}
 	}
 	return err
