@@ -91,11 +91,13 @@ long-browser: client
 	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -count=1 -timeout 20m ./...
 
 # fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the mend.
+# Go 1.26 sometimes reports the end of FUZZTIME as a failure, with a line that no test prints (golang/go#75804).
 FUZZTIME ?= 30s
 fuzz:
 	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
 		echo "== $$name"; \
-		$(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || exit; \
+		out=$$($(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) 2>&1); failed=$$?; echo "$$out"; \
+		[ $$failed = 0 ] || echo "$$out" | grep -qx '    context deadline exceeded' || exit 1; \
 	done
 
 # generate makes the code of the schemas and the OpenAPI document anew.
