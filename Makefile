@@ -96,8 +96,8 @@ FUZZTIME ?= 30s
 fuzz:
 	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
 		echo "== $$name"; \
-		out=$$($(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) 2>&1); failed=$$?; echo "$$out"; \
-		[ $$failed = 0 ] || echo "$$out" | grep -qx '    context deadline exceeded' || exit 1; \
+		out=$$($(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) 2>&1); failed=$$?; printf '%s\n' "$$out"; \
+		[ $$failed = 0 ] || printf '%s\n' "$$out" | grep -qx '    context deadline exceeded' || exit 1; \
 	done
 
 # generate makes the code of the schemas and the OpenAPI document anew.
