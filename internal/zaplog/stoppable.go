@@ -1,6 +1,8 @@
 package zaplog
 
 import (
+	"errors"
+	"strings"
 	"sync"
 
 	"go.uber.org/zap"
@@ -49,8 +51,18 @@ func (c stoppableCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *za
 func (c stoppableCore) Write(e zapcore.Entry, fields []zap.Field) error {
 	c.state.mu.RLock()
 	defer c.state.mu.RUnlock()
-	if !c.state.stopped {
-		c.Core.Check(e, nil).Write(fields...)
+	if c.state.stopped {
+		return nil
+	}
+	checked := c.Core.Check(e, nil)
+	if checked == nil {
+		return nil
+	}
+	var failure strings.Builder // a CheckedEntry reports errors only as text
+	checked.ErrorOutput = zapcore.AddSync(&failure)
+	checked.Write(fields...)
+	if failure.Len() > 0 {
+		return errors.New(strings.TrimSpace(failure.String()))
 	}
 	return nil
 }

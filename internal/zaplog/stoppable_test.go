@@ -1,6 +1,8 @@
 package zaplog
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -24,5 +26,20 @@ func TestStoppable(t *testing.T) {
 	}
 	if got := lines[0]; got.LoggerName != "raft" || got.ContextMap()["id"] != "n1" || !got.Caller.Defined {
 		t.Errorf("got %+v, want the name, the field and the caller", got)
+	}
+}
+
+type fullDisk struct{}
+
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("the disk is full") }
+
+// The application learns from zap's ErrorOutput that its log loses lines.
+func TestStoppable_WriteError(t *testing.T) {
+	var failures strings.Builder
+	core := zapcore.NewCore(zapcore.NewJSONEncoder(zapcore.EncoderConfig{}), zapcore.AddSync(fullDisk{}), zap.InfoLevel)
+	l, _ := Stoppable(zap.New(core, zap.ErrorOutput(zapcore.AddSync(&failures))))
+	l.Info("lost")
+	if got := failures.String(); !strings.Contains(got, "the disk is full") {
+		t.Errorf("ErrorOutput has %q, want the error of the write", got)
 	}
 }
