@@ -73,6 +73,16 @@ func (p *pipe) read(b []byte) (n int, untilArrival time.Duration) {
 	return n, 0
 }
 
+// arriveNow makes all bytes readable, and wakes the reader.
+func (p *pipe) arriveNow() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.chunks {
+		p.chunks[i].arrival = time.Time{}
+	}
+	signal(p.readable)
+}
+
 func (p *pipe) empty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,6 +105,7 @@ type conn struct {
 	closed        chan struct{}
 	closeOnce     sync.Once
 	blackholed    atomic.Bool // Read gets no more data; see Net.Blackhole
+	broken        atomic.Bool // Write has seen that the peer has closed
 
 	mu              sync.Mutex // guards the fields below
 	readDeadline    time.Time
@@ -114,13 +125,14 @@ func (n *Net) newConn(local, remote string, in, out *pipe) *conn {
 }
 
 // Read returns data that has arrived. While the link is cut, it returns neither
-// data nor io.EOF.
+// data nor io.EOF. As with TCP, it no longer waits after Write has failed with
+// EPIPE.
 func (c *conn) Read(b []byte) (int, error) {
 	for {
 		link, linksChanged := c.net.linkState(string(c.remote), string(c.local))
 		peerClosed := c.in.writerClosed
 		var wait time.Duration
-		if link == cut || c.blackholed.Load() {
+		if (link == cut || c.blackholed.Load()) && !c.broken.Load() {
 			peerClosed = nil
 		} else if n, untilArrival := c.in.read(b); n > 0 {
 			c.net.countDelivery(c.remote, c.local, n)
@@ -175,6 +187,8 @@ func (c *conn) Write(b []byte) (n int, err error) {
 		case <-c.closed:
 			return n, net.ErrClosed
 		case <-peerClosed:
+			c.broken.Store(true)
+			c.in.arriveNow()
 			return n, syscall.EPIPE
 		default:
 		}

@@ -147,3 +147,23 @@ func TestConn_CloseKeepsData(t *testing.T) {
 		}
 	}
 }
+
+// After a failed Write, gRPC retries without a pause until its Read fails too.
+// If that Read waited, fake time would stand still forever.
+func TestConn_ReadDoesNotWaitAfterFailedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(time.Second)
+		a, b := connect(t, n)
+		_, _ = b.Write([]byte("x"))
+		_ = b.Close()
+		if _, err := a.Write([]byte("y")); err == nil {
+			t.Fatal("Write succeeded after the peer's Close")
+		}
+		n.Blackhole("a", "b")
+		start := time.Now()
+		_ = a.SetReadDeadline(start.Add(time.Minute))
+		if got, err := io.ReadAll(a); string(got) != "x" || err != nil || time.Since(start) > 0 {
+			t.Errorf("got %q and %v after %v, want the byte and io.EOF immediately", got, err, time.Since(start))
+		}
+	})
+}
