@@ -50,14 +50,14 @@ test-hosts:
 long-hosts:
 	$(HOSTS) -tags long
 
-# bench runs each benchmark once, so that none rots; go test -bench . ./fsm/state and the like measure.
+# bench runs each benchmark once, so that none rots; go test -bench . ./internal/state and the like measure.
 bench:
 	$(GO) test -run '^$$' -bench . -benchtime 1x ./...
 
 # bench-peers vets the benchmark's drivers for NATS, etcd and centrifuge. They are a module of their own, which ./... does not
 # include, and take minutes to compile. After an upgrade in go.mod, that module may need go mod tidy, too.
 bench-peers:
-	$(GO) -C internal/dev/bench/peers vet ./...
+	$(GO) -C examples/bench/peers vet ./...
 
 # systems builds all packages for the other supported systems.
 systems:
@@ -72,8 +72,8 @@ RACE = $(GO) test -race -cpu 1 -timeout 1h
 SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover)$$
 race:
 	$(RACE) -skip '$(SLOW_WITH_RACE)' ./internal/replica
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/limit \
-		./internal/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
+	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/base/limit \
+		./internal/base/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
 long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
@@ -122,21 +122,21 @@ checkcompat: $(BUF)
 
 # baseline records the current feature level, schemas and API in .release. It is a step of a release, and of nothing else.
 baseline: $(BUF)
-	$(GO) test ./fsm/state -run TestCommandKinds_NewFieldHasLevel -write-release
+	$(GO) test ./internal/state -run TestCommandKinds_NewFieldHasLevel -write-release
 	$(BUF) build --config .buf/buf.yaml --exclude-source-info -o .release/schemas.binpb.gz
 	$(GO) run ./internal/dev/apilist > .release/api.txt
 
 # client builds the JavaScript client and the components in rpc/web from their sources and the schema. It needs npm.
 client: $(BUF)
-	cd rpc/web/client && npm ci --ignore-scripts --no-audit --no-fund
-	cd rpc/web/client && $(BUF) generate
-	cd rpc/web/client && node ui/makeemoji.mjs
-	cd rpc/web/client && node_modules/.bin/tsc --noEmit
-	cd rpc/web/client && npm run --silent bundle
+	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund
+	cd rpc/web/js && $(BUF) generate
+	cd rpc/web/js && node ui/makeemoji.mjs
+	cd rpc/web/js && node_modules/.bin/tsc --noEmit
+	cd rpc/web/js && npm run --silent bundle
 
 # checkclient fails when the committed files are not what client makes.
 checkclient: client
-	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/client/gen rpc/web/client/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/js/gen rpc/web/js/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \
@@ -148,13 +148,13 @@ picture:
 smoke:
 	$(GO) run ./examples/standalone --smoke
 
-# sizes prints the table "Size of a program" of internal/dev/bench/RESULTS.md.
+# sizes prints the table "Size of a program" of examples/bench/RESULTS.md.
 sizes:
 	@echo '| program | other modules | MiB | stripped, MiB |'; echo '|---|---|---|---|'
 	@set -e; out=$$(mktemp); trap 'rm -f $$out' EXIT; mib() { wc -c < $$out | awk '{ printf "%.1f", $$1 / 2^20 }'; }; \
 	for name in grpc-client client grpc-server node; do \
-		$(GO) build -trimpath -o $$out internal/dev/bench/testdata/sizes/$$name.go; plain=$$(mib); \
-		$(GO) build -trimpath -ldflags '-s -w' -o $$out internal/dev/bench/testdata/sizes/$$name.go; \
+		$(GO) build -trimpath -o $$out examples/bench/testdata/sizes/$$name.go; plain=$$(mib); \
+		$(GO) build -trimpath -ldflags '-s -w' -o $$out examples/bench/testdata/sizes/$$name.go; \
 		echo "| $$name | $$($(GO) version -m $$out | grep -c 'dep.*h1:') | $$plain | $$(mib) |"; \
 	done
 

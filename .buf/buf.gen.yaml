@@ -30,8 +30,8 @@ plugins:
     opt:
       - module=example.com/chat
       - features=size+marshal+unmarshal+pool
-      - pool=example.com/chat/fsm/fsmpb.Entry # adds ResetVT, which keeps the memory
-      - pool=example.com/chat/fsm/fsmpb.Command
+      - pool=example.com/chat/internal/state/fsmpb.Entry # adds ResetVT, which keeps the memory
+      - pool=example.com/chat/internal/state/fsmpb.Command
   # The description of the methods for HTTP clients. The streams of EventService are missing, because they are no plain JSON.
   - local: .bin/protoc-gen-openapiv2
     out: rpc/web

@@ -3,7 +3,7 @@ version: v2
 modules:
   - path: rpc/chatpb
   - path: internal/peer/peerpb
-  - path: fsm/fsmpb
+  - path: internal/state/fsmpb
 lint:
   use:
     - STANDARD

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // Apply applies one entry, as ApplyBatch does.

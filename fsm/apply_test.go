@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // The response to a command entry is the results of its commands, and the

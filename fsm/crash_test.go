@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // crashedDir returns the directory of a process that died after entry 40.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sync"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 )
 
 // firstFault stores the first fault of a state.

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // testFSM is an FSM that records the calls of its callbacks.

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // The transfer of a large snapshot takes hours. It should not start again when

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // readRest returns the stream of the newest snapshot for a receiver with a list

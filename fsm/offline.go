@@ -13,10 +13,10 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // ResetForNewCluster turns the state into that of a new cluster with the given

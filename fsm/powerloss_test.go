@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/state"
 )
 
 // Raft deletes the log entries of a snapshot as soon as it is stored. So a

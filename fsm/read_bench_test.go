@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state"
 )
 
 // benchMessages has a small default, so that running all benchmarks is quick.

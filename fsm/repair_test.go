@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // newDivergedFSM returns an FSM that has stopped because its state has

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // Create starts a snapshot. The snapshot exists after the sink is closed

@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // startedSnapshot is a snapshot that was started on raft's goroutine and is

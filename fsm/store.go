@@ -14,12 +14,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/sysinfo"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/memory"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // The name of a state directory is "state-" and a number. The directory with
@@ -66,7 +66,7 @@ func openStore(fs files.FS, dir string, readOnly bool, log *zap.Logger, onFault 
 // to the host program, so the cache gets a sixteenth, and at most 256 MiB. The
 // cache takes its memory only when blocks are read.
 func blockCacheBytes(available uint64) int64 {
-	if available == memory.Unknown {
+	if available == sysinfo.Unknown {
 		return 64 << 20
 	}
 	return int64(min(max(available/16, 8<<20), 256<<20))
@@ -102,7 +102,7 @@ func storeOptions() *pebble.Options {
 	}
 	// Pebble subtracts its memtables from the cache: the current one, and one
 	// that is being flushed or kept for reuse.
-	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes(memory.OfProcess())
+	o.CacheSize = 2*int64(o.MemTableSize) + blockCacheBytes(sysinfo.OfProcess())
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most operation IDs are new
 	// Pebble never reads the filters of the last level.
 	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy

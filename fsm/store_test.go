@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/base/sysinfo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/memory"
 )
 
 // Stores with the same writes do not all flush and compact at the same time.
@@ -83,7 +83,7 @@ func TestStore_CacheWithFullMemtables(t *testing.T) {
 
 func TestStore_CacheFollowsMemory(t *testing.T) {
 	for available, want := range map[uint64]int64{
-		64 << 20: 8 << 20, 1 << 30: 64 << 20, 1 << 40: 256 << 20, memory.Unknown: 64 << 20,
+		64 << 20: 8 << 20, 1 << 30: 64 << 20, 1 << 40: 256 << 20, sysinfo.Unknown: 64 << 20,
 	} {
 		if got := blockCacheBytes(available); got != want {
 			t.Errorf("with %d MiB: got %d MiB, want %d", available>>20, got>>20, want>>20)

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 func isTable(name string) bool { return filepath.Ext(name) == ".sst" }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // maxAliveNodes is the largest number of nodes that an AddressBook keeps from
@@ -17,13 +17,13 @@ const maxAliveNodes = 1024
 // raft's configuration, and a [Membership] keeps both up to date. An
 // AddressBook is safe for concurrent use, and its methods do not block.
 type AddressBook struct {
-	mu      sync.Mutex           // guards the fields below
-	alive   map[string]node.Info // by node ID, from gossip
-	servers []node.Server        // from raft's configuration
+	mu      sync.Mutex               // guards the fields below
+	alive   map[string]nodeinfo.Info // by node ID, from gossip
+	servers []nodeinfo.Server        // from raft's configuration
 }
 
 // NewAddressBook returns an empty AddressBook.
-func NewAddressBook() *AddressBook { return &AddressBook{alive: map[string]node.Info{}} }
+func NewAddressBook() *AddressBook { return &AddressBook{alive: map[string]nodeinfo.Info{}} }
 
 // Addr returns the current address of the node with this node ID. ok is false
 // if the address is unknown.
@@ -60,13 +60,13 @@ func (b *AddressBook) serverAddr(id string) (addr string, ok bool) {
 }
 
 // Alive returns the nodes that gossip considers alive, sorted by node ID.
-func (b *AddressBook) Alive() []node.Info {
+func (b *AddressBook) Alive() []nodeinfo.Info {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.SortedFunc(maps.Values(b.alive), func(a, b node.Info) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(b.alive), func(a, b nodeinfo.Info) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-func (b *AddressBook) setAlive(n node.Info) {
+func (b *AddressBook) setAlive(n nodeinfo.Info) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, known := b.alive[n.ID]; known || len(b.alive) < maxAliveNodes {
@@ -80,7 +80,7 @@ func (b *AddressBook) removeAlive(id string) {
 	delete(b.alive, id)
 }
 
-func (b *AddressBook) setServers(servers []node.Server) {
+func (b *AddressBook) setServers(servers []nodeinfo.Server) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.servers = servers

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // silentAfter is the number of unanswered calls in a row after which a server
@@ -20,7 +20,7 @@ const silentAfter = 3
 type contact struct {
 	// info is the last answer of the server. It is empty before the first
 	// answer.
-	info node.Info
+	info nodeinfo.Info
 
 	// lastAnswer is the time of the last answer. Before the first answer, it is
 	// the time of this leader's first call to the server.
@@ -58,7 +58,7 @@ func (c contact) silence(now time.Time) time.Duration {
 
 // contactServers calls all servers concurrently, waits for the calls, and
 // replaces m.contacts with the results.
-func (m *Membership) contactServers(servers []node.Server) {
+func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.progress.record(m.options.Raft.Applied())
 	previous := m.currentContacts()
 	results := make([]contact, len(servers))
@@ -81,7 +81,7 @@ func (m *Membership) contactServers(servers []node.Server) {
 }
 
 // contactServer calls a server and returns the new state of the contact.
-func (m *Membership) contactServer(s node.Server, c contact) contact {
+func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
 	ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 	defer cancel()
 	s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
@@ -111,7 +111,7 @@ func (m *Membership) contactServer(s node.Server, c contact) contact {
 // if some voters have little free disk space, and the other voters that answer
 // are no majority. The disks of a majority must never become full, because the
 // cluster could then not even commit the deletion of data.
-func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
+func lacksSpace(servers []nodeinfo.Server, contacts map[string]contact) bool {
 	voters, low, enough := 0, 0, 0
 	for _, s := range servers {
 		if !s.Voter {
@@ -130,7 +130,7 @@ func lacksSpace(servers []node.Server, contacts map[string]contact) bool {
 
 // usageLimit returns the usage in bytes below which an account may add data:
 // the highest limit for which a majority of the voters has space.
-func usageLimit(servers []node.Server, contacts map[string]contact) int64 {
+func usageLimit(servers []nodeinfo.Server, contacts map[string]contact) int64 {
 	if !lacksSpace(servers, contacts) {
 		return math.MaxInt64
 	}

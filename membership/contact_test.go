@@ -4,12 +4,12 @@ import (
 	"math"
 	"testing"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
 func TestLacksSpace(t *testing.T) {
-	enough, low, failed := contact{}, contact{info: node.Info{LowDisk: true}}, contact{unanswered: silentAfter}
+	enough, low, failed := contact{}, contact{info: nodeinfo.Info{LowDisk: true}}, contact{unanswered: silentAfter}
 	for name, tt := range map[string]struct {
 		voters []contact
 		want   bool
@@ -22,10 +22,10 @@ func TestLacksSpace(t *testing.T) {
 		"the only one is almost full":                {[]contact{low}, true},
 		"one of two is almost full":                  {[]contact{enough, low}, true},
 	} {
-		servers, contacts := []node.Server{{ServerID: "standby"}}, map[string]contact{"standby": low}
+		servers, contacts := []nodeinfo.Server{{ServerID: "standby"}}, map[string]contact{"standby": low}
 		for i, c := range tt.voters {
 			id := string(rune('a' + i))
-			servers = append(servers, node.Server{ServerID: id, Voter: true})
+			servers = append(servers, nodeinfo.Server{ServerID: id, Voter: true})
 			contacts[id] = c
 		}
 		if got := lacksSpace(servers, contacts); got != tt.want {
@@ -35,7 +35,7 @@ func TestLacksSpace(t *testing.T) {
 }
 
 func TestUsageLimit(t *testing.T) {
-	low := func(limit int64) contact { return contact{info: node.Info{LowDisk: true, UsageLimit: limit}} }
+	low := func(limit int64) contact { return contact{info: nodeinfo.Info{LowDisk: true, UsageLimit: limit}} }
 	enough, failed := contact{}, contact{unanswered: silentAfter}
 	for want, voters := range map[int64][]contact{
 		math.MaxInt64: {enough, enough, low(0)},
@@ -44,10 +44,10 @@ func TestUsageLimit(t *testing.T) {
 		3:             {low(4), low(0), low(3)},
 		4:             {enough, low(4)},
 	} {
-		servers, contacts := []node.Server{{ServerID: "standby"}}, map[string]contact{"standby": low(0)}
+		servers, contacts := []nodeinfo.Server{{ServerID: "standby"}}, map[string]contact{"standby": low(0)}
 		for i, c := range voters {
 			id := string(rune('a' + i))
-			servers, contacts[id] = append(servers, node.Server{ServerID: id, Voter: true}), c
+			servers, contacts[id] = append(servers, nodeinfo.Server{ServerID: id, Voter: true}), c
 		}
 		if got := usageLimit(servers, contacts); got != want {
 			t.Errorf("got %d, want %d", got, want)
@@ -57,12 +57,12 @@ func TestUsageLimit(t *testing.T) {
 
 // TestCheckSpaceAfter: a change is refused only if it causes the lack of space.
 func TestCheckSpaceAfter(t *testing.T) {
-	servers := []node.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
+	servers := []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
 	steps := []cluster.Step{{Action: cluster.BecomeVoter, Server: "b"}, {Action: cluster.LeaveCluster, Server: "a"}}
 	for low, refused := range map[string]bool{"": false, "a": false, "b": true, "ab": false} {
 		contacts := map[string]contact{}
 		for _, id := range low {
-			contacts[string(id)] = contact{info: node.Info{LowDisk: true}}
+			contacts[string(id)] = contact{info: nodeinfo.Info{LowDisk: true}}
 		}
 		if err := checkSpaceAfter(steps, servers, contacts); (err != nil) != refused {
 			t.Errorf("with little space on %q: %v", low, err)

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // testCluster is a set of nodes that form a cluster while the network loses
@@ -29,7 +29,7 @@ type testCluster struct {
 
 type testNode struct {
 	cluster *testCluster
-	info    node.Info
+	info    nodeinfo.Info
 
 	mu      sync.Mutex  // guards the fields below
 	running *Membership // nil while the node is down
@@ -43,7 +43,7 @@ type memoryStore struct {
 
 	mu       sync.Mutex // guards the fields below
 	promised string
-	current  node.Cluster
+	current  nodeinfo.Cluster
 }
 
 func (s *memoryStore) Promised() string {
@@ -59,7 +59,7 @@ func (s *memoryStore) Promise(a string) error {
 	return nil
 }
 
-func (s *memoryStore) Cluster() node.Cluster {
+func (s *memoryStore) Cluster() nodeinfo.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.current
@@ -67,7 +67,7 @@ func (s *memoryStore) Cluster() node.Cluster {
 
 func (s *memoryStore) MarkOutdated() error { return nil }
 
-func (s *memoryStore) Adopt(c node.Cluster) error {
+func (s *memoryStore) Adopt(c nodeinfo.Cluster) error {
 	s.mu.Lock()
 	s.current = c
 	s.mu.Unlock()
@@ -127,7 +127,7 @@ type fakePeers struct {
 	cluster *testCluster
 }
 
-func (c fakePeers) Promise(ctx context.Context, id, _, a string) (highest string, current node.Cluster, err error) {
+func (c fakePeers) Promise(ctx context.Context, id, _, a string) (highest string, current nodeinfo.Cluster, err error) {
 	if err := c.cluster.transmit(ctx); err != nil {
 		return "", current, err
 	}
@@ -141,7 +141,7 @@ func (c fakePeers) Promise(ctx context.Context, id, _, a string) (highest string
 	return highest, current, c.cluster.transmit(ctx)
 }
 
-func (c fakePeers) Adopt(ctx context.Context, id, _, a string, cl node.Cluster) error {
+func (c fakePeers) Adopt(ctx context.Context, id, _, a string, cl nodeinfo.Cluster) error {
 	if err := c.cluster.transmit(ctx); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func newTestCluster(size int, seed uint64) *testCluster {
 	for i := range size {
 		id := fmt.Sprintf("n%d", i+1)
 		c.nodes = append(c.nodes, &testNode{
-			cluster: c, info: node.Info{ID: id, Address: id + ":1", ServerID: id + "/first", Expect: size}, store: &memoryStore{cluster: c, nodeID: id},
+			cluster: c, info: nodeinfo.Info{ID: id, Address: id + ":1", ServerID: id + "/first", Expect: size}, store: &memoryStore{cluster: c, nodeID: id},
 		})
 	}
 	for _, n := range c.nodes {
@@ -186,7 +186,7 @@ func (n *testNode) crash(eraseStore bool) {
 	}
 }
 
-func (c *testCluster) nodeInfos() (infos []node.Info) {
+func (c *testCluster) nodeInfos() (infos []nodeinfo.Info) {
 	for _, n := range c.nodes {
 		n.mu.Lock()
 		infos = append(infos, n.info)
@@ -331,11 +331,11 @@ func TestPromise(t *testing.T) {
 			t.Errorf("attempt %q was accepted", bad)
 		}
 	}
-	c := node.Cluster{ID: "c", Servers: testCluster.nodeInfos()}
+	c := nodeinfo.Cluster{ID: "c", Servers: testCluster.nodeInfos()}
 	if err := member.Adopt(five, c); err == nil {
 		t.Error("adopted the cluster of a lower attempt than the promised one")
 	}
-	if err := member.Adopt(six, node.Cluster{ID: "c", Servers: []node.Info{{ID: "n1", ServerID: "n1/another"}}}); err == nil {
+	if err := member.Adopt(six, nodeinfo.Cluster{ID: "c", Servers: []nodeinfo.Info{{ID: "n1", ServerID: "n1/another"}}}); err == nil {
 		t.Error("adopted a cluster that was formed with another data directory")
 	}
 	if err := member.Adopt(six, c); err != nil {
@@ -344,7 +344,7 @@ func TestPromise(t *testing.T) {
 	if _, in, err := member.Promise(formatAttempt(9, "n3")); err != nil || in.ID != "c" || member.options.Store.Promised() != six {
 		t.Errorf("a member returned %v, %v, and has promised %q", in, err, member.options.Store.Promised())
 	}
-	if err := member.Adopt(six, node.Cluster{ID: "d", Servers: testCluster.nodeInfos()}); err == nil {
+	if err := member.Adopt(six, nodeinfo.Cluster{ID: "d", Servers: testCluster.nodeInfos()}); err == nil {
 		t.Error("a member of a cluster adopted another one")
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 const (
@@ -69,7 +69,7 @@ func (delegate) MergeRemoteState([]byte, bool)   {}
 // NotifyAlive makes gossip ignore a node, by returning an error, if the node
 // has invalid metadata or belongs to another cluster.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
-	info, err := node.Decode(n.Meta)
+	info, err := nodeinfo.Decode(n.Meta)
 	switch {
 	case err != nil:
 		return err
@@ -111,7 +111,7 @@ func (d delegate) NotifyJoin(n *memberlist.Node)   { d.recordNode(n) }
 func (d delegate) NotifyUpdate(n *memberlist.Node) { d.recordNode(n) }
 
 func (d delegate) recordNode(n *memberlist.Node) {
-	info, err := node.Decode(n.Meta)
+	info, err := nodeinfo.Decode(n.Meta)
 	if err != nil {
 		return // NotifyAlive has rejected it
 	}
@@ -122,7 +122,7 @@ func (d delegate) NotifyLeave(n *memberlist.Node) { d.m.options.AddressBook.remo
 
 // Alive returns the nodes that gossip considers alive, this one included,
 // sorted by node ID.
-func (m *Membership) Alive() []node.Info { return m.options.AddressBook.Alive() }
+func (m *Membership) Alive() []nodeinfo.Info { return m.options.AddressBook.Alive() }
 
 // gossipLoop repeatedly connects gossip to the seeds and servers that gossip
 // does not see, until Close.
@@ -153,7 +153,7 @@ func (m *Membership) gossipLoop() {
 // reportOtherCluster calls Options.OtherCluster if a connection has failed
 // because the node at addr belongs to another cluster.
 func (m *Membership) reportOtherCluster(addr string, err error) {
-	if m.options.OtherCluster != nil && strings.Contains(err.Error(), node.BelongsToCluster) {
+	if m.options.OtherCluster != nil && strings.Contains(err.Error(), nodeinfo.BelongsToCluster) {
 		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 		defer cancel()
 		m.options.OtherCluster(ctx, addr)

@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // joiningNode is a node that the cluster has added. It has raft's configuration
@@ -22,7 +22,7 @@ type joiningNode struct {
 	hasSnapshot atomic.Bool
 }
 
-func (*joiningNode) RemovedServers() ([]node.Removal, error) { return nil, nil }
+func (*joiningNode) RemovedServers() ([]nodeinfo.Removal, error) { return nil, nil }
 
 func (*joiningNode) Clock() (wall, now time.Time) { return time.Now(), time.Now() }
 
@@ -31,17 +31,17 @@ func (*joiningNode) Leading() bool   { return false }
 func (*joiningNode) Applied() uint64 { return 0 }
 func (*joiningNode) Leader() string  { return "b" }
 
-func (n *joiningNode) Servers() ([]node.Server, uint64, error) {
+func (n *joiningNode) Servers() ([]nodeinfo.Server, uint64, error) {
 	if !n.hasSnapshot.Load() {
 		return nil, 0, nil
 	}
-	return []node.Server{{ID: "a", Address: "a:1"}}, 1, nil
+	return []nodeinfo.Server{{ID: "a", Address: "a:1"}}, 1, nil
 }
 
 // joinedPeers adds every node that asks to join.
 type joinedPeers struct{ Peers }
 
-func (joinedPeers) Join(context.Context, string, string, node.Info, bool) (string, error) {
+func (joinedPeers) Join(context.Context, string, string, nodeinfo.Info, bool) (string, error) {
 	return "c", nil
 }
 
@@ -51,8 +51,8 @@ func (joinedPeers) Join(context.Context, string, string, node.Info, bool) (strin
 func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		joiner := new(joiningNode)
-		m := New(Options{Self: node.Info{ID: "a", Address: "a:1"}, Raft: joiner, Peers: joinedPeers{}, Store: &memoryStore{current: node.Cluster{ID: "c"}}, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
-		m.options.AddressBook.setAlive(node.Info{ID: "b", Address: "b:1", Formed: true})
+		m := New(Options{Self: nodeinfo.Info{ID: "a", Address: "a:1"}, Raft: joiner, Peers: joinedPeers{}, Store: &memoryStore{current: nodeinfo.Cluster{ID: "c"}}, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
+		m.options.AddressBook.setAlive(nodeinfo.Info{ID: "b", Address: "b:1", Formed: true})
 		m.goroutines.Go(m.updateLoop)
 		time.Sleep(10*time.Second + time.Millisecond)
 		if p := m.Problem(); !strings.Contains(p, "waiting for its log or a snapshot") {
@@ -73,12 +73,12 @@ func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 // taken gets its new address at once. Another node with its ID does not replace
 // it at once, because the server may run.
 func TestCheckReplaceable_UnknownAddress(t *testing.T) {
-	m := New(Options{Self: node.Info{ID: "a", ServerID: "a"}, Peers: &unreachable{}, Logger: zap.NewNop()})
-	old := node.Server{ID: "b", ServerID: "b/1", Voter: true}
-	if err := m.checkReplaceable(t.Context(), old, node.Info{ID: "b", ServerID: "b/1", Address: "b:2"}); err != nil {
+	m := New(Options{Self: nodeinfo.Info{ID: "a", ServerID: "a"}, Peers: &unreachable{}, Logger: zap.NewNop()})
+	old := nodeinfo.Server{ID: "b", ServerID: "b/1", Voter: true}
+	if err := m.checkReplaceable(t.Context(), old, nodeinfo.Info{ID: "b", ServerID: "b/1", Address: "b:2"}); err != nil {
 		t.Errorf("the same server: %v", err)
 	}
-	if err := m.checkReplaceable(t.Context(), old, node.Info{ID: "b", ServerID: "b/2", Address: "b:3"}); !errors.Is(err, chaterr.ErrNodeIDTaken) {
+	if err := m.checkReplaceable(t.Context(), old, nodeinfo.Info{ID: "b", ServerID: "b/2", Address: "b:3"}); !errors.Is(err, chaterr.ErrNodeIDTaken) {
 		t.Errorf("another server: %v", err)
 	}
 }
@@ -86,8 +86,8 @@ func TestCheckReplaceable_UnknownAddress(t *testing.T) {
 // unreachable is a network in which no node answers.
 type unreachable struct{ Peers }
 
-func (unreachable) Probe(context.Context, string, string) (node.Info, error) {
-	return node.Info{}, errors.New("no answer")
+func (unreachable) Probe(context.Context, string, string) (nodeinfo.Info, error) {
+	return nodeinfo.Info{}, errors.New("no answer")
 }
 
 // TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one
@@ -96,10 +96,10 @@ func (unreachable) Probe(context.Context, string, string) (node.Info, error) {
 func TestRequestJoin_OldMetadata(t *testing.T) {
 	for clusterID, asks := range map[string]bool{"c": true, "": false} {
 		m := New(Options{
-			Self: node.Info{ID: "a", Address: "a:1"}, Raft: new(joiningNode), Peers: joinedPeers{},
-			Store: &memoryStore{current: node.Cluster{ID: "c"}}, AddressBook: NewAddressBook(), Logger: zap.NewNop(),
+			Self: nodeinfo.Info{ID: "a", Address: "a:1"}, Raft: new(joiningNode), Peers: joinedPeers{},
+			Store: &memoryStore{current: nodeinfo.Cluster{ID: "c"}}, AddressBook: NewAddressBook(), Logger: zap.NewNop(),
 		})
-		m.options.AddressBook.setAlive(node.Info{ID: "b", Address: "b:1", ClusterID: clusterID})
+		m.options.AddressBook.setAlive(nodeinfo.Info{ID: "b", Address: "b:1", ClusterID: clusterID})
 		if err := m.requestJoin(); (err == nil) != asks {
 			t.Errorf("with a node of cluster %q: got %v", clusterID, err)
 		}
@@ -110,15 +110,15 @@ func TestRequestJoin_OldMetadata(t *testing.T) {
 // configuration.
 type followerOfB struct{ joiningNode }
 
-func (*followerOfB) Servers() ([]node.Server, uint64, error) {
-	return []node.Server{{ID: "b", Address: "b:1"}}, 1, nil
+func (*followerOfB) Servers() ([]nodeinfo.Server, uint64, error) {
+	return []nodeinfo.Server{{ID: "b", Address: "b:1"}}, 1, nil
 }
 
 // addressPeers answers a request to join with the address at which it was
 // called.
 type addressPeers struct{ Peers }
 
-func (addressPeers) Join(_ context.Context, _, addr string, _ node.Info, _ bool) (string, error) {
+func (addressPeers) Join(_ context.Context, _, addr string, _ nodeinfo.Info, _ bool) (string, error) {
 	return addr, nil
 }
 
@@ -126,7 +126,7 @@ func (addressPeers) Join(_ context.Context, _, addr string, _ node.Info, _ bool)
 // the leader to this copy.
 func TestJoin_CopyOfLeader(t *testing.T) {
 	m := New(Options{Raft: new(followerOfB), Peers: addressPeers{}, Store: &memoryStore{}, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
-	copied := node.Info{ID: "b", Address: "copy:1"}
+	copied := nodeinfo.Info{ID: "b", Address: "copy:1"}
 	m.options.AddressBook.setAlive(copied)
 	if addr, err := m.Join(t.Context(), copied, false); addr != "b:1" {
 		t.Errorf("the request went to %q: %v", addr, err)

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // minTransferInterval is the shortest time between two transfers that
@@ -77,8 +77,8 @@ func (m *Membership) findMissingVoters() (missing []string) {
 // transferIfUnreachable transfers the leadership to another voter if a majority
 // of the voters report that they cannot call this node. It returns true if it
 // has transferred the leadership.
-func (m *Membership) transferIfUnreachable(servers []node.Server) bool {
-	var candidates []node.Server
+func (m *Membership) transferIfUnreachable(servers []nodeinfo.Server) bool {
+	var candidates []nodeinfo.Server
 	contacts, voters := m.currentContacts(), 0
 	for _, s := range servers {
 		if !s.Voter {

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // raiseLevel raises the feature level of the cluster to the highest level that
@@ -19,7 +19,7 @@ import (
 // answer prevents the change only while gossip sees it. If that non-voter
 // returns with an older binary, it stops until it is upgraded, but the cluster
 // has as many voters as before.
-func (m *Membership) raiseLevel(servers []node.Server, version uint64) {
+func (m *Membership) raiseLevel(servers []nodeinfo.Server, version uint64) {
 	current, level := m.options.Raft.Level(), m.options.Self.Level
 	if current >= level || !m.options.Raft.Formed() {
 		return
@@ -54,5 +54,5 @@ func (m *Membership) raiseLevel(servers []node.Server, version uint64) {
 
 // isAlive reports whether gossip considers a node alive.
 func (m *Membership) isAlive(id string) bool {
-	return slices.ContainsFunc(m.Alive(), func(n node.Info) bool { return n.ID == id })
+	return slices.ContainsFunc(m.Alive(), func(n nodeinfo.Info) bool { return n.ID == id })
 }

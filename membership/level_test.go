@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // fakeServers is the raft of a leader.
@@ -16,20 +16,20 @@ type fakeServers struct {
 	level uint32 // of the cluster
 }
 
-func (l *fakeServers) Level() uint32                           { return l.level }
-func (l *fakeServers) Formed() bool                            { return true }
-func (l *fakeServers) RaiseLevel(to uint32) error              { l.level = to; return nil }
-func (l *fakeServers) Servers() ([]node.Server, uint64, error) { return nil, 1, nil }
+func (l *fakeServers) Level() uint32                               { return l.level }
+func (l *fakeServers) Formed() bool                                { return true }
+func (l *fakeServers) RaiseLevel(to uint32) error                  { l.level = to; return nil }
+func (l *fakeServers) Servers() ([]nodeinfo.Server, uint64, error) { return nil, 1, nil }
 
 // newLevelTest returns the leader, a server with level self. support has the
 // levels of the other servers, or 0 for one that does not answer.
 func newLevelTest(l *fakeServers, self uint32, support map[string]uint32) *Membership {
-	m := New(Options{Self: node.Info{ID: "a", ServerID: "a", Level: self}, Raft: l, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
+	m := New(Options{Self: nodeinfo.Info{ID: "a", ServerID: "a", Level: self}, Raft: l, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
 	m.contacts = map[string]contact{"a": {info: m.options.Self}}
 	for id, level := range support {
-		m.contacts[id] = contact{info: node.Info{Level: level}}
+		m.contacts[id] = contact{info: nodeinfo.Info{Level: level}}
 		if level == 0 {
-			m.contacts[id] = contact{info: node.Info{Level: 9}, unanswered: 1}
+			m.contacts[id] = contact{info: nodeinfo.Info{Level: 9}, unanswered: 1}
 		}
 	}
 	return m
@@ -52,8 +52,8 @@ func TestRaiseLevel(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := &fakeServers{level: tt.is}
 			m := newLevelTest(l, tt.self, map[string]uint32{"b": tt.b, "c": tt.c})
-			server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: true} }
-			m.raiseLevel([]node.Server{server("a"), server("b"), server("c")}, 1)
+			server := func(id string) nodeinfo.Server { return nodeinfo.Server{ID: id, ServerID: id, Voter: true} }
+			m.raiseLevel([]nodeinfo.Server{server("a"), server("b"), server("c")}, 1)
 			if l.level != tt.want {
 				t.Errorf("the level is %d, want %d", l.level, tt.want)
 			}
@@ -77,9 +77,9 @@ func TestRaiseLevel_SilentNonvoter(t *testing.T) {
 		l := &fakeServers{level: 1}
 		m := newLevelTest(l, 3, map[string]uint32{"b": 3, "c": tt.support})
 		if tt.seen {
-			m.options.AddressBook.setAlive(node.Info{ID: "c", Address: "c:1"})
+			m.options.AddressBook.setAlive(nodeinfo.Info{ID: "c", Address: "c:1"})
 		}
-		m.raiseLevel([]node.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b", Voter: true}, {ID: "c", ServerID: "c"}}, 1)
+		m.raiseLevel([]nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b", Voter: true}, {ID: "c", ServerID: "c"}}, 1)
 		if l.level != tt.want {
 			t.Errorf("%s: the level is %d, want %d", name, l.level, tt.want)
 		}
@@ -92,9 +92,9 @@ func TestRaiseLevel_SilentNonvoter(t *testing.T) {
 func TestRaiseLevel_DuringJoin(t *testing.T) {
 	l := &fakeServers{level: 1}
 	m := newLevelTest(l, 2, nil)
-	m.raiseLevel([]node.Server{{ID: "a", ServerID: "a"}}, 0)
+	m.raiseLevel([]nodeinfo.Server{{ID: "a", ServerID: "a"}}, 0)
 	m.configLock <- struct{}{}
-	m.raiseLevel([]node.Server{{ID: "a", ServerID: "a"}}, 1)
+	m.raiseLevel([]nodeinfo.Server{{ID: "a", ServerID: "a"}}, 1)
 	if l.level != 1 {
 		t.Errorf("the level is %d", l.level)
 	}
@@ -104,8 +104,8 @@ func TestRaiseLevel_DuringJoin(t *testing.T) {
 // cannot join.
 func TestAdmitNode_LowLevel(t *testing.T) {
 	l := &fakeServers{level: 2}
-	m := New(Options{Self: node.Info{ID: "a", Level: 2}, Raft: l, Logger: zap.NewNop()})
-	if err := m.admitNode(t.Context(), node.Info{ID: "d", Address: "d:1", Level: 1}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+	m := New(Options{Self: nodeinfo.Info{ID: "a", Level: 2}, Raft: l, Logger: zap.NewNop()})
+	if err := m.admitNode(t.Context(), nodeinfo.Info{ID: "d", Address: "d:1", Level: 1}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -8,13 +8,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // reconcileServers runs on the leader, once a second and after each change. It
 // calls all servers, raises the feature level if possible, and makes at most
 // one change to the servers.
-func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
+func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64) {
 	m.contactServers(servers)
 	m.options.Raft.SetUsageLimit(usageLimit(servers, m.currentContacts()))
 	if m.transferIfUnreachable(servers) {
@@ -49,7 +49,7 @@ func (m *Membership) reconcileServers(servers []node.Server, version uint64) {
 
 // findLeaving returns the server IDs of the servers that are marked for
 // removal, as far as this node has applied the log.
-func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err error) {
+func (m *Membership) findLeaving(servers []nodeinfo.Server) (leaving []string, err error) {
 	removals, err := m.options.Raft.RemovedServers()
 	for _, r := range removals {
 		if _, isServer := findByServerID(servers, r.ServerID); isServer {
@@ -61,7 +61,7 @@ func (m *Membership) findLeaving(servers []node.Server) (leaving []string, err e
 
 // confirmLeaving is like findLeaving, but first waits until this node has
 // applied all acknowledged commands.
-func (m *Membership) confirmLeaving(ctx context.Context, servers []node.Server) (leaving []string, err error) {
+func (m *Membership) confirmLeaving(ctx context.Context, servers []nodeinfo.Server) (leaving []string, err error) {
 	if err := m.options.Raft.Linearizable(ctx); err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (m *Membership) confirmLeaving(ctx context.Context, servers []node.Server) 
 }
 
 // serverStates describes the servers for planChange.
-func (m *Membership) serverStates(servers []node.Server, leaving []string) (states []serverState) {
+func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (states []serverState) {
 	contacts, now := m.currentContacts(), time.Now()
 	for _, s := range servers {
 		c := contacts[s.ServerID]

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // checkChange expects that a change keeps the rules for single servers.
@@ -112,14 +112,14 @@ func TestPlanChange_AllClusters(t *testing.T) {
 			for _, leaving := range []bool{false, true} {
 				for _, replica := range []bool{false, true} {
 					kinds = append(kinds, serverState{
-						Server: node.Server{Voter: voter}, Answers: silence == answers, Silence: max(silence, 0), Ready: silence == answers, Leaving: leaving, ReadReplica: replica,
+						Server: nodeinfo.Server{Voter: voter}, Answers: silence == answers, Silence: max(silence, 0), Ready: silence == answers, Leaving: leaving, ReadReplica: replica,
 					})
 				}
 			}
 		}
 	}
 	// not ready
-	kinds = append(kinds, serverState{Answers: true}, serverState{Server: node.Server{Voter: true}, Answers: true})
+	kinds = append(kinds, serverState{Answers: true}, serverState{Server: nodeinfo.Server{Voter: true}, Answers: true})
 	count := 0
 	var extend func(servers []serverState, next int)
 	extend = func(servers []serverState, next int) {
@@ -151,7 +151,7 @@ func TestPlanChange_AllClusters(t *testing.T) {
 // failed server d can be removed. The error for c names b, and not the read
 // replica e, which does not matter.
 func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
-	server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: id < "d"} }
+	server := func(id string) nodeinfo.Server { return nodeinfo.Server{ID: id, ServerID: id, Voter: id < "d"} }
 	servers := []serverState{
 		{Server: server("a"), Answers: true}, {Server: server("b"), Silence: time.Second}, {Server: server("c"), Answers: true, Leaving: true},
 		{Server: server("d"), Silence: time.Hour, Leaving: true}, {Server: server("e"), Silence: time.Hour, ReadReplica: true},
@@ -167,7 +167,7 @@ func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 // TestPlanChange_LeavingVoterRestarts: c stays during a restart, because its
 // replacement d is down.
 func TestPlanChange_LeavingVoterRestarts(t *testing.T) {
-	server := func(id string) node.Server { return node.Server{ID: id, ServerID: id, Voter: id < "d"} }
+	server := func(id string) nodeinfo.Server { return nodeinfo.Server{ID: id, ServerID: id, Voter: id < "d"} }
 	for silence, want := range map[time.Duration]bool{4 * time.Second: false, replaceVoterAfter: true} {
 		servers := []serverState{
 			{Server: server("a"), Answers: true, Ready: true}, {Server: server("b"), Answers: true, Ready: true},

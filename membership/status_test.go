@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -27,16 +27,16 @@ func TestFindDifferences(t *testing.T) {
 		lag     uint64
 		want    string
 	}{
-		"the same":                  {contact{info: node.Info{Level: 3, Options: "Timeout=0s MaxVoters=5"}}, 7, ""},
-		"it has an earlier version": {contact{info: node.Info{Level: 2}}, 0, "LEVEL_HELD the cluster stays at feature level 2, because b supports no higher one"},
-		"it has other options":      {contact{info: node.Info{Level: 3, Options: "MaxVoters=3 New=1 Timeout=1h0m0s"}}, 0, "OPTIONS_DIFFER MaxVoters is 5 on a and 3 on b; Timeout is 0s on a and 1h0m0s on b"},
-		"it falls behind":           {contact{info: node.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 100}, 120_000, "SERVER_LAGS b is 120000 log entries behind"},
-		"it catches up":             {contact{info: node.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 130_000}, 120_000, ""},
-		"it has just fallen behind": {contact{info: node.Info{Level: 3}, behindSince: now.Add(-time.Minute), behindBy: 100}, 120_000, ""},
+		"the same":                  {contact{info: nodeinfo.Info{Level: 3, Options: "Timeout=0s MaxVoters=5"}}, 7, ""},
+		"it has an earlier version": {contact{info: nodeinfo.Info{Level: 2}}, 0, "LEVEL_HELD the cluster stays at feature level 2, because b supports no higher one"},
+		"it has other options":      {contact{info: nodeinfo.Info{Level: 3, Options: "MaxVoters=3 New=1 Timeout=1h0m0s"}}, 0, "OPTIONS_DIFFER MaxVoters is 5 on a and 3 on b; Timeout is 0s on a and 1h0m0s on b"},
+		"it falls behind":           {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 100}, 120_000, "SERVER_LAGS b is 120000 log entries behind"},
+		"it catches up":             {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 130_000}, 120_000, ""},
+		"it has just fallen behind": {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Minute), behindBy: 100}, 120_000, ""},
 	} {
-		m := New(Options{Self: node.Info{ID: "a", Level: 3, Options: "Timeout=0s MaxVoters=5"}, Raft: &fakeServers{level: 2}, Logger: zap.NewNop()})
+		m := New(Options{Self: nodeinfo.Info{ID: "a", Level: 3, Options: "Timeout=0s MaxVoters=5"}, Raft: &fakeServers{level: 2}, Logger: zap.NewNop()})
 		tt.contact.info.ID, tt.contact.lastAnswer = "b", now
-		servers := []ServerStatus{{Server: node.Server{ID: "b", ServerID: "b"}, Alive: true, Lag: tt.lag}}
+		servers := []ServerStatus{{Server: nodeinfo.Server{ID: "b", ServerID: "b"}, Alive: true, Lag: tt.lag}}
 		got := codesAndTexts(m.findDifferences(Status{Servers: servers}, map[string]contact{"b": tt.contact}))
 		if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
@@ -58,7 +58,7 @@ func TestFindSharedMachines(t *testing.T) {
 	} {
 		var servers []ServerStatus
 		for i, address := range strings.Fields(addresses) {
-			servers = append(servers, ServerStatus{Server: node.Server{ID: string(rune('a' + i)), Address: address, Voter: true}})
+			servers = append(servers, ServerStatus{Server: nodeinfo.Server{ID: string(rune('a' + i)), Address: address, Voter: true}})
 		}
 		if got := codesAndTexts(findSharedMachines(servers)); got != want {
 			t.Errorf("%s: got %q, want %q", addresses, got, want)

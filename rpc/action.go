@@ -10,10 +10,10 @@ import (
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/tracing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -21,9 +21,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

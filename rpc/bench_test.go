@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

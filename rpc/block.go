@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/transport"
 )
 

@@ -1,7 +1,7 @@
 package rpc
 
 import (
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
 )
 
 // clientAddress is the network address from which a call comes.

@@ -3,8 +3,8 @@ package rpc
 import (
 	"context"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

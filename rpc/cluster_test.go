@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -14,12 +14,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/tracing"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/tracing"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )

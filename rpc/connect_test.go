@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

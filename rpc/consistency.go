@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
-	"example.com/chat/internal/tracing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/tracing"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -13,9 +13,9 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )

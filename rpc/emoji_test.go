@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 	"example.com/chat/rpc/chatpb"
 )

@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/fsm/state/statetest"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
+	"example.com/chat/internal/state/statetest"
 	"example.com/chat/rpc/chatpb"
 )
 

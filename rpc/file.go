@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 	"example.com/chat/rpc/chatpb"
 )

@@ -14,11 +14,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
-	"example.com/chat/fsm/state/statetest"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
+	"example.com/chat/internal/state/statetest"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/httpshutdown"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/httpshutdown"
 	"example.com/chat/internal/transport"
 )
 

@@ -20,13 +20,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/signals"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

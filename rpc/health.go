@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/peer"
 	gstatus "google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/httpshutdown"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/httpshutdown"
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
-	"example.com/chat/internal/tracing"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 )
 
 // addMembers compares the members of the request with the readers of the room,

@@ -10,9 +10,9 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/text/secure/precis"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text/caseless"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // TestCanonicalNewName: want is the canonical form of a name, or empty if the

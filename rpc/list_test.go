@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -14,11 +14,11 @@ import (
 	"google.golang.org/grpc/peer"
 	gstatus "google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpccodec"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpccodec"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/tracing"
 	"example.com/chat/internal/requester"
-	"example.com/chat/internal/tracing"
 )
 
 // LocalServer serves clients within the process. Each connection is a pipe in

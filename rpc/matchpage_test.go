@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

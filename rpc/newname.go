@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/text"
 )
 

@@ -3,8 +3,8 @@ package rpc
 import (
 	"context"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -15,11 +15,11 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/auth"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 )
 
 const (

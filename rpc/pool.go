@@ -7,8 +7,8 @@ import (
 	"encoding/binary"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 )
 
 // Guests and new accounts cost nothing, so those of one network form a pool and

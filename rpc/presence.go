@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -134,9 +134,9 @@ func (s *Service) readPresence(v *state.View, viewer *state.Viewer, account uint
 		return presence{}, err
 	}
 	switch p, lastOnlineMS := s.options.Signals.Presence(account); p {
-	case node.Online:
+	case nodeinfo.Online:
 		return presence{state: chatpb.PresenceState_PRESENCE_STATE_ONLINE}, nil
-	case node.Away:
+	case nodeinfo.Away:
 		return presence{chatpb.PresenceState_PRESENCE_STATE_AWAY, max(lastOnlineMS, a.LoginTimeMS)}, nil
 	default:
 		return presence{chatpb.PresenceState_PRESENCE_STATE_OFFLINE, max(lastOnlineMS, a.LoginTimeMS)}, nil

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
 )
 
 // Proxies are the networks of the trusted proxies in front of a node.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

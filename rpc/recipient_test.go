@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // TestRecipients_Authorizer: a notification must not reveal a message of a

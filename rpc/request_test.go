@@ -15,8 +15,8 @@ import (
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/guard"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

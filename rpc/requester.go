@@ -3,8 +3,8 @@ package rpc
 import (
 	"context"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/requester"
+	"example.com/chat/internal/state"
 )
 
 // setRequester writes into a command on whose behalf the application makes the

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/guard"
 )
 

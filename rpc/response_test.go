@@ -15,9 +15,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

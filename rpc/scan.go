@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 )
 
 // withScanView is like withViewInTurn, but for calls that read thousands of

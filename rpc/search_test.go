@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

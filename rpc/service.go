@@ -41,17 +41,17 @@ import (
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpccodec"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/tracing"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/grpccodec"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/search"
 	"example.com/chat/internal/signals"
-	"example.com/chat/internal/tracing"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -476,7 +476,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 func (s *Service) setServersTrailer(stream grpc.ServerStream) {
 	trailer := metadata.MD{}
 	for _, server := range s.options.Status().Servers {
-		if server.Address != "" && !node.IsURL(server.Address) { // gRPC clients cannot dial a URL
+		if server.Address != "" && !nodeinfo.IsURL(server.Address) { // gRPC clients cannot dial a URL
 			trailer.Append(serversKey, server.Address)
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"regexp"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -25,7 +25,7 @@ const (
 var signalName = regexp.MustCompile(`^[a-z0-9._-]{1,32}$`)
 
 func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalRequest) (*chatpb.SendSignalResponse, error) {
-	signal := node.Signal{Account: callerFromContext(ctx).Account, Name: r.Name, Data: r.Data}
+	signal := nodeinfo.Signal{Account: callerFromContext(ctx).Account, Name: r.Name, Data: r.Data}
 	if err := cmp.Or(checkSignal(r), s.takeSignalRate(ctx)); err != nil {
 		return nil, err
 	}

@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/signals"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -98,7 +98,7 @@ func TestSignal_FromLaggingNode(t *testing.T) {
 		s := h.subscribeFor(time.Second, alice, &chatpb.SubscribeRequest{RoomSignals: true})
 		for _, role := range []state.Role{state.RoleModerator, state.RoleReader, state.RoleBanned} {
 			h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: "bob", Role: role})
-			h.options.Signals.Send(node.Signal{Room: room, Parent: room, Account: bob.Account, Name: "typing"})
+			h.options.Signals.Send(nodeinfo.Signal{Room: room, Parent: room, Account: bob.Account, Name: "typing"})
 			synctest.Wait()
 		}
 		if got := readToEnd(s); got.roomSignals != 1 {
@@ -119,9 +119,9 @@ func TestSignal_SlowSubscriber(t *testing.T) {
 			s := h.subscribeFor(time.Minute, alice, &chatpb.SubscribeRequest{RoomSignals: true, PresenceUsers: []string{"bob"}})
 			for i := range 1000 {
 				if i == 500 {
-					h.options.Signals.Connect(bob.Account, node.Online)
+					h.options.Signals.Connect(bob.Account, nodeinfo.Online)
 				}
-				h.options.Signals.Send(node.Signal{Room: room, Parent: room, Account: bob.Account, Name: "x", Data: make([]byte, maxSignalBytes)})
+				h.options.Signals.Send(nodeinfo.Signal{Room: room, Parent: room, Account: bob.Account, Name: "x", Data: make([]byte, maxSignalBytes)})
 				synctest.Wait()
 			}
 			for range messages {
@@ -214,7 +214,7 @@ func TestPresence_AfterRestart(t *testing.T) {
 
 type onlyServer struct{ *fakeReplica }
 
-func (onlyServer) Servers() ([]node.Server, uint64, error) { return nil, 0, nil }
+func (onlyServer) Servers() ([]nodeinfo.Server, uint64, error) { return nil, 0, nil }
 
 // TestPresence_SlowDrain: the users of a draining node have as much time to
 // reconnect as those of a failed one.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )

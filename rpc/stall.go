@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/transport"
 )
 

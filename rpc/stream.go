@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"

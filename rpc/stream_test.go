@@ -15,9 +15,9 @@ import (
 	gstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
 	"example.com/chat/internal/auth"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )

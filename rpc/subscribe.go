@@ -11,13 +11,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/signals"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )
@@ -83,7 +83,7 @@ var _ chatpb.EventServiceServer = eventService{}
 // A node has many streams that wait, and Go shrinks the stack of a goroutine
 // only if less than a quarter of the stack is in use. Therefore Subscribe and
 // the functions down to sendLive keep their stack frames small, and leave most
-// work to other functions. The profile fanout of internal/dev/bench shows the
+// work to other functions. The profile fanout of examples/bench shows the
 // effect.
 func (s eventService) Subscribe(
 	r *chatpb.SubscribeRequest, stream grpc.ServerStreamingServer[chatpb.SubscribeResponse],
@@ -130,14 +130,14 @@ func (s *Service) openEventStream(
 		Service:          s,
 		caller:           callerFromContext(ctx),
 		stream:           stream,
-		presence:         node.Online,
+		presence:         nodeinfo.Online,
 		roomSignals:      r.RoomSignals,
 		omitOffline:      r.Cursor != "" && s.options.Signals.Recovering(),
 		visibility:       s.newVisibility(ctx),
 		lastSessionCheck: time.Now(),
 	}
 	if r.Away {
-		events.presence = node.Away
+		events.presence = nodeinfo.Away
 	}
 	if events.watched, err = s.parseWatchedUsers(ctx, "presence_users", r.PresenceUsers); err != nil {
 		return nil, err
@@ -238,9 +238,9 @@ type eventStream struct {
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
 	nextHeartbeat, lastSessionCheck time.Time
 
-	presence           node.Presence    // of the caller on this stream
-	roomSignals        bool             // of the request
-	signals            []*chatpb.Signal // for the next sendEvents
+	presence           nodeinfo.Presence // of the caller on this stream
+	roomSignals        bool              // of the request
+	signals            []*chatpb.Signal  // for the next sendEvents
 	watched            []*watchedUser
 	nextPresenceUpdate time.Time // see presenceInterval
 

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -3,7 +3,7 @@ package rpc
 import (
 	"context"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
 	"example.com/chat/internal/transport"
 )
 
@@ -35,7 +35,7 @@ const (
 	// fileBytesPerProcessor is the rate in bytes per second at which files pass
 	// through a node, for each of its processors. Go has no priorities, so
 	// without a limit, each step of a message would wait behind the hashing and
-	// copying of files. The profile files of internal/dev/bench measures that.
+	// copying of files. The profile files of examples/bench measures that.
 	fileBytesPerProcessor = 32 << 20
 
 	// fileBurstBytes may pass at once.

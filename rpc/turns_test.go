@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
 

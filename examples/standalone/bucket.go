@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"example.com/chat"
-	"example.com/chat/examples/internal/bucketurl"
 	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/standalone/internal/bucketurl"
 )
 
 // setBucket sets the bucket and the backup window of a node.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 

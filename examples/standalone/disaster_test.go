@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/s3test"
 	"example.com/chat/rpc/client"

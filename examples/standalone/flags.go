@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/ctl"
-	"example.com/chat/examples/internal/demo"
 	"example.com/chat/examples/internal/nearest"
+	"example.com/chat/examples/standalone/internal/ctl"
+	"example.com/chat/examples/standalone/internal/demo"
 )
 
 // flags contains the flags of a node and of the demo. The tools and the client

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"

@@ -24,8 +24,8 @@ import (
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/ctl"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/ctl"
+	"example.com/chat/examples/standalone/internal/demo"
 )
 
 func main() {

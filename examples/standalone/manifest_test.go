@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/ctl"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/ctl"
+	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 

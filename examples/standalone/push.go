@@ -12,7 +12,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/webpush"
+	"example.com/chat/rpc/webpush"
 )
 
 // pushSecretName is the file with the secret for Web Push, beside the cluster

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/demo"
+	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
 

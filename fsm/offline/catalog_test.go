@@ -15,9 +15,9 @@ import (
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/backup"
 	"example.com/chat/internal/bucketowner"
+	"example.com/chat/internal/state"
 )
 
 // fillBucket returns a bucket with objects whose keys are right. Each entry has

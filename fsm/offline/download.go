@@ -10,7 +10,7 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/backup"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 // One attempt to download an object may take downloadTimeout. The pause between

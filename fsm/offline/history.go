@@ -15,7 +15,7 @@ import (
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/backup"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // parallelDownloads is the number of log objects that are downloaded at once.

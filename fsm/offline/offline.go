@@ -20,8 +20,8 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // Errors of the functions of this package. Test for them with [errors.Is]. An

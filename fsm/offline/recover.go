@@ -20,7 +20,7 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/raftlog"
 	"example.com/chat/membership/cluster"
 )
@@ -112,7 +112,7 @@ func Recover(ctx context.Context, dir string, lost ...string) (r Recovery, err e
 		err = r.checkServers(ctx, lost)
 	}
 	if err == nil {
-		r.NewClusterID = node.NewRecoveredID(r.OldClusterID)
+		r.NewClusterID = nodeinfo.NewRecoveredID(r.OldClusterID)
 		newDir, err = r.createDir(ctx, d, unreadable)
 	}
 	if err = errors.Join(err, d.Close()); err == nil {
@@ -131,7 +131,7 @@ func (r *Recovery) createDir(ctx context.Context, d *datadir.Dir, unreadable []s
 	c := newCluster{
 		id: r.NewClusterID, nodeID: r.NodeID,
 		// The node corrects an unknown address when it starts.
-		addr:      node.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(),
+		addr:      nodeinfo.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(),
 		copyState: func(stateDir string) error { return fsm.CopyDir(d.StateDir(), stateDir, unreadable...) },
 		fillState: func(f *fsm.FSM) (term uint64, err error) {
 			if err := replayLog(ctx, d, f); err != nil {
@@ -180,7 +180,7 @@ func (r *Recovery) setServers(c raft.Configuration, self string) {
 			role = cluster.Voter
 		}
 		r.Removed = append(r.Removed, cluster.Server{
-			ID: node.IDOfServer(string(s.ID)), Address: node.FromRaftAddress(string(s.Address)), Role: role,
+			ID: nodeinfo.IDOfServer(string(s.ID)), Address: nodeinfo.FromRaftAddress(string(s.Address)), Role: role,
 		})
 	}
 }
@@ -300,12 +300,12 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 func tryConnect(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, serverDialTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", node.HostPort(addr))
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", nodeinfo.HostPort(addr))
 	if err != nil {
 		return err
 	}
 	_ = conn.Close() // nothing was written
-	if node.IsURL(addr) && isOnlyProxy(ctx, addr) {
+	if nodeinfo.IsURL(addr) && isOnlyProxy(ctx, addr) {
 		return errors.New("a proxy cannot reach the node")
 	}
 	return nil

@@ -16,9 +16,9 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // newStoppedNode creates the data directory of a stopped node "a". Its log
@@ -36,7 +36,7 @@ func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, ser
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(d.ServerID()), Address: "a:1"})
 	}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)}
-	if err := errors.Join(d.Adopt(node.Cluster{ID: "c"}), d.Log().StoreLogs([]*raft.Log{entry}), d.Close()); err != nil {
+	if err := errors.Join(d.Adopt(nodeinfo.Cluster{ID: "c"}), d.Log().StoreLogs([]*raft.Log{entry}), d.Close()); err != nil {
 		t.Fatal(err)
 	}
 	return dir, d.ServerID()
@@ -60,7 +60,7 @@ func listen(t *testing.T) (addr raft.ServerAddress, stop func()) {
 func TestRecover_Unreachable(t *testing.T) {
 	addr, stop := listen(t)
 	// no connection is possible, and none is refused
-	unreachable := raft.ServerAddress(node.Server{ID: "b"}.RaftAddress())
+	unreachable := raft.ServerAddress(nodeinfo.Server{ID: "b"}.RaftAddress())
 	dir, _ := newStoppedNode(t, false,
 		raft.Server{ID: "b/1", Address: unreachable}, raft.Server{ID: "c/1", Address: addr, Suffrage: raft.Nonvoter})
 	recoverNode := func(want error, text string, lost ...string) Recovery {

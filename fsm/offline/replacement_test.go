@@ -13,7 +13,7 @@ import (
 
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TestRestore_KeepsOtherDirectories: a directory with a similar name may be
@@ -38,7 +38,7 @@ func TestRestore_KeepsOtherDirectories(t *testing.T) {
 
 // TestRecover_SymbolicLink: the data stays on the disk to which the link leads.
 func TestRecover_SymbolicLink(t *testing.T) {
-	dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(node.Server{ID: "b"}.RaftAddress())})
+	dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(nodeinfo.Server{ID: "b"}.RaftAddress())})
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip("this system cannot create symbolic links:", err)

@@ -12,11 +12,11 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/bucketowner"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/raftlog"
+	"example.com/chat/internal/state"
 )
 
 // RestoreOptions describe the node that [Restore] or [RestoreAt] creates.
@@ -60,7 +60,7 @@ func (o RestoreOptions) validate() (err error) {
 	if o.TakeBucket && o.Bucket == nil {
 		err = errors.Join(err, errors.New("TakeBucket is set, but Bucket is not: want the bucket of the cluster"))
 	}
-	return errors.Join(node.CheckID("NodeID", o.NodeID), err, node.CheckAddress("Advertise", o.Advertise))
+	return errors.Join(nodeinfo.CheckID("NodeID", o.NodeID), err, nodeinfo.CheckAddress("Advertise", o.Advertise))
 }
 
 // Restore creates a new cluster of one node from a backup. It creates the data
@@ -142,7 +142,7 @@ func (o RestoreOptions) emptyDir() (string, error) {
 // and returns its ID.
 func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*fsm.FSM) error) (id string, err error) {
 	c := &newCluster{
-		nodeID: o.NodeID, addr: node.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
+		nodeID: o.NodeID, addr: nodeinfo.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
 		fillState: func(f *fsm.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)
@@ -219,10 +219,10 @@ func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 		return err
 	}
 	if c.id == "" {
-		c.id = node.NewRestoredID(f.ClusterID())
+		c.id = nodeinfo.NewRestoredID(f.ClusterID())
 	}
-	self := node.Info{ID: c.nodeID, Address: c.addr, ServerID: d.ServerID()}
-	if err := d.Adopt(node.Cluster{ID: c.id, Servers: []node.Info{self}}); err != nil {
+	self := nodeinfo.Info{ID: c.nodeID, Address: c.addr, ServerID: d.ServerID()}
+	if err := d.Adopt(nodeinfo.Cluster{ID: c.id, Servers: []nodeinfo.Info{self}}); err != nil {
 		return err
 	}
 	index, stateTerm := f.Position()

@@ -19,10 +19,10 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/backup"
 	"example.com/chat/internal/bucketowner"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 func must[T any](v T, err error) T {

@@ -6,7 +6,7 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/bucketowner"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TakeBucket gives a bucket to the cluster with an ID, which the status of the
@@ -19,7 +19,7 @@ import (
 // So never take the bucket of a cluster whose data you still need.
 func TakeBucket(ctx context.Context, b bucket.Bucket, clusterID string) (err error) {
 	defer addPrefix(&err, "chat")
-	if b == nil || clusterID == "" || len(clusterID) > node.MaxClusterID {
+	if b == nil || clusterID == "" || len(clusterID) > nodeinfo.MaxClusterID {
 		return errors.New("take the bucket: want a bucket, and the ID from the status of a cluster")
 	}
 	return bucketowner.Take(ctx, b, clusterID)

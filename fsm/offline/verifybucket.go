@@ -13,8 +13,8 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/backup"
+	"example.com/chat/internal/state"
 )
 
 // VerifiedBucket describes the continuous backup that [VerifyBucket] has read.

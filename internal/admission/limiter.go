@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 )
 
 // Rates limit how much one account can do. A negative value means no limit.

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/state"
 )
 
 func noView() (*state.View, error) { return nil, chaterr.ErrClosed }

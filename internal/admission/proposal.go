@@ -12,7 +12,7 @@ import (
 	"cmp"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // A batch becomes one log entry. Raft reads up to 128 entries at once for a

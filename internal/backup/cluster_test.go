@@ -17,8 +17,8 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/membership/cluster"
 )
 

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // parallelDeletes is the number of log objects that are deleted at once. Up to
@@ -78,7 +78,7 @@ func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expi
 	newest := newestBase(bases)
 	// A restore is the cure for a clock that was far ahead. The bases of the
 	// restored cluster then seem older than those of its predecessor.
-	wasAhead := newest.Start.After(now) && node.IsRestoredFrom(k.clusterID, clusterID)
+	wasAhead := newest.Start.After(now) && nodeinfo.IsRestoredFrom(k.clusterID, clusterID)
 	follows := func(s Base) bool {
 		return isOld(s) && s.ClusterID != clusterID &&
 			(s.Start.After(newest.Start) || wasAhead && s.ClusterID == k.clusterID)

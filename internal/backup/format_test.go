@@ -20,9 +20,9 @@ import (
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/golden"
+	"example.com/chat/internal/state"
 )
 
 // formatStartMS is the time of the entry 0 in the tests of the format.

@@ -13,9 +13,9 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/bucketowner"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -74,13 +74,13 @@ func (p *progress) markComplete(at time.Time, applied uint64) {
 }
 
 // describe returns the progress for a node that has applied the given entry.
-func (p *progress) describe(window time.Duration, applied uint64) node.Backup {
+func (p *progress) describe(window time.Duration, applied uint64) nodeinfo.Backup {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.off || window == 0 {
-		return node.Backup{}
+		return nodeinfo.Backup{}
 	}
-	b := node.Backup{
+	b := nodeinfo.Backup{
 		Backup:   cluster.Backup{Window: window, Oldest: p.oldest, BaseBytes: p.baseBytes, StateBytes: p.stateBytes},
 		Position: p.position, AfterGap: p.afterGap, NeedsBase: p.needsBase,
 	}
@@ -91,7 +91,7 @@ func (p *progress) describe(window time.Duration, applied uint64) node.Backup {
 }
 
 // follow adopts the progress of the leader.
-func (p *progress) follow(leader node.Backup) {
+func (p *progress) follow(leader nodeinfo.Backup) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.completeAt = time.Now().Add(-leader.Age); leader.Window == 0 {

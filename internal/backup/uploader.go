@@ -13,8 +13,8 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -176,13 +176,13 @@ func (u *Uploader) Status() cluster.Backup { return u.Progress().Backup }
 
 // Progress returns what followers need from the leader, for [Uploader.Follow].
 // It does not block.
-func (u *Uploader) Progress() node.Backup {
+func (u *Uploader) Progress() nodeinfo.Backup {
 	return u.progress.describe(u.options.Window, u.options.Replica.Applied())
 }
 
 // Follow passes the result of the leader's [Uploader.Progress] to a follower.
 // It does not block.
-func (u *Uploader) Follow(leader node.Backup) {
+func (u *Uploader) Follow(leader nodeinfo.Backup) {
 	if !u.options.Replica.Leading() {
 		u.progress.follow(leader)
 	}
@@ -192,14 +192,14 @@ func (u *Uploader) Follow(leader node.Backup) {
 // nobody continues it, or if its old parts cannot expire. It does not block.
 func (u *Uploader) Findings() []cluster.Finding {
 	if u.abandoned.Load() {
-		return []cluster.Finding{node.Warning(cluster.BackupBehind, "",
+		return []cluster.Finding{nodeinfo.Warning(cluster.BackupBehind, "",
 			"the bucket has a continuous backup, but the leader has no backup window: "+
 				"the backup gets no changes, keeps its deleted text, and loses deleted files",
 			"give all nodes a backup window again, or delete all objects below "+Prefix+" in the bucket")}
 	}
 	status, s := u.Status(), u.progress.get()
 	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxKeeperFailure {
-		return []cluster.Finding{node.Warning(cluster.BackupBehind, "",
+		return []cluster.Finding{nodeinfo.Warning(cluster.BackupBehind, "",
 			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
 				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
 			"check the free disk space of the leader, and that the bucket allows deletions")}
@@ -219,7 +219,7 @@ func (u *Uploader) Findings() []cluster.Finding {
 	case s.baseErr != nil:
 		text += fmt.Sprintf(": %.500v", s.baseErr)
 	}
-	return []cluster.Finding{node.Warning(cluster.BackupBehind, "", text, fix)}
+	return []cluster.Finding{nodeinfo.Warning(cluster.BackupBehind, "", text, fix)}
 }
 
 // termLoop runs a keeper during each term in which this node leads.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -445,7 +445,7 @@ func TestExpiry_RestoreAfterWrongClock(t *testing.T) {
 		old.apply("secret")
 		time.Sleep(10 * time.Second)
 		old.stop()
-		startCluster(t, node.NewRestoredID(old.id), old.bucket)
+		startCluster(t, nodeinfo.NewRestoredID(old.id), old.bucket)
 		if time.Sleep(testWindow - 10*time.Second); !old.has("secret") {
 			t.Error("the old backup is gone within the window")
 		}

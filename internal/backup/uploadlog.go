@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/bucketowner"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
 )
 
 const (

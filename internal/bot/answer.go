@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/base/tracing"
 	"example.com/chat/internal/requester"
-	"example.com/chat/internal/tracing"
 	"example.com/chat/rpc/client"
 )
 

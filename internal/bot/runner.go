@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/sink"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/client"
 )
 

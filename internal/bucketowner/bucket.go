@@ -18,9 +18,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -37,7 +37,7 @@ type Options struct {
 // Replica has the methods of replica.Replica that a [Bucket] uses.
 type Replica interface {
 	View() (*state.View, error)
-	Servers() (servers []node.Server, version uint64, err error)
+	Servers() (servers []nodeinfo.Server, version uint64, err error)
 	Linearizable(ctx context.Context) error
 	ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error)
 }

@@ -20,9 +20,9 @@ import (
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -45,8 +45,10 @@ func newReplica(t *testing.T, clusterID string) *fakeReplica {
 	return r
 }
 
-func (r *fakeReplica) Servers() ([]node.Server, uint64, error) { return make([]node.Server, 3), 0, nil }
-func (r *fakeReplica) Linearizable(context.Context) error      { return nil }
+func (r *fakeReplica) Servers() ([]nodeinfo.Server, uint64, error) {
+	return make([]nodeinfo.Server, 3), 0, nil
+}
+func (r *fakeReplica) Linearizable(context.Context) error { return nil }
 
 func (r *fakeReplica) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
 	r.mu.Lock()
@@ -112,9 +114,9 @@ func TestBucket_None(t *testing.T) {
 // cluster takes it from its predecessor, and every other one needs Take.
 func TestBucket_Owner(t *testing.T) {
 	ctx, host := t.Context(), buckettest.NewMemory()
-	restoredID := node.NewRestoredID("a")
+	restoredID := nodeinfo.NewRestoredID("a")
 	first, restored := newNode(t, newReplica(t, "a"), host), newNode(t, newReplica(t, restoredID), host)
-	recovered := newNode(t, newReplica(t, node.NewRecoveredID(restoredID)), host)
+	recovered := newNode(t, newReplica(t, nodeinfo.NewRecoveredID(restoredID)), host)
 	wantOwner := func(owner *Bucket, others ...*Bucket) {
 		t.Helper()
 		want(t, put(ctx, owner, "file"), nil)

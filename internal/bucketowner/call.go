@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -61,7 +61,7 @@ func Owner(ctx context.Context, b bucket.Bucket) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
-	id, err := io.ReadAll(io.LimitReader(r, node.MaxClusterID))
+	id, err := io.ReadAll(io.LimitReader(r, nodeinfo.MaxClusterID))
 	return strings.TrimSpace(string(id)), errors.Join(err, r.Close())
 }
 
@@ -126,7 +126,7 @@ func (b *Bucket) Findings() []cluster.Finding {
 	id := b.options.NodeID
 	switch {
 	case b.failure != nil:
-		return []cluster.Finding{node.Critical(cluster.BucketFails, id,
+		return []cluster.Finding{nodeinfo.Critical(cluster.BucketFails, id,
 			fmt.Sprintf("%s cannot use its bucket: %.500v", id, b.failure),
 			"check the address of the bucket, the credentials, their permissions and the free space")}
 	case b.mismatch != nil:
@@ -254,8 +254,8 @@ func (b *Bucket) claim(ctx context.Context) (done bool, err error) {
 		return true, nil
 	case s.owner == s.clusterID && (s.hasMark || isNew):
 		return false, b.renewMark(ctx, s)
-	case isNew && s.owner == "" && !node.IsRecoveredFrom(s.clusterID, s.markedBy),
-		isNew && s.owner != "" && node.IsRecoveredFrom(s.clusterID, s.owner):
+	case isNew && s.owner == "" && !nodeinfo.IsRecoveredFrom(s.clusterID, s.markedBy),
+		isNew && s.owner != "" && nodeinfo.IsRecoveredFrom(s.clusterID, s.owner):
 		if err := b.put(ctx, ownerKey, strings.NewReader(s.clusterID+"\n"), int64(len(s.clusterID)+1)); err != nil {
 			return false, err
 		}
@@ -316,7 +316,7 @@ func (b *Bucket) renewMark(ctx context.Context, s sight) error {
 func (b *Bucket) refuse(s sight) error {
 	id := b.options.NodeID
 	if s.owner != "" && s.owner != s.clusterID {
-		f := node.Warning(cluster.BucketOfOtherCluster, id,
+		f := nodeinfo.Warning(cluster.BucketOfOtherCluster, id,
 			fmt.Sprintf("the bucket of %s belongs to cluster %q, so this cluster stores no files and no backup",
 				id, s.owner),
 			"give this cluster a bucket of its own or, if it replaces the other cluster, let it take the bucket")
@@ -327,7 +327,7 @@ func (b *Bucket) refuse(s sight) error {
 	if s.owner == "" {
 		reason = "this one is new, emptied or not mounted"
 	}
-	f := node.Critical(cluster.BucketDiffers, id,
+	f := nodeinfo.Critical(cluster.BucketDiffers, id,
 		fmt.Sprintf("the bucket of %s is not the bucket that its cluster uses: %s", id, reason),
 		"give all nodes the same S3 URL or the same shared directory; "+
 			"if the former bucket is lost, let the cluster take this one")

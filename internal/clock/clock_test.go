@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -54,15 +54,15 @@ func (f *fakeCluster) Term() uint64                    { return f.term.Load() }
 func (f *fakeCluster) ExpiryLimitMS() int64            { return f.expiryLimit.Load() }
 func (f *fakeCluster) SetExpiryLimitMS(ms int64) error { f.expiryLimit.Store(ms); return nil }
 
-func (f *fakeCluster) Servers() (servers []node.Server, _ uint64, _ error) {
+func (f *fakeCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
 	for i := range f.ahead {
-		servers = append(servers, node.Server{ID: fmt.Sprint(i), ServerID: fmt.Sprint(i), Voter: true})
+		servers = append(servers, nodeinfo.Server{ID: fmt.Sprint(i), ServerID: fmt.Sprint(i), Voter: true})
 	}
-	return append(servers, node.Server{ID: "non-voter"}), 0, nil
+	return append(servers, nodeinfo.Server{ID: "non-voter"}), 0, nil
 }
 
 // probe answers after a round trip. Voters with higher IDs answer later.
-func (f *fakeCluster) probe(ctx context.Context, id, _ string) (node.Info, error) {
+func (f *fakeCluster) probe(ctx context.Context, id, _ string) (nodeinfo.Info, error) {
 	i, err := strconv.Atoi(id)
 	if err != nil {
 		panic("asked " + id)
@@ -74,9 +74,9 @@ func (f *fakeCluster) probe(ctx context.Context, id, _ string) (node.Info, error
 	}
 	select {
 	case <-answer:
-		return node.Info{Clock: time.Now().Add(ahead - roundTrip/2)}, nil
+		return nodeinfo.Info{Clock: time.Now().Add(ahead - roundTrip/2)}, nil
 	case <-ctx.Done():
-		return node.Info{}, ctx.Err()
+		return nodeinfo.Info{}, ctx.Err()
 	}
 }
 

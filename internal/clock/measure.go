@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // measure sets the time from the clocks of the voters. If commands wait for the
@@ -50,7 +50,7 @@ func (c *Clock) knownTime(m measurement) time.Time {
 
 // otherVoters returns the voters except for this node, and the number of all
 // voters.
-func (c *Clock) otherVoters() (others []node.Server, voters int) {
+func (c *Clock) otherVoters() (others []nodeinfo.Server, voters int) {
 	servers, _, _ := c.options.Raft.Servers() // none after raft was shut down
 	for _, s := range servers {
 		if s.Voter {
@@ -86,7 +86,7 @@ func (c *Clock) timeOfOnlyVoter(wall time.Time) (_ time.Time, expiryLag time.Dur
 // readClocks returns what the clocks of the voters showed at the moment of m,
 // the earliest first. It omits the voters that do not answer in time.
 func (c *Clock) readClocks(
-	ctx context.Context, m measurement, others []node.Server, voters int, hurry bool,
+	ctx context.Context, m measurement, others []nodeinfo.Server, voters int, hurry bool,
 ) (clocks []time.Time) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -113,7 +113,7 @@ func (c *Clock) readClocks(
 
 // readClock returns what the clock of a server showed at the moment of m, or
 // zero if the server does not answer.
-func (c *Clock) readClock(ctx context.Context, m measurement, s node.Server) time.Time {
+func (c *Clock) readClock(ctx context.Context, m measurement, s nodeinfo.Server) time.Time {
 	info, err := c.options.Probe(ctx, s.ID, s.Address)
 	if err != nil {
 		return time.Time{}

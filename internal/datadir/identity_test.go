@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"testing"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/state"
 )
 
 // TestGolden reads the node.json of each level, in which every field is set. It

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"example.com/chat/internal/backup"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/bot"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/replica"
 	"example.com/chat/internal/sink"
-	"example.com/chat/internal/wait"
 	"example.com/chat/membership"
 	"example.com/chat/rpc"
 )
@@ -171,9 +171,9 @@ func (d *Drainer) awaitLeader(ctx context.Context) {
 
 // successors returns the other voters. Unresponsive ones come last, because
 // raft rejects all writes during each attempt of a transfer.
-func (d *Drainer) successors() []node.Server {
+func (d *Drainer) successors() []nodeinfo.Server {
 	known := d.options.Membership.Status().Servers
-	var healthy, others []node.Server
+	var healthy, others []nodeinfo.Server
 	for _, s := range d.otherServers() {
 		isHealthy := func(k membership.ServerStatus) bool { return k.ID == s.ID && k.Alive && !k.Leaving }
 		if s.Voter && slices.ContainsFunc(known, isHealthy) {
@@ -186,13 +186,13 @@ func (d *Drainer) successors() []node.Server {
 }
 
 // otherServers returns no servers if this node has failed or was removed.
-func (d *Drainer) otherServers() []node.Server {
+func (d *Drainer) otherServers() []nodeinfo.Server {
 	o := d.options
 	if o.Replica.Err() != nil || !o.Replica.HasServer(o.NodeID) {
 		return nil
 	}
 	servers, _, _ := o.Replica.Servers() // none after raft was shut down
-	return slices.DeleteFunc(servers, func(s node.Server) bool { return s.ID == o.NodeID || s.Address == "" })
+	return slices.DeleteFunc(servers, func(s nodeinfo.Server) bool { return s.ID == o.NodeID || s.Address == "" })
 }
 
 // stepDownLoop passes the leadership on if the drained node wins an election,

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )

@@ -19,9 +19,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/grpcerr"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"

@@ -3,7 +3,7 @@ package fanout
 import (
 	"sync"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // Batch holds consecutive events that go to the same subscriptions, in the

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"sync"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state"
 )
 
 // These are the limits for the queue of a subscription.

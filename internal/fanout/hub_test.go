@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state"
 )
 
 // testLog makes events with consecutive positions.

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // maxQueuedSignals is the number of signals that the queue of a subscription

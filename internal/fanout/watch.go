@@ -1,6 +1,6 @@
 package fanout
 
-import "example.com/chat/fsm/state"
+import "example.com/chat/internal/state"
 
 // Watch notifies its owner when a session may have ended. It is for streams
 // that need no events, and thus have no [Subscription].

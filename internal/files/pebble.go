@@ -13,8 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/zaplog"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/zaplog"
 )
 
 // OpenPebble opens the Pebble database in dir. It sets the options in o that

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 const (

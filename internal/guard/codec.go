@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/grpccodec"
+	"example.com/chat/internal/base/grpccodec"
 	"example.com/chat/internal/transport"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/limit"
 )
 
 // helloRecord has the form of a TLS record with a ClientHello.

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/limit"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/wait"
 )
 
 // UserTimeout is the time after which a connection ends if its peer does not

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/memory"
+	"example.com/chat/internal/base/sysinfo"
 )
 
 // gRPC and net/http keep received data where no handler can count or free it.
@@ -69,7 +69,7 @@ type memoryGuard struct {
 
 // watchMemory starts the memory guard, which runs until the process ends.
 func watchMemory() {
-	machine := memory.OfMachine()
+	machine := sysinfo.OfMachine()
 	g := &memoryGuard{measure: func() float64 { return measureMemory(machine) }}
 	afterEachCollection(g.check)
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
 )
 
 const (

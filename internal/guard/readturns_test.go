@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
 )
 
 // TestReadTurns: connections wait only while the scheduler is slow. Then

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/runtime/protoiface"
 
-	"example.com/chat/internal/grpccodec"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpccodec"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/transport"
 )
 

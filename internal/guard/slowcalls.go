@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/limit"
+	"example.com/chat/internal/base/limit"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // fakeLeader applies commands to a real state at once, without raft. The state

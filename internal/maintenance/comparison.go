@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -30,7 +30,7 @@ const (
 type comparisonReplica interface {
 	Leading() bool
 	Err() error
-	Servers() (servers []node.Server, version uint64, err error)
+	Servers() (servers []nodeinfo.Server, version uint64, err error)
 	Comparison() state.Comparison
 	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
@@ -39,7 +39,7 @@ type comparisonReplica interface {
 type Peers interface {
 	// Mark returns the hash that the state of a server had at the mark in the
 	// entry with this index.
-	Mark(ctx context.Context, s node.Server, index uint64) (hash uint64, err error)
+	Mark(ctx context.Context, s nodeinfo.Server, index uint64) (hash uint64, err error)
 }
 
 // Comparison checks that all nodes have the same state.
@@ -94,7 +94,7 @@ func (c *Comparison) verifyMark(ctx context.Context, own state.Comparison) error
 	if err != nil {
 		return err
 	}
-	voters := slices.DeleteFunc(servers, func(s node.Server) bool { return !s.Voter })
+	voters := slices.DeleteFunc(servers, func(s nodeinfo.Server) bool { return !s.Voter })
 	hashes := c.collectHashes(ctx, voters, own)
 	votes := map[uint64]int{}
 	for _, h := range hashes {
@@ -112,7 +112,7 @@ func (c *Comparison) verifyMark(ctx context.Context, own state.Comparison) error
 }
 
 // collectHashes returns the hashes of the voters that answer in time.
-func (c *Comparison) collectHashes(ctx context.Context, voters []node.Server, own state.Comparison) (hashes []uint64) {
+func (c *Comparison) collectHashes(ctx context.Context, voters []nodeinfo.Server, own state.Comparison) (hashes []uint64) {
 	ctx, cancel := context.WithTimeout(ctx, comparisonTimeout)
 	defer cancel()
 	answers := make(chan *uint64, len(voters)) // nil after an error
@@ -145,12 +145,12 @@ func (c *Comparison) Findings() (findings []cluster.Finding) {
 	own := c.replica.Comparison()
 	// A later leader may have verified the state meanwhile.
 	if mark := c.disputedMark.Load(); mark > own.Verified {
-		findings = append(findings, node.Critical(cluster.StatesDiffer, "",
+		findings = append(findings, nodeinfo.Critical(cluster.StatesDiffer, "",
 			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", mark),
 			"write a backup of each node, and report this bug"))
 	}
 	if own.Quarantined > 0 {
-		findings = append(findings, node.Warning(cluster.CommandOmitted, "",
+		findings = append(findings, nodeinfo.Warning(cluster.CommandOmitted, "",
 			fmt.Sprintf("%d commands caused a panic and were skipped, the last one in log entry %d",
 				own.Quarantined, own.QuarantinedAt),
 			"report this bug with the log of that time"))

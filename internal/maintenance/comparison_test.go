@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -22,14 +22,14 @@ type markedCluster struct {
 
 func (*markedCluster) Comparison() state.Comparison { return state.Comparison{Mark: 7, MarkHash: 1} }
 
-func (*markedCluster) Servers() (servers []node.Server, _ uint64, _ error) {
+func (*markedCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
 	for _, id := range []string{"a", "b", "c", "d"} {
-		servers = append(servers, node.Server{ServerID: id, Voter: id != "d"})
+		servers = append(servers, nodeinfo.Server{ServerID: id, Voter: id != "d"})
 	}
 	return servers, 0, nil
 }
 
-func (m *markedCluster) Mark(_ context.Context, s node.Server, _ uint64) (uint64, error) {
+func (m *markedCluster) Mark(_ context.Context, s nodeinfo.Server, _ uint64) (uint64, error) {
 	if hash, ok := m.hashes[s.ServerID]; ok {
 		return hash, nil
 	}

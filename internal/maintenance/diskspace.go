@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/wait"
 )
 
 const (

@@ -14,11 +14,11 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/backup"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/bucketowner"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/state"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/fsm/state"
-	"example.com/chat/fsm/state/statetest"
 	"example.com/chat/internal/backup"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/statetest"
 )
 
 const day = 24 * time.Hour

@@ -8,9 +8,9 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/wait"
 )
 
 const (

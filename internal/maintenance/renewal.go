@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 // An old snapshot wastes space in two ways. It links tables that compactions

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 const (

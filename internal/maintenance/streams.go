@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state"
 )
 
 const (

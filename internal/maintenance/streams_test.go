@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 func TestStreams(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"net"
 	"sync"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/tracing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/unexported"
-	"example.com/chat/internal/wait"
 	"example.com/chat/rpc"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"

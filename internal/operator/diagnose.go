@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/clusterconv"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -39,15 +39,15 @@ func (r *Reporter) leaderStatus(ctx context.Context) cluster.Status {
 	if o.Replica.Leading() {
 		return r.Status()
 	}
-	others := slices.DeleteFunc(o.Membership.Alive(), func(n node.Info) bool { return n.ID == o.NodeID })
-	if i := slices.IndexFunc(others, func(n node.Info) bool { return n.ID == o.Replica.Leader() }); i > 0 {
+	others := slices.DeleteFunc(o.Membership.Alive(), func(n nodeinfo.Info) bool { return n.ID == o.NodeID })
+	if i := slices.IndexFunc(others, func(n nodeinfo.Info) bool { return n.ID == o.Replica.Leader() }); i > 0 {
 		others[0], others[i] = others[i], others[0]
 	}
 	var ofMember *adminpb.ClusterStatus
 	for _, other := range others {
 		var resp adminpb.GetStatusResponse
 		callCtx, cancel := context.WithTimeout(ctx, statusTimeout)
-		err := r.forward(callCtx, node.Server{ID: other.ID, Address: other.Address}, node.Operator{},
+		err := r.forward(callCtx, nodeinfo.Server{ID: other.ID, Address: other.Address}, nodeinfo.Operator{},
 			adminpb.ClusterService_GetStatus_FullMethodName, &adminpb.GetStatusRequest{}, &resp)
 		cancel()
 		if err == nil && resp.Status.GetRole() == chatpb.Role_ROLE_LEADER {
@@ -81,12 +81,12 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 
 	s := r.leaderStatus(ctx)
 	if s.Role != cluster.Leader && s.NodeID == o.NodeID {
-		s.Findings = r.findProblems(o.Membership.StatusWith(func(s node.Server) bool { return reaches(s.ID) }))
+		s.Findings = r.findProblems(o.Membership.StatusWith(func(s nodeinfo.Server) bool { return reaches(s.ID) }))
 	}
 	examined := servers
-	if !slices.ContainsFunc(servers, func(s node.Server) bool { return s.ID == o.NodeID }) {
+	if !slices.ContainsFunc(servers, func(s nodeinfo.Server) bool { return s.ID == o.NodeID }) {
 		// This node was removed, or has not joined yet.
-		examined = append(slices.Clone(servers), node.Server{ID: o.NodeID})
+		examined = append(slices.Clone(servers), nodeinfo.Server{ID: o.NodeID})
 	}
 	s.Findings = collectFindings(ctx, s.Findings, examined, r.diagnoseServer)
 
@@ -108,12 +108,12 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 }
 
 // diagnoseServer returns the findings of diagnoseNode on a server.
-func (r *Reporter) diagnoseServer(ctx context.Context, s node.Server) ([]cluster.Finding, error) {
+func (r *Reporter) diagnoseServer(ctx context.Context, s nodeinfo.Server) ([]cluster.Finding, error) {
 	if s.ID == r.options.NodeID {
 		return r.diagnoseNode(ctx).Findings, nil
 	}
 	var resp adminpb.DiagnoseResponse
-	err := r.forward(ctx, s, node.Operator{},
+	err := r.forward(ctx, s, nodeinfo.Operator{},
 		adminpb.ClusterService_Diagnose_FullMethodName, &adminpb.DiagnoseRequest{}, &resp)
 	return clusterconv.StatusFromProto(resp.Status).Findings, err
 }
@@ -124,7 +124,7 @@ func (r *Reporter) diagnoseNode(ctx context.Context) cluster.Status {
 	s := r.Status()
 	s.Findings = append(s.Findings, checkConnections(ctx, s.NodeID, r.servers(), r.connect)...)
 	if dir := r.options.FSM.DivergedDir(); dir != "" {
-		s.Findings = append(s.Findings, node.Warning(cluster.StateReplaced, s.NodeID,
+		s.Findings = append(s.Findings, nodeinfo.Warning(cluster.StateReplaced, s.NodeID,
 			fmt.Sprintf("the state of %s differed from that of the majority; "+
 				"%s may have messages that the cluster has lost", s.NodeID, dir),
 			"check whether a node was started with an old copy of its directory, or else report this bug; "+
@@ -135,7 +135,7 @@ func (r *Reporter) diagnoseNode(ctx context.Context) cluster.Status {
 
 // servers returns the raft configuration, which is empty after raft has shut
 // down.
-func (r *Reporter) servers() []node.Server {
+func (r *Reporter) servers() []nodeinfo.Server {
 	servers, _, _ := r.options.Replica.Servers()
 	return servers
 }
@@ -153,9 +153,9 @@ func (r *Reporter) connect(ctx context.Context, id, addr string) error {
 // they advertise. It returns a finding for each server that the node does not
 // reach, also if the server is only down.
 func checkConnections(
-	ctx context.Context, nodeID string, servers []node.Server, connect func(ctx context.Context, id, addr string) error,
+	ctx context.Context, nodeID string, servers []nodeinfo.Server, connect func(ctx context.Context, id, addr string) error,
 ) []cluster.Finding {
-	return forEach(servers, func(s node.Server) []cluster.Finding {
+	return forEach(servers, func(s nodeinfo.Server) []cluster.Finding {
 		if s.ID == nodeID || s.Address == "" {
 			return nil
 		}
@@ -166,7 +166,7 @@ func checkConnections(
 			return nil
 		}
 		err = cmp.Or(ctx.Err(), err) // after the timeout, a tunnel may report that it was canceled
-		return []cluster.Finding{node.Warning(cluster.AddressWrong, s.ID,
+		return []cluster.Finding{nodeinfo.Warning(cluster.AddressWrong, s.ID,
 			fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
 			"give "+s.ID+" an advertised address that all nodes reach, or let the firewall accept its port")}
 	})
@@ -197,12 +197,12 @@ func shortText(err error) string {
 // If no server reaches an address, the node there is probably down. The leader
 // needs some seconds to notice that, so collectFindings reports it meanwhile.
 func collectFindings(
-	ctx context.Context, known []cluster.Finding, servers []node.Server,
-	diagnose func(context.Context, node.Server) ([]cluster.Finding, error),
+	ctx context.Context, known []cluster.Finding, servers []nodeinfo.Server,
+	diagnose func(context.Context, nodeinfo.Server) ([]cluster.Finding, error),
 ) []cluster.Finding {
 	var mu sync.Mutex
 	answered := map[string]bool{}
-	all := forEach(servers, func(s node.Server) []cluster.Finding {
+	all := forEach(servers, func(s nodeinfo.Server) []cluster.Finding {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 		findings, err := diagnose(ctx, s)
@@ -224,14 +224,14 @@ func collectFindings(
 		}
 	}
 	for _, f := range all {
-		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, node.SecretsDiffer) {
-			f = node.Warning(cluster.SecretsDiffer, "", f.Text,
+		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, nodeinfo.SecretsDiffer) {
+			f = nodeinfo.Warning(cluster.SecretsDiffer, "", f.Text,
 				"give all nodes the same secret, and restart those that had another one")
 		} else if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
 			if slices.ContainsFunc(known, namesSilentVoters) {
 				continue
 			}
-			f = node.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
+			f = nodeinfo.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
 				"start "+f.Node+", or check its network")
 		}
 		isSame := func(k cluster.Finding) bool { return k.Code == f.Code && k.Node == f.Node }
@@ -250,7 +250,7 @@ func namesSilentVoters(f cluster.Finding) bool {
 
 // forEach runs f for all servers at the same time, and returns the results in
 // the order of the servers.
-func forEach(servers []node.Server, f func(node.Server) []cluster.Finding) []cluster.Finding {
+func forEach(servers []nodeinfo.Server, f func(nodeinfo.Server) []cluster.Finding) []cluster.Finding {
 	results := make([][]cluster.Finding, len(servers))
 	var calls sync.WaitGroup
 	for i, s := range servers {

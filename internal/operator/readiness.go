@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/unexported"
-	"example.com/chat/internal/wait"
 )
 
 // MarkCaughtUp records that the node has all data that was acknowledged before

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // ProbeOtherCluster is called when a seed or a server refuses this node because

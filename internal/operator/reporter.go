@@ -15,13 +15,13 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
+	"example.com/chat/internal/base/metrics"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/metrics"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/replica"
-	"example.com/chat/internal/wait"
 	"example.com/chat/membership"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc"
@@ -153,7 +153,7 @@ func toClientStatus(s cluster.Status) *chatpb.GetStatusResponse {
 		AppliedIndex: s.Applied, Ready: s.Ready, Detail: s.Detail,
 	}
 	for _, v := range s.Servers {
-		if v.Address == node.NoAddress {
+		if v.Address == nodeinfo.NoAddress {
 			v.Address = "" // clients keep the address that they have dialed
 		}
 		resp.Servers = append(resp.Servers, &chatpb.Server{
@@ -210,18 +210,18 @@ const lowMemoryTime = 10 * time.Minute
 func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 	o := r.options
 	if o.AcceptsOldSecret {
-		findings = append(findings, node.Warning(cluster.OldSecretAccepted, o.NodeID,
+		findings = append(findings, nodeinfo.Warning(cluster.OldSecretAccepted, o.NodeID,
 			o.NodeID+" still accepts the old cluster secret",
 			"when all nodes have the new secret, restart it without the old one"))
 	}
 	if addr, ok := o.Service.SharedAddress(); ok && !isLocalhost(o.Advertise) {
-		findings = append(findings, node.Warning(cluster.ClientsShareAddress, o.NodeID,
+		findings = append(findings, nodeinfo.Warning(cluster.ClientsShareAddress, o.NodeID,
 			fmt.Sprintf("the last users have logged in from the same address %s, which is probably that of a proxy; "+
 				"the limits per address do not apply to them", addr),
 			"add this address to the trusted proxies, so that each client behind the proxy has limits of its own"))
 	}
 	if s := guard.LastShortage(); s != nil && time.Since(s.Time) < lowMemoryTime {
-		findings = append(findings, node.Warning(cluster.LowMemory, o.NodeID,
+		findings = append(findings, nodeinfo.Warning(cluster.LowMemory, o.NodeID,
 			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
 				o.NodeID, s.Closed, s.Network),
 			"give the process more memory and a higher GOMEMLIMIT, or block this address if it belongs to an attacker"))
@@ -232,7 +232,7 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 // isLocalhost reports whether only the same machine can reach a valid address,
 // as during development.
 func isLocalhost(address string) bool {
-	host, _, _ := net.SplitHostPort(node.HostPort(address))
+	host, _, _ := net.SplitHostPort(nodeinfo.HostPort(address))
 	ip, _ := netip.ParseAddr(host) // a name gives the zero address
 	return host == "localhost" || ip.IsLoopback()
 }

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -32,7 +32,7 @@ const (
 // ownCluster describes this node and its cluster.
 type ownCluster struct {
 	ID, NodeID string
-	Servers    []node.Server
+	Servers    []nodeinfo.Server
 	// FormedAlone is true if the node has formed the cluster without other
 	// nodes, and not by a restore or a recovery.
 	FormedAlone bool
@@ -88,7 +88,7 @@ func (s *secondCluster) Record(own ownCluster, other otherCluster) {
 		own.NodeID, own.ID, other.NodeID, other.ID, reason)
 	fix = "Delete nothing before you know which cluster has your data. " + fix
 	if r >= s.reactionLocked() {
-		s.finding, s.reaction, s.time = node.Critical(cluster.SecondCluster, own.NodeID, text, fix), r, time.Now()
+		s.finding, s.reaction, s.time = nodeinfo.Critical(cluster.SecondCluster, own.NodeID, text, fix), r, time.Now()
 	}
 }
 
@@ -103,9 +103,9 @@ func selectReaction(own ownCluster, other otherCluster, refusing bool) (r reacti
 		"and let these nodes join the remaining cluster."
 	const keepOne = "If your data is on OTHER, stop all nodes of OWN's cluster. " +
 		"If your data is on OWN, stop all nodes of OTHER's cluster. " + rejoin
-	alone, restored := len(own.Servers) == 1, node.IsRestored(own.ID)
-	isServer := slices.ContainsFunc(own.Servers, func(s node.Server) bool { return s.ID == other.NodeID })
-	replacesServer := other.Answered && slices.ContainsFunc(own.Servers, func(s node.Server) bool {
+	alone, restored := len(own.Servers) == 1, nodeinfo.IsRestored(own.ID)
+	isServer := slices.ContainsFunc(own.Servers, func(s nodeinfo.Server) bool { return s.ID == other.NodeID })
+	replacesServer := other.Answered && slices.ContainsFunc(own.Servers, func(s nodeinfo.Server) bool {
 		return s.ID == other.NodeID && s.Address == other.Address
 	})
 	// A returning node may know only one node of the cluster that has replaced
@@ -117,13 +117,13 @@ func selectReaction(own ownCluster, other otherCluster, refusing bool) (r reacti
 	}
 	const stopOld = "Stop all nodes of OWN's cluster. " + rejoin
 	switch {
-	case node.IsRecoveredFrom(own.ID, other.ID):
+	case nodeinfo.IsRecoveredFrom(own.ID, other.ID):
 		return reportOnly, names("a recovery has replaced the cluster of OTHER"),
 			names("The old cluster, that of OTHER, may have newer messages. " + keepOne)
-	case node.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
+	case nodeinfo.IsRecoveredFrom(other.ID, own.ID) && (other.CallsAsServer || other.Answered && isServer):
 		return replaced, names("a recovery has replaced the cluster of OWN"),
 			names(stopOld + " If the recovery was a mistake, " + undo + ".")
-	case node.IsRestoredFrom(other.ID, own.ID) && replacesServer && other.Servers > 1 &&
+	case nodeinfo.IsRestoredFrom(other.ID, own.ID) && replacesServer && other.Servers > 1 &&
 		(own.Uptime < returnTime || refusing):
 		return replaced, names("a restore has replaced the cluster of OWN"),
 			names(stopOld + " If the restore was a mistake, " + undo + ".")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // A restored cluster stops only a node that has just started, and only from the
@@ -16,11 +16,11 @@ func TestSecondCluster_TestOfBackup(t *testing.T) {
 		"in use":        func(own *ownCluster, _ *otherCluster) { own.Uptime = returnTime },
 		"other address": func(_ *ownCluster, o *otherCluster) { o.Address = "test:1" },
 		"other node":    func(_ *ownCluster, o *otherCluster) { o.NodeID = "test" },
-		"other backup":  func(_ *ownCluster, o *otherCluster) { o.ID = node.NewRestoredID("other") },
+		"other backup":  func(_ *ownCluster, o *otherCluster) { o.ID = nodeinfo.NewRestoredID("other") },
 		"alone":         func(_ *ownCluster, o *otherCluster) { o.Servers = 1 },
 	} {
-		own := ownCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}}
-		other := otherCluster{ID: node.NewRestoredID("old"), NodeID: "n1", Answered: true, Address: "n1:1", Servers: 3}
+		own := ownCluster{ID: "old", NodeID: "n2", Servers: []nodeinfo.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}}
+		other := otherCluster{ID: nodeinfo.NewRestoredID("old"), NodeID: "n1", Answered: true, Address: "n1:1", Servers: 3}
 		change(&own, &other)
 		var s secondCluster
 		s.Record(own, other)
@@ -39,13 +39,13 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 		uptime  time.Duration
 		refuses bool
 	}{
-		{node.NewRecoveredID("old"), 3, 0, true},
-		{node.NewRestoredID("old"), 3, 0, true},
-		{node.NewRecoveredID("old"), 1, 0, false},
-		{node.NewRecoveredID("old"), 3, returnTime, false},
+		{nodeinfo.NewRecoveredID("old"), 3, 0, true},
+		{nodeinfo.NewRestoredID("old"), 3, 0, true},
+		{nodeinfo.NewRecoveredID("old"), 1, 0, false},
+		{nodeinfo.NewRecoveredID("old"), 3, returnTime, false},
 	} {
 		var s secondCluster
-		s.Record(ownCluster{ID: "old", NodeID: "n2", Servers: []node.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}, Uptime: tt.uptime},
+		s.Record(ownCluster{ID: "old", NodeID: "n2", Servers: []nodeinfo.Server{{ID: "n1", Address: "n1:1"}, {ID: "n2"}}, Uptime: tt.uptime},
 			otherCluster{ID: tt.id, NodeID: "n1", Answered: true, Address: "n1:1", Servers: tt.servers})
 		s.time = s.time.Add(-secondClusterTime)
 		if err := s.Refusal(); (err != nil) != tt.refuses {
@@ -59,7 +59,7 @@ func TestSecondCluster_ContactEnds(t *testing.T) {
 func TestSecondCluster_FormedAlone(t *testing.T) {
 	for applied, refuses := range map[uint64]bool{maxNewEntries: true, maxNewEntries + 1: false} {
 		var s secondCluster
-		s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
+		s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []nodeinfo.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
 			otherCluster{ID: "old", NodeID: "n2", CallsAsServer: true})
 		if err := s.Refusal(); (err != nil) != refuses {
 			t.Errorf("with %d entries, the refusal is %v", applied, err)
@@ -74,7 +74,7 @@ func TestSecondCluster_FormedAlone(t *testing.T) {
 // read replica, which has the only copy.
 func TestSecondCluster_ReplicaHasData(t *testing.T) {
 	var s secondCluster
-	s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []node.Server{{ID: "n1"}}, FormedAlone: true}, otherCluster{ID: "old", NodeID: "n2"})
+	s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []nodeinfo.Server{{ID: "n1"}}, FormedAlone: true}, otherCluster{ID: "old", NodeID: "n2"})
 	if fix := s.Findings()[0].Fix; !strings.Contains(fix, "If your data is on n2, stop n1,") {
 		t.Errorf("the advice is %q", fix)
 	}

@@ -7,8 +7,8 @@ import (
 	"io"
 	"net"
 
-	"example.com/chat/internal/grpcdial"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcdial"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/peer/peerpb"
 )
 

@@ -17,16 +17,16 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/peerpb"
 )
 
 // fakeReplica and fakeMembership call their fields. A test must set those that
 // it uses.
 type fakeReplica struct {
-	forwarded func(ctx context.Context, commands [][]byte) ([]node.Outcome, uint64, error)
+	forwarded func(ctx context.Context, commands [][]byte) ([]nodeinfo.Outcome, uint64, error)
 	readIndex func(ctx context.Context) (uint64, error)
 	mark      func(ctx context.Context, index uint64) (uint64, error)
 	backup    func(ctx context.Context, w io.Writer) error
@@ -40,7 +40,7 @@ func (f fakeReplica) HasServer(id string) bool {
 	return id != f.stranger && (f.removed == nil || !f.removed.Load())
 }
 
-func (f fakeReplica) Forwarded(ctx context.Context, commands [][]byte) ([]node.Outcome, uint64, error) {
+func (f fakeReplica) Forwarded(ctx context.Context, commands [][]byte) ([]nodeinfo.Outcome, uint64, error) {
 	return f.forwarded(ctx, commands)
 }
 func (f fakeReplica) LeaderReadIndex(ctx context.Context) (uint64, error) { return f.readIndex(ctx) }
@@ -53,20 +53,20 @@ func (f fakeReplica) Backup(ctx context.Context, w io.Writer) error       { retu
 func (f fakeReplica) CurrentTerm() (uint64, error)                        { return f.term() }
 
 type fakeMembership struct {
-	promise func(attempt string) (string, node.Cluster, error)
-	adopt   func(attempt string, c node.Cluster) error
-	join    func(ctx context.Context, n node.Info, forwarded bool) (string, error)
-	self    func() node.Info
+	promise func(attempt string) (string, nodeinfo.Cluster, error)
+	adopt   func(attempt string, c nodeinfo.Cluster) error
+	join    func(ctx context.Context, n nodeinfo.Info, forwarded bool) (string, error)
+	self    func() nodeinfo.Info
 }
 
-func (f fakeMembership) Promise(attempt string) (string, node.Cluster, error) {
+func (f fakeMembership) Promise(attempt string) (string, nodeinfo.Cluster, error) {
 	return f.promise(attempt)
 }
-func (f fakeMembership) Adopt(attempt string, c node.Cluster) error { return f.adopt(attempt, c) }
-func (f fakeMembership) Join(ctx context.Context, n node.Info, forwarded bool) (string, error) {
+func (f fakeMembership) Adopt(attempt string, c nodeinfo.Cluster) error { return f.adopt(attempt, c) }
+func (f fakeMembership) Join(ctx context.Context, n nodeinfo.Info, forwarded bool) (string, error) {
 	return f.join(ctx, n, forwarded)
 }
-func (f fakeMembership) Self() node.Info { return f.self() }
+func (f fakeMembership) Self() nodeinfo.Info { return f.self() }
 
 // newCallPair starts the nodes a and b. Both answer calls with r and m.
 func newCallPair(t testing.TB, l fakeReplica, m Membership) (n *simnet.Net, a, b *Calls) {
@@ -100,8 +100,8 @@ func withTimeout(t testing.TB, d time.Duration) context.Context {
 
 // Requests and responses arrive unchanged.
 func TestCalls_RoundTrip(t *testing.T) {
-	info := node.Info{ID: "n", Address: "n:1", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, UsageLimit: 5, Options: "o"}
-	formed := node.Cluster{ID: "c", Servers: []node.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
+	info := nodeinfo.Info{ID: "n", Address: "n:1", ServerID: "n/i", ClusterID: "c", Formed: true, Expect: 3, Level: 2, Applied: 7, ReadReplica: true, MaxVoters: 3, LowDisk: true, UsageLimit: 5, Options: "o"}
+	formed := nodeinfo.Cluster{ID: "c", Servers: []nodeinfo.Info{info, {ID: "m", ServerID: "m", Address: "m:1"}}}
 	same := func(got, want any) {
 		t.Helper()
 		if !reflect.DeepEqual(got, want) {
@@ -110,38 +110,38 @@ func TestCalls_RoundTrip(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{
-			forwarded: func(_ context.Context, commands [][]byte) ([]node.Outcome, uint64, error) {
+			forwarded: func(_ context.Context, commands [][]byte) ([]nodeinfo.Outcome, uint64, error) {
 				same(commands, [][]byte{[]byte("one"), {}, []byte("three")})
-				return []node.Outcome{{Result: []byte("r1")}, {Err: chaterr.ErrOverloaded}, {Result: []byte{}}}, 42, nil
+				return []nodeinfo.Outcome{{Result: []byte("r1")}, {Err: chaterr.ErrOverloaded}, {Result: []byte{}}}, 42, nil
 			},
 			readIndex: func(context.Context) (uint64, error) { return 43, nil },
 			mark:      func(_ context.Context, index uint64) (uint64, error) { return index | 1<<63, nil },
 			term:      func() (uint64, error) { return 44, nil },
 		}, fakeMembership{
-			promise: func(attempt string) (string, node.Cluster, error) { return attempt + "!", formed, nil },
-			adopt: func(attempt string, c node.Cluster) error {
+			promise: func(attempt string) (string, nodeinfo.Cluster, error) { return attempt + "!", formed, nil },
+			adopt: func(attempt string, c nodeinfo.Cluster) error {
 				same(attempt, "000000000001.n")
 				same(c, formed)
 				return nil
 			},
-			join: func(_ context.Context, n node.Info, forwarded bool) (string, error) {
+			join: func(_ context.Context, n nodeinfo.Info, forwarded bool) (string, error) {
 				same(n, info)
 				same(forwarded, true)
 				return "c", nil
 			},
-			self: func() node.Info { return info },
+			self: func() nodeinfo.Info { return info },
 		})
 		ctx := withTimeout(t, time.Second)
 		outcomes, index, err := a.Forward(ctx, "b", "b", [][]byte{[]byte("one"), nil, []byte("three")})
 		same([]any{len(outcomes), index, err}, []any{3, uint64(42), nil})
-		same([]any{outcomes[0], errors.Is(outcomes[1].Err, chaterr.ErrOverloaded), outcomes[2]}, []any{node.Outcome{Result: []byte("r1")}, true, node.Outcome{Result: []byte{}}})
+		same([]any{outcomes[0], errors.Is(outcomes[1].Err, chaterr.ErrOverloaded), outcomes[2]}, []any{nodeinfo.Outcome{Result: []byte("r1")}, true, nodeinfo.Outcome{Result: []byte{}}})
 		index, err = a.ReadIndex(ctx, "b", "b")
 		same([]any{index, err}, []any{uint64(43), nil})
-		hash, err := a.Mark(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"}, 44)
+		hash, err := a.Mark(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"}, 44)
 		same([]any{hash, err}, []any{uint64(44 | 1<<63), nil})
-		term, err := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"})
+		term, err := a.CurrentTerm(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"})
 		same([]any{term, err}, []any{uint64(44), nil})
-		other := node.Server{ID: "b", ServerID: "b/another data directory", Address: "b"}
+		other := nodeinfo.Server{ID: "b", ServerID: "b/another data directory", Address: "b"}
 		_, err = a.CurrentTerm(ctx, other)
 		same(errors.Is(err, chaterr.ErrPeerRefused), true)
 		_, err = a.Mark(ctx, other, 44)
@@ -202,7 +202,7 @@ func TestCalls_Strangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{
 			stranger: "a",
-			forwarded: func(context.Context, [][]byte) ([]node.Outcome, uint64, error) {
+			forwarded: func(context.Context, [][]byte) ([]nodeinfo.Outcome, uint64, error) {
 				return nil, 1, errors.New("executed")
 			},
 			readIndex: func(context.Context) (uint64, error) { return 1, errors.New("executed") },
@@ -216,7 +216,7 @@ func TestCalls_Strangers(t *testing.T) {
 				t.Errorf("%s: got %v", name, err)
 			}
 		}
-		if _, err := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"}); err != nil {
+		if _, err := a.CurrentTerm(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"}); err != nil {
 			t.Errorf("current term: %v", err)
 		}
 	})
@@ -234,22 +234,22 @@ func TestCalls_Errors(t *testing.T) {
 			failure := errors.Join(want, errors.New("and more"))
 			_, a, _ := newCallPair(t,
 				fakeReplica{
-					forwarded: func(context.Context, [][]byte) ([]node.Outcome, uint64, error) { return nil, 0, failure },
+					forwarded: func(context.Context, [][]byte) ([]nodeinfo.Outcome, uint64, error) { return nil, 0, failure },
 					readIndex: func(context.Context) (uint64, error) { return 0, failure },
 					term:      func() (uint64, error) { return 0, failure },
 				},
 				fakeMembership{
-					promise: func(string) (string, node.Cluster, error) { return "", node.Cluster{}, failure },
-					adopt:   func(string, node.Cluster) error { return failure },
-					join:    func(context.Context, node.Info, bool) (string, error) { return "", failure },
+					promise: func(string) (string, nodeinfo.Cluster, error) { return "", nodeinfo.Cluster{}, failure },
+					adopt:   func(string, nodeinfo.Cluster) error { return failure },
+					join:    func(context.Context, nodeinfo.Info, bool) (string, error) { return "", failure },
 				})
 			ctx := withTimeout(t, time.Second)
 			_, _, forward := a.Forward(ctx, "b", "b", nil)
 			_, readIndex := a.ReadIndex(ctx, "b", "b")
-			_, term := a.CurrentTerm(ctx, node.Server{ID: "b", ServerID: "b", Address: "b"})
+			_, term := a.CurrentTerm(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"})
 			_, _, promise := a.Promise(ctx, "b", "b", "x")
-			adopt := a.Adopt(ctx, "b", "b", "x", node.Cluster{})
-			_, join := a.Join(ctx, "b", "b", node.Info{}, false)
+			adopt := a.Adopt(ctx, "b", "b", "x", nodeinfo.Cluster{})
+			_, join := a.Join(ctx, "b", "b", nodeinfo.Info{}, false)
 			for name, got := range map[string]error{"forward": forward, "read index": readIndex, "current term": term, "promise": promise, "adopt": adopt, "join": join} {
 				if want == secret {
 					if got == nil || strings.Contains(got.Error(), "secret") || errors.Is(got, chaterr.ErrUnknownOutcome) {
@@ -297,12 +297,12 @@ func TestCalls_Unanswered(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				given := make(chan time.Duration, 1)
-				n, a, b := newCallPair(t, fakeReplica{forwarded: func(ctx context.Context, _ [][]byte) ([]node.Outcome, uint64, error) {
+				n, a, b := newCallPair(t, fakeReplica{forwarded: func(ctx context.Context, _ [][]byte) ([]nodeinfo.Outcome, uint64, error) {
 					by, _ := ctx.Deadline()
 					given <- time.Until(by)
 					<-ctx.Done()
 					return nil, 0, ctx.Err()
-				}}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
+				}}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 				if tt.known {
 					if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err != nil {
 						t.Fatal(err)
@@ -334,7 +334,7 @@ func TestCalls_Unanswered(t *testing.T) {
 func TestCalls_Panic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{readIndex: func(context.Context) (uint64, error) { panic("a defect") }},
-			fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
+			fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 		if _, err := a.ReadIndex(withTimeout(t, time.Second), "b", "b"); status.Code(err) != codes.Internal || strings.Contains(err.Error(), "a defect") {
 			t.Errorf("got %v", err)
 		}
@@ -348,7 +348,7 @@ func TestCalls_Panic(t *testing.T) {
 // succeed again within seconds.
 func TestCalls_DeadTunnel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
+		n, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 		if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err != nil {
 			t.Fatal(err)
 		}
@@ -373,7 +373,7 @@ func TestCalls_DeadTunnel(t *testing.T) {
 // When a node that was unreachable opens a tunnel, it can be called at once.
 func TestCalls_NodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
+		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 		n.Refuse("a", "b")
 		for range 100 {
 			if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err == nil {
@@ -395,7 +395,7 @@ func TestCalls_NodeReturns(t *testing.T) {
 // mistaken for it.
 func TestCalls_NodeMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() node.Info { return node.Info{ID: "b"} }})
+		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 		if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err != nil {
 			t.Fatal(err)
 		}

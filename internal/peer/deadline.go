@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 // deadline is the read or write deadline of a connection. The channel from done

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/peerpb"
 )
 
@@ -142,7 +142,7 @@ func FuzzSignalFrame(f *testing.F) {
 		}
 		got := signalFrameFromProto(req)
 		for account, sent := range req.Presences {
-			if p := got.Presences[account]; p > node.Online || (p == node.Offline) != (sent == 0) {
+			if p := got.Presences[account]; p > nodeinfo.Online || (p == nodeinfo.Offline) != (sent == 0) {
 				t.Errorf("the presence %d becomes %d", sent, p)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // ownURLInterval is the time between two probes of a node's own URL, and their
@@ -27,7 +27,7 @@ type ownURLProbe struct {
 // result. It ignores network errors, because a node need not have a route to
 // its own address.
 func (t *Tunnels) CheckOwnURL(addr string) error {
-	if !node.IsURL(addr) || t.checkAcceptsNodes() != nil {
+	if !nodeinfo.IsURL(addr) || t.checkAcceptsNodes() != nil {
 		return nil
 	}
 	t.mu.Lock()

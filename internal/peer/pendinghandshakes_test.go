@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
 	"example.com/chat/internal/peer/peerpb"
 )
 

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcdial"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcdial"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // poolKey identifies a connection. Each purpose has its own HTTP/2 connections,
@@ -86,7 +86,7 @@ func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 // server or, if addr is a URL, through a WebSocket.
 func (t *Tunnels) newPooledConn(addr string) (pooled *pooledConn, err error) {
 	pooled = &pooledConn{users: 1}
-	if !node.IsURL(addr) {
+	if !nodeinfo.IsURL(addr) {
 		pooled.conn, err = grpcdial.New(addr, guard.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
 		return pooled, err
 	}
@@ -99,7 +99,7 @@ func (t *Tunnels) newPooledConn(addr string) (pooled *pooledConn, err error) {
 		pooled.socketErr.Store(nil)
 		return conn, nil
 	}
-	pooled.conn, err = grpcdial.New(node.HostPort(addr), nil, dial, idleTimeout,
+	pooled.conn, err = grpcdial.New(nodeinfo.HostPort(addr), nil, dial, idleTimeout,
 		grpc.WithTransportCredentials(socketCredentials{}))
 	return pooled, err
 }
@@ -107,7 +107,7 @@ func (t *Tunnels) newPooledConn(addr string) (pooled *pooledConn, err error) {
 // explain returns the cause of an error with which no tunnel to addr has
 // opened.
 func (p *pooledConn) explain(addr string, err error) error {
-	if !node.IsURL(addr) {
+	if !nodeinfo.IsURL(addr) {
 		return explainGRPCError(addr, err)
 	}
 	if socketErr := p.socketErr.Load(); socketErr != nil && status.Code(err) == codes.Unavailable {

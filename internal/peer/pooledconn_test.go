@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // Connections that are no longer used are closed and not dialled again. A
@@ -42,7 +42,7 @@ func TestPooledConn_Unused(t *testing.T) {
 			if _, err := dial(t, a, RaftControl, id, id); err == nil {
 				t.Error("a tunnel was opened")
 			}
-			if err := calls.Adopt(withTimeout(t, time.Second), id, id, "", node.Cluster{}); err == nil {
+			if err := calls.Adopt(withTimeout(t, time.Second), id, id, "", nodeinfo.Cluster{}); err == nil {
 				t.Error("a call was answered")
 			}
 		}
@@ -56,7 +56,7 @@ func TestPooledConn_Unused(t *testing.T) {
 			t.Error(err)
 		}
 		// fails, because b does not serve calls
-		_ = calls.Adopt(withTimeout(t, time.Second), "b", "b", "", node.Cluster{})
+		_ = calls.Adopt(withTimeout(t, time.Second), "b", "b", "", nodeinfo.Cluster{})
 		for k := range a.pool {
 			if k.addr != "b" {
 				t.Errorf("a connection to %s for %s is left", k.addr, k.purpose)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"example.com/chat/internal/grpcdial"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/grpcdial"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // Preconnect begins to open the connections to another server that this node
@@ -18,9 +18,9 @@ import (
 // election lasts, so a node stays connected to each voter. A server with a URL
 // needs more, even if it does not vote: its HTTP server may stop long before
 // its node, and then only the open connections reach that node.
-func (t *Tunnels) Preconnect(s node.Server) {
+func (t *Tunnels) Preconnect(s nodeinfo.Server) {
 	switch {
-	case node.IsURL(s.Address):
+	case nodeinfo.IsURL(s.Address):
 		for _, p := range []Purpose{RaftControl, RaftBulk, RaftKeptFiles, Call, GossipPackets, GossipStream, Spare} {
 			t.holdConn(poolKey{s.Address, p}, s.ID)
 		}

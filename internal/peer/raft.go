@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // RaftTransport runs raft's NetworkTransport over tunnels, without two of its
@@ -221,7 +221,7 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	now, period := time.Now(), r.failures[id]
 	if err == nil {
 		if period != nil && period.logged {
-			r.logger.Info("server receives log entries again", zap.String("id", node.IDOfServer(string(id))))
+			r.logger.Info("server receives log entries again", zap.String("id", nodeinfo.IDOfServer(string(id))))
 		}
 		delete(r.failures, id)
 		return
@@ -237,7 +237,7 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	if !period.logged && now.Sub(period.first) >= failureLogDelay {
 		period.logged = true
 		r.logger.Warn("server answers heartbeats, but does not receive log entries",
-			zap.String("id", node.IDOfServer(string(id))), zap.Error(err))
+			zap.String("id", nodeinfo.IDOfServer(string(id))), zap.Error(err))
 	}
 }
 
@@ -361,7 +361,7 @@ func (l *raftStreamLayer) Dial(target raft.ServerAddress, timeout time.Duration)
 		return nil, net.ErrClosed
 	}
 	server, addr, _ := strings.Cut(string(target), "@")
-	knownAddr, ok := l.lookupAddr(node.IDOfServer(server))
+	knownAddr, ok := l.lookupAddr(nodeinfo.IDOfServer(server))
 	if !ok || knownAddr == addr {
 		return l.dialServer(server, addr, timeout)
 	}

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // A draining node must release the application's server, but it still needs its
@@ -43,10 +43,10 @@ type spare struct {
 // Reverse keeps this node reachable without a listener, and returns when ctx
 // ends. addr is the address at which the others would dial this node. servers
 // returns the other servers of the cluster.
-func (t *Tunnels) Reverse(ctx context.Context, addr string, servers func() []node.Server) {
+func (t *Tunnels) Reverse(ctx context.Context, addr string, servers func() []nodeinfo.Server) {
 	var offers sync.WaitGroup
 	defer offers.Wait()
-	started := map[node.Server]bool{}
+	started := map[nodeinfo.Server]bool{}
 	for ; ctx.Err() == nil; wait.Sleep(ctx, reverseInterval) {
 		for _, s := range servers() {
 			if started[s] {
@@ -68,7 +68,7 @@ func (t *Tunnels) Reverse(ctx context.Context, addr string, servers func() []nod
 
 // offerSpare opens a spare tunnel, waits until the server uses it, and passes
 // it to the handler of its purpose.
-func (t *Tunnels) offerSpare(ctx context.Context, addr string, to node.Server) error {
+func (t *Tunnels) offerSpare(ctx context.Context, addr string, to nodeinfo.Server) error {
 	c, err := t.Dial(ctx, Spare, to.ServerID, to.Address)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (p Purpose) idOfServer(serverID string) string {
 	if p.isRaft() {
 		return serverID
 	}
-	return node.IDOfServer(serverID)
+	return nodeinfo.IDOfServer(serverID)
 }
 
 // acceptSpare holds a spare tunnel until it is used or ends.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TestReverse lets b dial a, which has no listener.
@@ -17,7 +17,7 @@ func TestReverse(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer time.Sleep(time.Minute) // for goroutines that wait for a timer
 		defer cancel()
-		go a.Reverse(ctx, "a", func() []node.Server { return []node.Server{{ID: "b", ServerID: "b", Address: "b"}} })
+		go a.Reverse(ctx, "a", func() []nodeinfo.Server { return []nodeinfo.Server{{ID: "b", ServerID: "b", Address: "b"}} })
 		a.StopAccepting()
 		for range 2 * spareTunnels {
 			time.Sleep(time.Millisecond)
@@ -49,7 +49,7 @@ func TestReverse_Limit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, _ := newPair(t, nil)
 		b.spares = make([]spare, maxSpares)
-		if err := a.offerSpare(t.Context(), "a", node.Server{ServerID: "b", Address: "b"}); err == nil || b.IsDraining("a") {
+		if err := a.offerSpare(t.Context(), "a", nodeinfo.Server{ServerID: "b", Address: "b"}); err == nil || b.IsDraining("a") {
 			t.Errorf("got %v, want that the tunnel is rejected", err)
 		}
 	})

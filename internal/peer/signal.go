@@ -7,15 +7,15 @@ import (
 	"iter"
 	"sync"
 
-	"example.com/chat/internal/grpcdial"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/grpcdial"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/peerpb"
 )
 
 // SignalsFunc receives a stream of signals from the server with a node ID. It
 // calls next until that fails, and returns the error.
-type SignalsFunc func(from string, next func() (node.SignalFrame, error)) error
+type SignalsFunc func(from string, next func() (nodeinfo.SignalFrame, error)) error
 
 // SendSignals opens a stream to a server, and sends frames until they end or
 // the stream fails. frames is called when the connection exists, with a context
@@ -24,7 +24,7 @@ type SignalsFunc func(from string, next func() (node.SignalFrame, error)) error
 // The stream has its own tunnel, so that signals never wait in the same buffer
 // as forwarded commands.
 func (c *Calls) SendSignals(
-	ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame],
+	ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[nodeinfo.SignalFrame],
 ) error {
 	conn, err := grpcdial.New(id+"@"+addr, nil, c.dialTunnel, 0) // the tunnel uses TLS
 	if err != nil {
@@ -57,13 +57,13 @@ func (s *service) SendSignals(stream peerpb.PeerService_SendSignalsServer) error
 	if err := s.checkCaller(ctx); err != nil {
 		return grpcerr.ToStatus(err)
 	}
-	err := s.signals(remoteAddr(ctx).String(), func() (node.SignalFrame, error) {
+	err := s.signals(remoteAddr(ctx).String(), func() (nodeinfo.SignalFrame, error) {
 		req, err := stream.Recv()
 		if err == nil {
 			err = s.checkCaller(ctx) // the server may have been removed meanwhile
 		}
 		if err != nil {
-			return node.SignalFrame{}, err
+			return nodeinfo.SignalFrame{}, err
 		}
 		return signalFrameFromProto(req), nil
 	})
@@ -73,7 +73,7 @@ func (s *service) SendSignals(stream peerpb.PeerService_SendSignalsServer) error
 	return grpcerr.ToStatus(err)
 }
 
-func signalFrameToProto(f node.SignalFrame) *peerpb.SendSignalsRequest {
+func signalFrameToProto(f nodeinfo.SignalFrame) *peerpb.SendSignalsRequest {
 	req := &peerpb.SendSignalsRequest{AppliedIndex: f.Applied, Presences: map[uint64]uint32{}}
 	for account, p := range f.Presences {
 		req.Presences[account] = uint32(p)
@@ -86,13 +86,13 @@ func signalFrameToProto(f node.SignalFrame) *peerpb.SendSignalsRequest {
 	return req
 }
 
-func signalFrameFromProto(req *peerpb.SendSignalsRequest) node.SignalFrame {
-	f := node.SignalFrame{Applied: req.AppliedIndex, Presences: map[uint64]node.Presence{}}
+func signalFrameFromProto(req *peerpb.SendSignalsRequest) nodeinfo.SignalFrame {
+	f := nodeinfo.SignalFrame{Applied: req.AppliedIndex, Presences: map[uint64]nodeinfo.Presence{}}
 	for account, p := range req.Presences {
-		f.Presences[account] = node.Presence(min(p, uint32(node.Online)))
+		f.Presences[account] = nodeinfo.Presence(min(p, uint32(nodeinfo.Online)))
 	}
 	for _, s := range req.Signals {
-		f.Signals = append(f.Signals, node.Signal{
+		f.Signals = append(f.Signals, nodeinfo.Signal{
 			Room: s.Room, Parent: s.Parent, Account: s.Account, Name: s.Name, Data: s.Data,
 		})
 	}

@@ -10,21 +10,21 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // Frames arrive unchanged, but only while their sender is a server of the
 // cluster.
 func TestSendSignals_OnlyServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		frame := node.SignalFrame{
-			Presences: map[uint64]node.Presence{1: node.Offline, 2: node.Away, 3: node.Online}, Applied: 4,
-			Signals: []node.Signal{{Room: 5, Parent: 6, Account: 7, Name: "n", Data: []byte("d")}},
+		frame := nodeinfo.SignalFrame{
+			Presences: map[uint64]nodeinfo.Presence{1: nodeinfo.Offline, 2: nodeinfo.Away, 3: nodeinfo.Online}, Applied: 4,
+			Signals: []nodeinfo.Signal{{Room: 5, Parent: 6, Account: 7, Name: "n", Data: []byte("d")}},
 		}
 		var removed atomic.Bool
 		var received atomic.Int32
-		_, a, _ := newCallPair(t, fakeReplica{removed: &removed, signals: func(from string, next func() (node.SignalFrame, error)) error {
+		_, a, _ := newCallPair(t, fakeReplica{removed: &removed, signals: func(from string, next func() (nodeinfo.SignalFrame, error)) error {
 			for ; ; received.Add(1) {
 				got, err := next()
 				if err != nil {
@@ -36,8 +36,8 @@ func TestSendSignals_OnlyServers(t *testing.T) {
 			}
 		}}, fakeMembership{})
 		sendTwice := func(removeBetween bool) error {
-			return a.SendSignals(t.Context(), "b", "b", func(context.Context) iter.Seq[node.SignalFrame] {
-				return func(yield func(node.SignalFrame) bool) {
+			return a.SendSignals(t.Context(), "b", "b", func(context.Context) iter.Seq[nodeinfo.SignalFrame] {
+				return func(yield func(nodeinfo.SignalFrame) bool) {
 					if yield(frame) {
 						time.Sleep(time.Second)
 						removed.Store(removeBetween)

@@ -26,11 +26,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 const socketURL, socketTLSURL = "http://b:1/chat/", "https://b:1/chat/"
@@ -111,7 +111,7 @@ func TestSocket_OutlastsServer(t *testing.T) {
 			defer cancel()
 			next.ServeHTTP(w, r.WithContext(ctx))
 		}}.start(t)
-		b := node.Server{ID: "b", Address: socketURL}
+		b := nodeinfo.Server{ID: "b", Address: socketURL}
 		a.Preconnect(b)
 		a.AwaitSockets(t.Context())
 		if err := server.Shutdown(t.Context()); err != nil {
@@ -146,7 +146,7 @@ func TestSocket_Identity(t *testing.T) {
 		"secret":             {func(_, _ *Options) {}, ""},
 		"a has a new secret": {func(a, _ *Options) { a.Secret, a.OldSecret = []byte("new"), a.Secret }, ""},
 		"b has a new secret": {func(_, b *Options) { b.Secret, b.OldSecret = []byte("new"), b.Secret }, ""},
-		"another secret":     {func(a, _ *Options) { a.Secret = []byte("new") }, node.SecretsDiffer},
+		"another secret":     {func(a, _ *Options) { a.Secret = []byte("new") }, nodeinfo.SecretsDiffer},
 		"another cluster":    {func(a, _ *Options) { a.Cluster = "y" }, "is in the cluster named"},
 		"a single node":      {func(a, b *Options) { a.Secret, b.Secret, b.TLS = nil, nil, nil }, "accepts no other nodes"},
 		"certificate":        {only(ours.issue(t, "a")), ""},

@@ -21,9 +21,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // maxResponseSize limits the response to a request for a socket, in bytes.
@@ -31,7 +31,7 @@ const maxResponseSize = 32 << 10
 
 // dialSocket opens a WebSocket to the handler at a URL.
 func (t *Tunnels) dialSocket(ctx context.Context, addr string) (net.Conn, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, node.NormalizeAddress(addr)+socketPath, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeinfo.NormalizeAddress(addr)+socketPath, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (t *Tunnels) dialSocket(ctx context.Context, addr string) (net.Conn, error)
 	req.Header.Set("Sec-WebSocket-Protocol", socketProtocol)
 	req.Header.Set(tokenHeader, base64.RawURLEncoding.EncodeToString(t.keys.signHello([]byte(tokenText))))
 
-	conn, err := t.options.Dial(ctx, node.HostPort(addr))
+	conn, err := t.options.Dial(ctx, nodeinfo.HostPort(addr))
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (t *Tunnels) requestSocket(conn net.Conn, req *http.Request) (*socket, erro
 	if err != nil {
 		cause, _, _ := strings.Cut(err.Error(), ` "`) // without the received bytes
 		return nil, fmt.Errorf("no valid response (%.100s): if this is a gRPC server, write its address as %s; "+
-			"otherwise check the scheme and the TLS settings", printable(cause), node.HostPort(req.URL.String()))
+			"otherwise check the scheme and the TLS settings", printable(cause), nodeinfo.HostPort(req.URL.String()))
 	}
 	if resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Sec-WebSocket-Protocol") != socketProtocol {
 		return nil, explainResponse(resp)

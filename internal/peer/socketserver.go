@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/grpccodec"
+	"example.com/chat/internal/base/grpccodec"
+	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/guard"
-	"example.com/chat/internal/limit"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // The token of a request may be a recording. So a socket is pending until one
@@ -80,7 +80,7 @@ func (t *Tunnels) checkSocketCaller(r *http.Request) error {
 	header := r.Header.Get(tokenHeader)
 	token, err := base64.RawURLEncoding.DecodeString(header[:min(len(header), maxHelloSize)])
 	if keys, text := t.keys.verifyHello(token); err != nil || keys == nil || string(text) != tokenText {
-		return errors.New(node.SecretsDiffer)
+		return errors.New(nodeinfo.SecretsDiffer)
 	}
 	if len(t.options.Secret) > 0 {
 		return nil

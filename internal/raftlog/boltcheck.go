@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // checkBolt checks all pages in use of a bbolt file before bbolt opens it,

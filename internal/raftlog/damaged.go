@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // OpenDamaged opens the remains of a log that [Location.Open] has refused, so

@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/memdisk"
 )
 
 // Store holds everything that raft writes to disk, except snapshots: the log

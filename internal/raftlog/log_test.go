@@ -9,11 +9,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/files"
+	"example.com/chat/internal/state"
 )
 
 const pageSize = 4096 // of bbolt

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/memdisk"
 )
 
 // After a power loss, the log has each completed change, and its summary is

@@ -18,9 +18,9 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/files"
-	"example.com/chat/internal/memdisk"
 )
 
 // summarizedStore keeps entries in Pebble and values in raft-boltdb, and a

@@ -9,10 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/raftlog"
+	"example.com/chat/internal/state"
 )
 
 // Bootstrap writes raft's first configuration, with the founders of the cluster
@@ -90,7 +90,7 @@ func (r *Replica) formCluster() error {
 // commonLevel returns the highest level that this binary and all founders of a
 // cluster support. The founders stated their levels before the cluster was
 // formed, so this does not depend on whether they answer now.
-func commonLevel(own uint32, founders []node.Info) uint32 {
+func commonLevel(own uint32, founders []nodeinfo.Info) uint32 {
 	level := own
 	for _, s := range founders {
 		level = min(level, s.Level)

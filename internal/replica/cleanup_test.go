@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 // The tests in this file run the cleanup of package maintenance on real

@@ -13,8 +13,8 @@ import (
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
+	"example.com/chat/internal/state"
 )
 
 // clientLoad simulates clients that send messages to one room and read it.

@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // corruptState changes the message counter of a room in the state of a stopped

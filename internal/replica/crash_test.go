@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 var (

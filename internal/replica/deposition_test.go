@@ -11,10 +11,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // faultyPeers calls other nodes. With some bugs, it returns wrong terms.
@@ -33,11 +33,11 @@ type termAnswer struct {
 
 // CurrentTerm asks a voter for its term. With the bug countNonvoters, it asks a
 // non-voter instead. With reuseOldTerms, it returns an earlier answer.
-func (a *faultyPeers) CurrentTerm(ctx context.Context, v node.Server) (uint64, error) {
+func (a *faultyPeers) CurrentTerm(ctx context.Context, v nodeinfo.Server) (uint64, error) {
 	id := v.ID
 	if a.sim.bugs.countNonvoters && (id == "n1" || id == "n2" || id == "n3") {
 		for _, m := range a.sim.machines[3:] { // see demoteExtraVoters
-			if term, err := a.Calls.CurrentTerm(ctx, node.Server{ID: m.id, ServerID: m.id, Address: m.addr}); err == nil {
+			if term, err := a.Calls.CurrentTerm(ctx, nodeinfo.Server{ID: m.id, ServerID: m.id, Address: m.addr}); err == nil {
 				return term, nil
 			}
 		}

@@ -19,10 +19,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/raftlog"
+	"example.com/chat/internal/state"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 )
 
 // failure is the permanent failure of a node, which happens at most once.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 var seeds = flag.Int("seeds", defaultSeeds, "scales the number of runs of TestSim_Reads, TestStability and TestFailover")

@@ -8,10 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // forwardBatch sends a batch to the leader. Commands that were already
@@ -115,7 +115,7 @@ func (r *Replica) callLeader(batch []*admission.Proposal) ([]admission.Outcome, 
 // executes nothing and returns [chaterr.ErrUpgradeNeeded].
 func (r *Replica) Forwarded(
 	ctx context.Context, commands [][]byte,
-) (outcomes []node.Outcome, index uint64, err error) {
+) (outcomes []nodeinfo.Outcome, index uint64, err error) {
 	if !r.Leading() {
 		return nil, 0, chaterr.ErrNoLeader
 	}
@@ -152,7 +152,7 @@ func (r *Replica) Forwarded(
 	if _, err := awaitResult(ctx, r, allDone); err != nil {
 		return nil, 0, err
 	}
-	outcomes = make([]node.Outcome, len(proposals))
+	outcomes = make([]nodeinfo.Outcome, len(proposals))
 	for i, o := range done {
 		if outcomes[i].Err = o.Err; o.Err != nil {
 			continue

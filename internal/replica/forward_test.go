@@ -7,15 +7,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // laggingPeers makes each follower seem far behind the leader.
 type laggingPeers struct{ Peers }
 
-func (p laggingPeers) Forward(ctx context.Context, id, addr string, commands [][]byte) ([]node.Outcome, uint64, error) {
+func (p laggingPeers) Forward(ctx context.Context, id, addr string, commands [][]byte) ([]nodeinfo.Outcome, uint64, error) {
 	outcomes, index, err := p.Peers.Forward(ctx, id, addr, commands)
 	return outcomes, index + 1000, err
 }

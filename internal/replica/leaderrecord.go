@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/wait"
 )
 
 // leaderRecordPrecision is the precision of a leaderRecord after a restart.

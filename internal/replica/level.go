@@ -3,8 +3,8 @@ package replica
 import (
 	"fmt"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // Level returns the cluster's feature level.

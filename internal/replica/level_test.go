@@ -10,11 +10,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/fsmpb"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // nextLevel is the feature level of the next version, and nextLevelCommand is a
@@ -179,13 +179,13 @@ func TestPropose_NoState(t *testing.T) {
 func TestCommonLevel(t *testing.T) {
 	const current = 5
 	for name, tt := range map[string]struct {
-		founders []node.Info
+		founders []nodeinfo.Info
 		want     uint32
 	}{
-		"the same version":         {[]node.Info{{Level: current}, {Level: current}}, current},
-		"one is older":             {[]node.Info{{Level: current}, {Level: 1}}, 1},
-		"the others are newer":     {[]node.Info{{Level: current + 1}, {Level: current + 2}}, current},
-		"a restored node has none": {[]node.Info{{Level: current}, {}}, 0},
+		"the same version":         {[]nodeinfo.Info{{Level: current}, {Level: current}}, current},
+		"one is older":             {[]nodeinfo.Info{{Level: current}, {Level: 1}}, 1},
+		"the others are newer":     {[]nodeinfo.Info{{Level: current + 1}, {Level: current + 2}}, current},
+		"a restored node has none": {[]nodeinfo.Info{{Level: current}, {}}, 0},
 	} {
 		if got := commonLevel(current, tt.founders); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/replication"
 	"example.com/chat/membership/cluster"
 )
@@ -126,8 +126,8 @@ func (r *Replica) Findings() []cluster.Finding {
 	}
 	findings := r.clock.Findings()
 	for _, server := range run.replication.RepeatedSnapshots() {
-		id := node.IDOfServer(string(server))
-		findings = append(findings, node.Warning(cluster.CatchUpRepeats, id,
+		id := nodeinfo.IDOfServer(string(server))
+		findings = append(findings, nodeinfo.Warning(cluster.CatchUpRepeats, id,
 			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries "+
 				"that were written while the node received the last one", id),
 			"give the node a faster network link or disk, or lower the rate of messages until it has caught up"))

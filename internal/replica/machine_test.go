@@ -20,14 +20,14 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/datadir"
 	"example.com/chat/internal/files"
 	"example.com/chat/internal/maintenance"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/raftlog"
+	"example.com/chat/internal/state"
 )
 
 // machine is a computer. It keeps its address and its files when its node
@@ -122,7 +122,7 @@ func (m *machine) node() *runningNode {
 // does not use package membership.
 type noMembership struct{ peer.Membership }
 
-func (noMembership) Self() node.Info { return node.Info{Clock: time.Now()} }
+func (noMembership) Self() nodeinfo.Info { return nodeinfo.Info{Clock: time.Now()} }
 
 // lossyTransport is a transport that can lose requests.
 type lossyTransport struct {

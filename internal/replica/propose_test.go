@@ -14,10 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/admission"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 // TestReplica_Joins checks that commands that arrive while the leader writes an

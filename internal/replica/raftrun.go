@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/replication"
-	"example.com/chat/internal/wait"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
 )
 
 // View returns a view of the state that this node has applied. The caller must

@@ -16,24 +16,24 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/node"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // startRealNodes starts n nodes on loopback connections and real disks. It
 // returns them and the leader.
 func startRealNodes(b *testing.B, n int) (all []*Replica, leader *Replica) {
 	b.Helper()
-	var c node.Cluster
+	var c nodeinfo.Cluster
 	lis := make([]net.Listener, n)
 	for i := range lis {
 		var err error
 		if lis[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			b.Fatal(err)
 		}
-		c.Servers = append(c.Servers, node.Info{ID: fmt.Sprint("n", i), ServerID: fmt.Sprint("n", i), Address: lis[i].Addr().String()})
+		c.Servers = append(c.Servers, nodeinfo.Info{ID: fmt.Sprint("n", i), ServerID: fmt.Sprint("n", i), Address: lis[i].Addr().String()})
 	}
 	c.ID = "bench"
 	dir := b.TempDir()
@@ -51,7 +51,7 @@ func startRealNodes(b *testing.B, n int) (all []*Replica, leader *Replica) {
 	return nil, nil
 }
 
-func startRealNode(b *testing.B, path string, c node.Cluster, self node.Info, lis net.Listener) *Replica {
+func startRealNode(b *testing.B, path string, c nodeinfo.Cluster, self nodeinfo.Info, lis net.Listener) *Replica {
 	b.Helper()
 	dir, err := datadir.Open(path, self.ID)
 	if err != nil {

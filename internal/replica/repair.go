@@ -10,11 +10,11 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/raftlog"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/state"
 )
 
 // maxRepairPause is the longest pause between two attempts to get the state of
@@ -99,7 +99,7 @@ func (r *Replica) replaceState() bool {
 }
 
 // importState replaces the state with that of another server.
-func (r *Replica) importState(ctx context.Context, s node.Server) error {
+func (r *Replica) importState(ctx context.Context, s nodeinfo.Server) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	pr, pw := io.Pipe()

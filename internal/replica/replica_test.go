@@ -13,10 +13,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // runSimulation runs f on three nodes with a room, without other load.
@@ -361,8 +361,8 @@ type otherClocks struct {
 	ahead *atomic.Int64
 }
 
-func (o otherClocks) Probe(context.Context, string, string) (node.Info, error) {
-	return node.Info{Clock: time.Now().Add(time.Duration(o.ahead.Load()))}, nil
+func (o otherClocks) Probe(context.Context, string, string) (nodeinfo.Info, error) {
+	return nodeinfo.Info{Clock: time.Now().Add(time.Duration(o.ahead.Load()))}, nil
 }
 
 // TestConfirmClock: the time of log entries follows most of the other clocks,

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/replication"
-	"example.com/chat/internal/wait"
 )
 
 // startRaft starts raft with the contents of the storage. It calls raft.NewRaft

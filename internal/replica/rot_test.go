@@ -19,8 +19,8 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm"
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 var flips = flag.Int("flips", defaultFlips, "number of bits that TestRot flips")

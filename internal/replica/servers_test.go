@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // TestMarkRemoved: every node can mark servers, and reads the marks when the
@@ -26,7 +26,7 @@ func TestMarkRemoved(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, err := r.RemovedServers()
-			if err != nil || len(got) != 2 || got[0] != (node.Removal{ServerID: "x/1", Operator: "ann", Time: got[0].Time}) || got[0].Time.Sub(now).Abs() > time.Second {
+			if err != nil || len(got) != 2 || got[0] != (nodeinfo.Removal{ServerID: "x/1", Operator: "ann", Time: got[0].Time}) || got[0].Time.Sub(now).Abs() > time.Second {
 				t.Errorf("%s: got %v, %v", m.id, got, err)
 			}
 			// one node may have many marks, for different directories

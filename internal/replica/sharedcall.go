@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // sharedCall runs a function once for several callers, so that many reads need

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // superviseLoop checks regularly whether this node can work as the leader. It
@@ -52,7 +52,7 @@ func (r *Replica) superviseLoop() {
 // voter.
 func (r *Replica) stepDown(run *raftRun, stuckFor time.Duration) {
 	servers, _, _ := r.Servers() // none after raft was shut down
-	if !slices.ContainsFunc(servers, func(s node.Server) bool { return s.Voter && s.ServerID != r.options.ServerID }) {
+	if !slices.ContainsFunc(servers, func(s nodeinfo.Server) bool { return s.Voter && s.ServerID != r.options.ServerID }) {
 		return
 	}
 	r.log.Error("leader commits nothing, stepping down", zap.Duration("for", stuckFor))

@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/raftlog"
 	"example.com/chat/internal/replication"
-	"example.com/chat/internal/wait"
 )
 
 // Each test in this file runs twice: with the library alone, where the defect

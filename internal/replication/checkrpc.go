@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // checkRPC rejects requests that no correct node sends. Raft does not validate

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
 )
 
 // inbox is the only way from the network to raft. It enforces these invariants:

@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 const (

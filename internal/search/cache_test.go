@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/chat/fsm/state"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/state"
 )
 
 func (s *testState) editFirst(text string) {

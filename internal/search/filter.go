@@ -3,7 +3,7 @@ package search
 import (
 	"hash/maphash"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 )
 

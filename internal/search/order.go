@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 )
 
 // SortKey is the place of a message among the results of a search. The results

@@ -13,7 +13,7 @@ import (
 	"math"
 	"sort"
 
-	"example.com/chat/fsm/state"
+	"example.com/chat/internal/state"
 	"example.com/chat/internal/text"
 )
 

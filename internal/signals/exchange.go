@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 const (
@@ -43,7 +43,7 @@ const (
 // Replica is the replicated state machine, as far as an [Exchange] uses it.
 type Replica interface {
 	// Servers returns the servers in raft's configuration.
-	Servers() (servers []node.Server, version uint64, err error)
+	Servers() (servers []nodeinfo.Server, version uint64, err error)
 
 	// Applied returns the index of the last log entry that this node has
 	// applied.
@@ -58,7 +58,7 @@ type Replica interface {
 type Peers interface {
 	// SendSignals streams frames to [Exchange.Receive] on another node, until
 	// the frames end or the connection fails.
-	SendSignals(ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[node.SignalFrame]) error
+	SendSignals(ctx context.Context, id, addr string, frames func(context.Context) iter.Seq[nodeinfo.SignalFrame]) error
 }
 
 // Options are the dependencies of an [Exchange]. Before it connects to other
@@ -142,10 +142,10 @@ func (e *Exchange) Close() {
 	e.goroutines.Wait()
 }
 
-// Connect counts a new stream of an account on this node. p is [node.Away] or
-// [node.Online]. Call [Exchange.Disconnect] with the same p when the stream
+// Connect counts a new stream of an account on this node. p is [nodeinfo.Away] or
+// [nodeinfo.Online]. Call [Exchange.Disconnect] with the same p when the stream
 // ends.
-func (e *Exchange) Connect(account uint64, p node.Presence) {
+func (e *Exchange) Connect(account uint64, p nodeinfo.Presence) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.local.add(account, p)
@@ -153,21 +153,21 @@ func (e *Exchange) Connect(account uint64, p node.Presence) {
 
 // Disconnect undoes [Exchange.Connect] after a delay, which is [ResumeTime] or
 // [FailoverTime]. It does not wait for the delay.
-func (e *Exchange) Disconnect(account uint64, p node.Presence, delay time.Duration) {
+func (e *Exchange) Disconnect(account uint64, p nodeinfo.Presence, delay time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.local.remove(delay, connection{account, p})
 }
 
-func (e *Exchange) handleLocalChangeLocked(account uint64, from, to node.Presence) {
+func (e *Exchange) handleLocalChangeLocked(account uint64, from, to nodeinfo.Presence) {
 	e.cluster.replace(account, from, to)
 	for _, l := range e.links {
 		l.queuePresenceLocked(account)
 	}
 }
 
-func (e *Exchange) handleClusterChangeLocked(account uint64, from, _ node.Presence) {
-	if from == node.Online {
+func (e *Exchange) handleClusterChangeLocked(account uint64, from, _ nodeinfo.Presence) {
+	if from == nodeinfo.Online {
 		for other := range e.lastOnline {
 			if len(e.lastOnline) < maxLastOnline {
 				break
@@ -182,7 +182,7 @@ func (e *Exchange) handleClusterChangeLocked(account uint64, from, _ node.Presen
 // Presence returns the highest presence that an account has on any node.
 // lastOnlineMS is when the account last stopped being online, in Unix
 // milliseconds, or 0 if this node does not know.
-func (e *Exchange) Presence(account uint64) (p node.Presence, lastOnlineMS int64) {
+func (e *Exchange) Presence(account uint64) (p nodeinfo.Presence, lastOnlineMS int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.cluster.get(account), e.lastOnline[account]
@@ -201,12 +201,12 @@ func (e *Exchange) Recovering() bool {
 // It ignores whether the account hides its presence, and reads only memory.
 func (e *Exchange) Online(account uint64) bool {
 	p, _ := e.Presence(account)
-	return p == node.Online
+	return p == nodeinfo.Online
 }
 
 // Send publishes a signal on this node, and queues it for the other nodes. It
 // does not wait. A node that is not reachable in time misses the signal.
-func (e *Exchange) Send(s node.Signal) {
+func (e *Exchange) Send(s nodeinfo.Signal) {
 	e.publish(s)
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -215,6 +215,6 @@ func (e *Exchange) Send(s node.Signal) {
 	}
 }
 
-func (e *Exchange) publish(s node.Signal) {
+func (e *Exchange) publish(s nodeinfo.Signal) {
 	e.options.Hub.PublishSignal(s.Parent, &fanout.Signal{Room: s.Room, Account: s.Account, Name: s.Name, Data: s.Data})
 }

@@ -14,10 +14,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/fanout"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 )
 
 // testNode is one of the servers a and b. It is the Replica and the Peers of
@@ -51,8 +51,8 @@ func newPair(t *testing.T) (a, b *testNode) {
 	return a, b
 }
 
-func (n *testNode) Servers() ([]node.Server, uint64, error) {
-	return []node.Server{{ID: "a", ServerID: "a/1"}, {ID: "b", ServerID: "b/1"}}, 0, nil
+func (n *testNode) Servers() ([]nodeinfo.Server, uint64, error) {
+	return []nodeinfo.Server{{ID: "a", ServerID: "a/1"}, {ID: "b", ServerID: "b/1"}}, 0, nil
 }
 
 func (n *testNode) Applied() uint64 { return n.applied.Load() }
@@ -64,7 +64,7 @@ func (n *testNode) WaitApplied(ctx context.Context, index uint64) error {
 	return ctx.Err()
 }
 
-func (n *testNode) SendSignals(ctx context.Context, _, _ string, frames func(context.Context) iter.Seq[node.SignalFrame]) error {
+func (n *testNode) SendSignals(ctx context.Context, _, _ string, frames func(context.Context) iter.Seq[nodeinfo.SignalFrame]) error {
 	if n.attempts.Add(1); n.other.refuses.Load() {
 		return chaterr.ErrUpgradeNeeded
 	}
@@ -72,7 +72,7 @@ func (n *testNode) SendSignals(ctx context.Context, _, _ string, frames func(con
 	defer n.open.Add(-1)
 	next, stop := iter.Pull(frames(ctx))
 	defer stop()
-	return n.other.Receive(n.options.NodeID, func() (node.SignalFrame, error) {
+	return n.other.Receive(n.options.NodeID, func() (nodeinfo.SignalFrame, error) {
 		frame, ok := next()
 		if !ok {
 			return frame, io.EOF
@@ -95,9 +95,9 @@ func TestExchange_IdleCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
 		for range 3 {
-			a.Connect(1, node.Online)
+			a.Connect(1, nodeinfo.Online)
 			time.Sleep(time.Hour)
-			a.Disconnect(1, node.Online, ResumeTime)
+			a.Disconnect(1, nodeinfo.Online, ResumeTime)
 			time.Sleep(time.Second)
 		}
 		expect(t, "online", b.Online(1), true)
@@ -114,12 +114,12 @@ func TestExchange_IdleCost(t *testing.T) {
 func TestExchange_LeaveAfterFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
-		a.Connect(1, node.Online)
-		a.Connect(2, node.Online)
+		a.Connect(1, nodeinfo.Online)
+		a.Connect(2, nodeinfo.Online)
 		synctest.Wait()
 		a.Close()
-		b.Connect(1, node.Online)
-		b.Disconnect(1, node.Online, ResumeTime)
+		b.Connect(1, nodeinfo.Online)
+		b.Disconnect(1, nodeinfo.Online, ResumeTime)
 		time.Sleep(ResumeTime + time.Second)
 		expect(t, "the user who has left is online", b.Online(1), false)
 		expect(t, "the other user is online", b.Online(2), true)
@@ -133,8 +133,8 @@ func TestExchange_RefusingNode(t *testing.T) {
 		a, b := newPair(t)
 		b.refuses.Store(true)
 		for account := range uint64(maxFramePresences + 1) {
-			a.Connect(account, node.Online)
-			a.Send(node.Signal{})
+			a.Connect(account, nodeinfo.Online)
+			a.Send(nodeinfo.Signal{})
 		}
 		a.mu.Lock()
 		expect(t, "queued signals", len(a.links["b"].signals), maxQueuedSignals)
@@ -143,7 +143,7 @@ func TestExchange_RefusingNode(t *testing.T) {
 		expect(t, "few attempts", a.attempts.Load() < 25, true)
 
 		b.refuses.Store(false)
-		b.Connect(0, node.Away) // opens a stream, as its start would
+		b.Connect(0, nodeinfo.Away) // opens a stream, as its start would
 		synctest.Wait()
 		expect(t, "frames, without the old signals", a.frames.Load(), 2)
 		for account := range uint64(maxFramePresences + 1) {
@@ -162,8 +162,8 @@ func TestExchange_LaggingNode(t *testing.T) {
 		sub.EnableSignals()
 		for lag, want := range map[time.Duration]int{time.Second: 1, 2 * maxSignalDelay: 0} {
 			a.applied.Add(1)
-			a.Send(node.Signal{Room: 7, Parent: 7, Account: 1})
-			a.Connect(1, node.Online)
+			a.Send(nodeinfo.Signal{Room: 7, Parent: 7, Account: 1})
+			a.Connect(1, nodeinfo.Online)
 			time.Sleep(lag)
 			expect(t, "online", b.Online(1), true)
 			expect(t, "signals during the lag", len(sub.TakeSignals()), 0)
@@ -177,15 +177,15 @@ func TestExchange_LaggingNode(t *testing.T) {
 func TestReceive_Limits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := newPair(t)
-		err := a.Receive("b", func() (node.SignalFrame, error) {
-			return node.SignalFrame{Signals: make([]node.Signal, maxFrameSignals+1)}, nil
+		err := a.Receive("b", func() (nodeinfo.SignalFrame, error) {
+			return nodeinfo.SignalFrame{Signals: make([]nodeinfo.Signal, maxFrameSignals+1)}, nil
 		})
 		expect(t, "a large frame is refused", errors.Is(err, chaterr.ErrLimit), true)
 		streams := 0
-		var openAnother func() (node.SignalFrame, error)
-		openAnother = func() (node.SignalFrame, error) {
+		var openAnother func() (nodeinfo.SignalFrame, error)
+		openAnother = func() (nodeinfo.SignalFrame, error) {
 			streams++
-			return node.SignalFrame{}, a.Receive("b", openAnother)
+			return nodeinfo.SignalFrame{}, a.Receive("b", openAnother)
 		}
 		expect(t, "too many streams are refused", errors.Is(a.Receive("b", openAnother), chaterr.ErrLimit), true)
 		expect(t, "streams", streams, maxInboundStreams)
@@ -203,10 +203,10 @@ func FuzzReceive(f *testing.F) {
 			const accounts, pause, end = 4, 3, 3
 			e := New(Options{NodeID: "a", Hub: fanout.NewHub(), Replica: noServers{}})
 			defer e.Close()
-			streams := map[byte]chan node.SignalFrame{}
-			var reported [pause][accounts]node.Presence
+			streams := map[byte]chan nodeinfo.SignalFrame{}
+			var reported [pause][accounts]nodeinfo.Presence
 			for _, b := range slices.Concat(script, []byte{end << 4, end<<4 | 1, end<<4 | 2, pause}) {
-				stream, account, p := b&3, uint64(b>>2&3), node.Presence(b>>4&3)
+				stream, account, p := b&3, uint64(b>>2&3), nodeinfo.Presence(b>>4&3)
 				switch frames := streams[stream]; {
 				case stream == pause:
 					time.Sleep(FailoverTime)
@@ -215,11 +215,11 @@ func FuzzReceive(f *testing.F) {
 						frames = receiveStream(t, e)
 						streams[stream] = frames
 					}
-					frames <- node.SignalFrame{Presences: map[uint64]node.Presence{account: p}}
+					frames <- nodeinfo.SignalFrame{Presences: map[uint64]nodeinfo.Presence{account: p}}
 					reported[stream][account] = p
 				case frames != nil:
 					close(frames)
-					streams[stream], reported[stream] = nil, [accounts]node.Presence{}
+					streams[stream], reported[stream] = nil, [accounts]nodeinfo.Presence{}
 				}
 				synctest.Wait()
 				for account := range uint64(accounts) {
@@ -238,18 +238,18 @@ func FuzzReceive(f *testing.F) {
 // noServers is a Replica whose cluster has no servers yet.
 type noServers struct{ Replica }
 
-func (noServers) Servers() ([]node.Server, uint64, error) { return nil, 0, nil }
+func (noServers) Servers() ([]nodeinfo.Server, uint64, error) { return nil, 0, nil }
 
 // receiveStream starts a stream to e, which has the frames of the returned
 // channel until the channel is closed.
-func receiveStream(t *testing.T, e *Exchange) chan node.SignalFrame {
-	frames := make(chan node.SignalFrame)
+func receiveStream(t *testing.T, e *Exchange) chan nodeinfo.SignalFrame {
+	frames := make(chan nodeinfo.SignalFrame)
 	go func() {
-		expect(t, "the end of a stream", io.EOF, e.Receive("b", func() (node.SignalFrame, error) {
+		expect(t, "the end of a stream", io.EOF, e.Receive("b", func() (nodeinfo.SignalFrame, error) {
 			if frame, ok := <-frames; ok {
 				return frame, nil
 			}
-			return node.SignalFrame{}, io.EOF
+			return nodeinfo.SignalFrame{}, io.EOF
 		}))
 	}()
 	return frames

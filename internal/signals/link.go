@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 // link sends the presence and the signals of this node to another server.
 type link struct {
 	exchange *Exchange
-	server   node.Server
+	server   nodeinfo.Server
 	cancel   context.CancelFunc
 	queued   chan struct{} // one slot; there may be something to send
 	retryNow chan struct{} // one slot; ends the pause after a stream
@@ -45,7 +45,7 @@ type link struct {
 }
 
 type queuedSignal struct {
-	node.Signal
+	nodeinfo.Signal
 	deadline time.Time
 }
 
@@ -60,7 +60,7 @@ func (e *Exchange) UpdateServers() {
 		return
 	}
 	for id, l := range e.links {
-		if !slices.ContainsFunc(servers, func(s node.Server) bool { return s.ServerID == l.server.ServerID }) {
+		if !slices.ContainsFunc(servers, func(s nodeinfo.Server) bool { return s.ServerID == l.server.ServerID }) {
 			l.cancel()
 			delete(e.links, id)
 		}
@@ -110,8 +110,8 @@ func (l *link) run(ctx context.Context) {
 // frames returns the frames of one stream. The first frames have the presence
 // of all accounts that are connected to this node, and later frames have the
 // changes.
-func (l *link) frames(ctx context.Context) iter.Seq[node.SignalFrame] {
-	return func(yield func(node.SignalFrame) bool) {
+func (l *link) frames(ctx context.Context) iter.Seq[nodeinfo.SignalFrame] {
+	return func(yield func(nodeinfo.SignalFrame) bool) {
 		l.beginStream()
 		defer l.endStream()
 		for {
@@ -148,11 +148,11 @@ func (l *link) endStream() {
 
 // takeFrame builds the next frame from the queued presences and signals. ok is
 // false if nothing is queued.
-func (l *link) takeFrame() (frame node.SignalFrame, ok bool) {
+func (l *link) takeFrame() (frame nodeinfo.SignalFrame, ok bool) {
 	e := l.exchange
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	frame = node.SignalFrame{Presences: map[uint64]node.Presence{}, Applied: e.options.Replica.Applied()}
+	frame = nodeinfo.SignalFrame{Presences: map[uint64]nodeinfo.Presence{}, Applied: e.options.Replica.Applied()}
 	for account := range l.changed {
 		frame.Presences[account] = e.local.get(account)
 		if delete(l.changed, account); len(frame.Presences) == maxFramePresences {
@@ -182,7 +182,7 @@ func (l *link) queuePresenceLocked(account uint64) {
 	wait.Notify(l.queued)
 }
 
-func (l *link) queueSignalLocked(s node.Signal) {
+func (l *link) queueSignalLocked(s nodeinfo.Signal) {
 	l.signals = append(l.signals, queuedSignal{s, time.Now().Add(maxSignalDelay)})
 	l.dropOldSignalsLocked()
 	wait.Notify(l.queued)

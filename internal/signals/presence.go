@@ -6,14 +6,14 @@ import (
 	"sync"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // presenceTable counts the connections of accounts. An account has the highest
 // presence of its connections. The caller of each method must hold mu.
 type presenceTable struct {
 	mu       *sync.Mutex // of the Exchange; guards the fields below
-	onChange func(account uint64, from, to node.Presence)
+	onChange func(account uint64, from, to nodeinfo.Presence)
 	counts   map[connection]int         // 0 during a delayed removal
 	removals map[connection]*time.Timer // delayed; many can share a timer
 	closed   bool
@@ -23,12 +23,12 @@ type presenceTable struct {
 // which is not Offline.
 type connection struct {
 	account  uint64
-	presence node.Presence
+	presence nodeinfo.Presence
 }
 
 // newPresenceTable returns a table that calls onChange, with mu held, after the
 // presence of an account has changed.
-func newPresenceTable(mu *sync.Mutex, onChange func(account uint64, from, to node.Presence)) *presenceTable {
+func newPresenceTable(mu *sync.Mutex, onChange func(account uint64, from, to nodeinfo.Presence)) *presenceTable {
 	return &presenceTable{
 		mu: mu, onChange: onChange, counts: map[connection]int{}, removals: map[connection]*time.Timer{},
 	}
@@ -44,18 +44,18 @@ func (t *presenceTable) close() {
 	clear(t.removals)
 }
 
-func (t *presenceTable) get(account uint64) node.Presence {
-	for p := node.Online; p > node.Offline; p-- {
+func (t *presenceTable) get(account uint64) nodeinfo.Presence {
+	for p := nodeinfo.Online; p > nodeinfo.Offline; p-- {
 		if _, ok := t.counts[connection{account, p}]; ok {
 			return p
 		}
 	}
-	return node.Offline
+	return nodeinfo.Offline
 }
 
 // add counts a connection. If the removal of an equal connection is still
 // delayed, add cancels that removal, so that the presence does not change.
-func (t *presenceTable) add(account uint64, p node.Presence) {
+func (t *presenceTable) add(account uint64, p nodeinfo.Presence) {
 	c, before := connection{account, p}, t.get(account)
 	delete(t.removals, c)
 	t.counts[c]++
@@ -114,11 +114,11 @@ func (t *presenceTable) finishRemoval(c connection) {
 
 // replace changes the presence of one connection at once. Offline stands for no
 // connection.
-func (t *presenceTable) replace(account uint64, from, to node.Presence) {
-	if to != node.Offline {
+func (t *presenceTable) replace(account uint64, from, to nodeinfo.Presence) {
+	if to != nodeinfo.Offline {
 		t.add(account, to)
 	}
-	if from != node.Offline {
+	if from != nodeinfo.Offline {
 		t.remove(0, connection{account, from})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TestPresenceTable_RemovesTogether: the users of a failed node share a timer.
@@ -14,8 +14,8 @@ import (
 func TestPresenceTable_RemovesTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		table := newPresenceTable(&mu, func(uint64, node.Presence, node.Presence) {})
-		conns := []connection{{0, node.Online}, {1, node.Online}, {2, node.Online}}
+		table := newPresenceTable(&mu, func(uint64, nodeinfo.Presence, nodeinfo.Presence) {})
+		conns := []connection{{0, nodeinfo.Online}, {1, nodeinfo.Online}, {2, nodeinfo.Online}}
 		wait := func() {
 			mu.Unlock()
 			time.Sleep(time.Second)
@@ -32,15 +32,15 @@ func TestPresenceTable_RemovesTogether(t *testing.T) {
 			t.Error("each removal has its own timer")
 		}
 		wait()
-		table.add(1, node.Online)
-		table.add(2, node.Online)
+		table.add(1, nodeinfo.Online)
+		table.add(2, nodeinfo.Online)
 		table.remove(2*time.Second, conns[2])
-		for _, want := range [][3]node.Presence{
-			{node.Offline, node.Online, node.Online},
-			{node.Offline, node.Online, node.Offline},
+		for _, want := range [][3]nodeinfo.Presence{
+			{nodeinfo.Offline, nodeinfo.Online, nodeinfo.Online},
+			{nodeinfo.Offline, nodeinfo.Online, nodeinfo.Offline},
 		} {
 			wait()
-			if got := [3]node.Presence{table.get(0), table.get(1), table.get(2)}; got != want {
+			if got := [3]nodeinfo.Presence{table.get(0), table.get(1), table.get(2)}; got != want {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		}

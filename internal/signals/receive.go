@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 
 // receivedSignals are the signals of a frame.
 type receivedSignals struct {
-	signals  []node.Signal
+	signals  []nodeinfo.Signal
 	applied  uint64 // by the sending node
 	deadline time.Time
 }
@@ -39,12 +39,12 @@ type receivedSignals struct {
 //
 // The accounts that the stream has reported count as connected until
 // [FailoverTime] after its end.
-func (e *Exchange) Receive(from string, next func() (node.SignalFrame, error)) error {
+func (e *Exchange) Receive(from string, next func() (nodeinfo.SignalFrame, error)) error {
 	e.UpdateServers() // the server may be new
 	if err := e.beginInbound(from); err != nil {
 		return err
 	}
-	accounts := map[uint64]node.Presence{}
+	accounts := map[uint64]nodeinfo.Presence{}
 	defer e.endInbound(from, accounts)
 	for {
 		frame, err := next()
@@ -80,7 +80,7 @@ func (e *Exchange) beginInbound(from string) error {
 	return nil
 }
 
-func (e *Exchange) endInbound(from string, accounts map[uint64]node.Presence) {
+func (e *Exchange) endInbound(from string, accounts map[uint64]nodeinfo.Presence) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.inbound[from]--; e.inbound[from] == 0 {
@@ -95,12 +95,12 @@ func (e *Exchange) endInbound(from string, accounts map[uint64]node.Presence) {
 
 // applyPresence records the new presence of an account, both in accounts, which
 // has the accounts of one stream, and in the table of the cluster.
-func (e *Exchange) applyPresence(accounts map[uint64]node.Presence, account uint64, p node.Presence) {
+func (e *Exchange) applyPresence(accounts map[uint64]nodeinfo.Presence, account uint64, p nodeinfo.Presence) {
 	old, known := accounts[account]
 	if !known && len(accounts) == maxStreamAccounts {
 		return
 	}
-	if accounts[account] = p; p == node.Offline {
+	if accounts[account] = p; p == nodeinfo.Offline {
 		delete(accounts, account)
 	}
 	e.mu.Lock()

@@ -1,7 +1,7 @@
 // Package sink delivers committed events to the sinks of the host program. Only
 // the leader delivers, and the position of each sink is part of the replicated
 // state, so that the next leader continues there. DESIGN.md of package
-// fsm/state describes how the events and the positions are stored.
+// internal/state describes how the events and the positions are stored.
 package sink
 
 import (
@@ -16,10 +16,10 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm/state"
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/node"
-	"example.com/chat/internal/wait"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -220,7 +220,7 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 	id := r.options.NodeID
 	for _, w := range r.workers {
 		if err := w.failure.Load(); err != nil {
-			findings = append(findings, node.Warning(cluster.SinkFails, id,
+			findings = append(findings, nodeinfo.Warning(cluster.SinkFails, id,
 				fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
 				fmt.Sprintf("correct the cause; the sink misses events that have waited for %v", w.MaxLag)))
 		}
@@ -229,7 +229,7 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 		for _, b := range *backlogs {
 			if r.findWorker(b.Name) == nil {
 				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
-				findings = append(findings, node.Warning(cluster.SinkMissing, id,
+				findings = append(findings, nodeinfo.Warning(cluster.SinkMissing, id,
 					fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
 					fmt.Sprintf("start all nodes with this sink; "+
 						"if it was removed on purpose, wait until its events are dropped at %s", end)))

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/auth"
-	"example.com/chat/internal/memdisk"
+	"example.com/chat/internal/base/memdisk"
 )
 
 var (

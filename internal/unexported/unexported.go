@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"io"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // ErrClusterStopped is an ErrNoLeader that the application's clients do not

@@ -11,10 +11,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
-	"example.com/chat/internal/node"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -66,12 +66,12 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 			chaterr.ErrInvalid)
 	}
 	for _, addr := range o.Addresses {
-		if err := node.CheckAddress("Addresses:", addr); err != nil && node.IsURL(addr) {
+		if err := nodeinfo.CheckAddress("Addresses:", addr); err != nil && nodeinfo.IsURL(addr) {
 			return nil, fmt.Errorf("chat: dial cluster: %w: %w", chaterr.ErrInvalid, err)
 		}
 	}
 	c := newClient(remoteConn{peer.NewOperator(peer.Options{
-		ID: cmp.Or(o.Operator, "operator"), Cluster: cmp.Or(o.ClusterName, node.DefaultClusterName),
+		ID: cmp.Or(o.Operator, "operator"), Cluster: cmp.Or(o.ClusterName, nodeinfo.DefaultClusterName),
 		Secret: o.ClusterSecret, OldSecret: o.OldClusterSecret, TLS: o.PeerTLS, Dial: o.Dial, Logger: zap.NewNop(),
 	}, o.Addresses)})
 	if _, err := c.Status(ctx); err != nil {

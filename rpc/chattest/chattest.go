@@ -76,8 +76,8 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/memdisk"
 	"example.com/chat/internal/testenv"
 	"example.com/chat/internal/unexported"
 	"example.com/chat/membership/cluster"

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/cursor"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/cursor"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -9,8 +9,8 @@ import (
 	"hash"
 	"io"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
 

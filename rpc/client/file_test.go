@@ -17,7 +17,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chatpb"
 )

@@ -6,7 +6,7 @@ import (
 )
 
 // A literal is code or a link, in which @ mentions nobody.
-// rpc/web/client/literal.ts has the same rule, by which the web components also
+// rpc/web/js/literal.ts has the same rule, by which the web components also
 // format messages. testdata/mentions.json tests both.
 
 // An address ends before white space, a symbol, the punctuation of any script,

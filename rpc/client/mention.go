@@ -11,7 +11,7 @@ import (
 	"example.com/chat/internal/text/caseless"
 )
 
-// rpc/web/client/mention.ts has the same rule. testdata/mentions.json tests
+// rpc/web/js/mention.ts has the same rule. testdata/mentions.json tests
 // both.
 
 const (

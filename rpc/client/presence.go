@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // sessionToken is the token of one session.

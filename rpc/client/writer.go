@@ -13,8 +13,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"example.com/chat/internal/chaterr"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/text/control"
 	"example.com/chat/rpc/chatpb"
 )

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/guard"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"

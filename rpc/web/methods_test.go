@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"example.com/chat"
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/grpcerr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
 )

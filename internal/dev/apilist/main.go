@@ -179,7 +179,7 @@ var exportStatement = regexp.MustCompile(
 // listNPM returns only the names that each entry point of the npm package
 // exports. Their types would need the compiler of TypeScript.
 func listNPM() (lines []string) {
-	const dir = "rpc/web/client/"
+	const dir = "rpc/web/js/"
 	var manifest struct {
 		Exports map[string]struct{ Default string }
 	}

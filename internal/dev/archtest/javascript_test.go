@@ -17,7 +17,7 @@ var siblingImport = regexp.MustCompile(`(?:from|import) "\./([^"/]+\.ts)"`)
 // client form layers. Unlike Go, TypeScript accepts a cycle, and a module in it
 // can then read a constant of another module before that constant has a value.
 func TestJavaScriptClient_NoImportCycle(t *testing.T) {
-	names, err := filepath.Glob("../../../rpc/web/client/*.ts")
+	names, err := filepath.Glob("../../../rpc/web/js/*.ts")
 	if err != nil {
 		t.Fatal(err)
 	}

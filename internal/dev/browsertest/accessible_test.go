@@ -196,7 +196,7 @@ func (a person) checkPart(state, selector string) {
 	t := a.t
 	t.Helper()
 	if !eval[bool](t, a, `"axe" in window`) {
-		script, err := os.ReadFile("../../../rpc/web/client/node_modules/axe-core/axe.min.js")
+		script, err := os.ReadFile("../../../rpc/web/js/node_modules/axe-core/axe.min.js")
 		if err != nil && os.Getenv("CHAT_BROWSER") != "required" {
 			t.Skip("no axe-core; install it with: make client")
 		}

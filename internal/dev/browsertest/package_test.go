@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const packageSource = "../../../rpc/web/client"
+const packageSource = "../../../rpc/web/js"
 
 // program sends a message to its own user, and prints the text of the event.
 // Its argument is session.json of the page.

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/raftlog"
 	"example.com/chat/internal/replication"
-	"example.com/chat/internal/wait"
 )
 
 const heartbeatTimeout = 300 * time.Millisecond

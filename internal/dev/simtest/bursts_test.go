@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/testenv"
-	"example.com/chat/internal/wait"
 	"example.com/chat/rpc/chattest"
 )
 

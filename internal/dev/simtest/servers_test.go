@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat/internal/chaterr"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )

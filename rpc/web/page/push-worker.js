@@ -1,6 +1,6 @@
 // This is the service worker that push.js registers. It shows, updates and
 // closes notifications, and handles no requests of the page. The type
-// notification in examples/webpush describes the push messages.
+// notification in rpc/webpush describes the push messages.
 
 // Push events can overlap, and a notification must be shown before it is
 // closed. So each message waits for the previous one.

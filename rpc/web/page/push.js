@@ -1,5 +1,5 @@
 // This module turns on the notifications that appear while the page is closed.
-// examples/webpush sends them, and push-worker.js shows them.
+// rpc/webpush sends them, and push-worker.js shows them.
 import { session, t } from "./ui.js";
 
 // A browser has one push subscription for all tabs. So localStorage holds the

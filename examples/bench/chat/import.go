@@ -1,0 +1,63 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
+)
+
+// These constants describe the load of the profile import. The import tool also
+// sends to eight rooms at a time.
+const importRooms, importSenders, importBatch, importMessageBytes = 8, 1000, 1000, 100
+
+// runImport is the profile import.
+func runImport(ctx context.Context, c *harness.Cluster) (err error) {
+	cluster, err := dialAdmin(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	g, err := c.MeasureGrowth(0, func() error {
+		return harness.ForEach(ctx, importRooms, importRooms, func(room int) error {
+			return importMessages(ctx, c, cluster, room)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	c.AddFigure("message, per second", float64(c.N)/g.Elapsed.Seconds())
+	c.AddCost("message", g, c.N)
+	return nil
+}
+
+// importMessages imports the share of one room. Each call has to wait for the
+// previous one.
+func importMessages(ctx context.Context, c *harness.Cluster, cluster *admin.Client, room int) error {
+	for first := room * importBatch; first < c.N; first += importRooms * importBatch {
+		r := &adminpb.ImportMessagesRequest{RoomName: "history" + strconv.Itoa(room)}
+		for i := first; i < min(first+importBatch, c.N); i++ {
+			r.Messages = append(r.Messages, &adminpb.ImportedMessage{
+				Id: strconv.Itoa(i), Sender: "user" + strconv.Itoa(i%importSenders),
+				CreateTime: &timestamppb.Timestamp{Seconds: 1 + int64(i)}, Text: harness.RandomText(importMessageBytes),
+			})
+		}
+		resp, err := cluster.ImportMessages(ctx, r)
+		if err != nil {
+			return err
+		}
+		if len(resp.Notes) > 0 {
+			return fmt.Errorf("the import has the note %v", resp.Notes[0])
+		}
+		c.ShowProgress("%d messages", first)
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/rpc/chatpb"
+)
+
+// These are the times of client.js, from endpoints.ts, socket.ts,
+// subscription.ts and transport.ts. The users of all protocols have them.
+const (
+	minRetryDelay, maxRetryDelay    = 20 * time.Millisecond, 5 * time.Second
+	answerTimeout, maxAnswerTimeout = 2 * time.Second, 10 * time.Second
+	reconnectSpread                 = 500 * time.Millisecond
+	handshakeTimeout                = 10 * time.Second
+)
+
+// roomSize is the number of consecutive users who share a room.
+const roomSize = 10
+
+// stormTimeout is the time after which the clients of a storm give up.
+const stormTimeout = 90 * time.Second
+
+var errNoAnswer = errors.New("the node has not answered in time")
+
+// storm is a run of the profile storm. The node of its gateway is the follower
+// that is killed, so the other nodes have not seen the users.
+type storm struct {
+	*gateway
+	killed atomic.Pointer[time.Time]
+
+	// These count the failed attempts at live nodes.
+	refused, timedOut atomic.Int64
+	firstRefusal      sync.Once
+}
+
+// runStorm is the profile storm.
+func runStorm(ctx context.Context, c *harness.Cluster) error {
+	if c.N%roomSize != 0 {
+		return fmt.Errorf("-n %d: must be a multiple of %d", c.N, roomSize)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	store, err := newStore(ctx, c)
+	if err != nil {
+		return err
+	}
+	leader, err := store.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	s := &storm{}
+	if s.gateway, err = newGateway(c, (leader+1)%len(c.Addrs)); err != nil {
+		return err
+	}
+	c.ShowProgress("creating %d rooms", c.N/roomSize)
+	err = harness.ForEach(ctx, c.N/roomSize, harness.SetupConcurrency, func(i int) error {
+		_, err := s.CreateRoom(ctx, harness.Users(i*roomSize, roomSize))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	c.ShowProgress("connecting %d users", c.N)
+	outcomes := make(chan error, c.N)
+	delays := make([]time.Duration, c.N)
+	err = harness.ForEach(ctx, c.N, harness.SetupConcurrency, func(user int) error {
+		return s.startUser(ctx, user, func(delay time.Duration, err error) {
+			delays[user] = delay
+			outcomes <- err
+		})
+	})
+	if err := cmp.Or(err, harness.Sleep(ctx, c.Warm)); err != nil {
+		return err
+	}
+	g, err := c.MeasureGrowth(0, func() error {
+		s.killed.Store(new(time.Now()))
+		c.Kill(s.node)
+		for i := range c.N {
+			if i%100 == 0 {
+				c.ShowProgress("%d of %d users have resumed", i, c.N)
+			}
+			if err := <-outcomes; err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	c.AddFigure("elections", float64(g.Elections))
+	c.AddFigure("log entries", float64(g.LogEntries))
+	c.AddFigure("attempts refused by a live node", float64(s.refused.Load()))
+	c.AddFigure("attempts that the client gave up", float64(s.timedOut.Load()))
+	c.AddFigure("until all have resumed, s", slices.Max(delays).Seconds())
+	c.AddPercentiles("resumption", delays)
+	c.AddCost("resumption", g, c.N)
+	return nil
+}
+
+// startUser subscribes a user at the follower. When that connection ends, the
+// user resumes in the background, and passes the time since the kill to done.
+func (s *storm) startUser(ctx context.Context, user int, done func(time.Duration, error)) error {
+	connected, disconnect := context.WithCancel(ctx)
+	next, first, err := s.subscribe(connected, user, "")
+	var frame chatpb.SubscribeResponse
+	if err := cmp.Or(err, proto.Unmarshal(first, &frame)); err != nil {
+		disconnect()
+		return err
+	}
+	go func() { // ends with ctx
+		err := discardFrames(next)
+		disconnect()
+		killed := s.killed.Load()
+		if killed == nil {
+			done(0, fmt.Errorf("a subscription has ended before the kill: %w", err))
+			return
+		}
+		next, err := s.resume(ctx, user, frame.Cursor)
+		done(time.Since(*killed), err)
+		if err == nil {
+			_ = discardFrames(next) // the end of the run ends the subscription
+		}
+	}()
+	return nil
+}
+
+func discardFrames(next frameReader) (err error) {
+	for err == nil {
+		_, err = next()
+	}
+	return err
+}
+
+// endpoint is what a client knows about a node.
+type endpoint struct {
+	node, failures int
+	retryAt        time.Time
+}
+
+func (e *endpoint) markFailed() {
+	e.failures++
+	backoff := min(50*time.Millisecond<<min(e.failures, 10), maxRetryDelay)
+	e.retryAt = time.Now().Add(backoff*3/4 + rand.N(backoff/2))
+}
+
+// resume tries the nodes as client.js does, including the dead node, until a
+// node confirms the subscription.
+func (s *storm) resume(ctx context.Context, user int, cursor string) (next frameReader, err error) {
+	var endpoints []*endpoint
+	for _, node := range rand.Perm(len(s.Addrs)) {
+		e := &endpoint{node: node}
+		if node == s.node {
+			e.markFailed()
+		}
+		endpoints = append(endpoints, e)
+	}
+	if err := harness.Sleep(ctx, rand.N(reconnectSpread)); err != nil {
+		return nil, err
+	}
+	for timeout := answerTimeout; time.Since(*s.killed.Load()) < stormTimeout; {
+		e := slices.MinFunc(endpoints, func(a, b *endpoint) int { return a.retryAt.Compare(b.retryAt) })
+		if err := harness.Sleep(ctx, max(time.Until(e.retryAt), minRetryDelay)); err != nil {
+			return nil, err
+		}
+		next, err = s.trySubscribe(ctx, e.node, user, cursor, timeout)
+		switch {
+		case err == nil:
+			return next, nil
+		case e.node == s.node: // the dead node does not count
+		case errors.Is(err, errNoAnswer):
+			s.timedOut.Add(1)
+			timeout = min(2*timeout, maxAnswerTimeout)
+		default:
+			s.refused.Add(1)
+			s.firstRefusal.Do(func() { s.PrintLine("%s, first refusal: %v", s.System.Title, err) })
+		}
+		e.markFailed()
+	}
+	return nil, fmt.Errorf("a user has not resumed within %v: %w", stormTimeout, err)
+}
+
+// trySubscribe fails with errNoAnswer if the first frame takes longer than
+// timeout. That time begins after the handshake, because real clients keep
+// connecting when a call times out.
+func (s *storm) trySubscribe(
+	ctx context.Context, node, user int, cursor string, timeout time.Duration,
+) (next frameReader, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
+	conn, err := s.dial(ctx, node, user)
+	if err == nil {
+		if timer.Stop() {
+			timer.Reset(timeout)
+		}
+		next, _, err = s.subscribeOn(conn, user, cursor)
+	}
+	if !timer.Stop() {
+		return nil, errNoAnswer
+	}
+	if err != nil {
+		cancel(err)
+	}
+	return next, err
+}

@@ -1,0 +1,271 @@
+//go:build unix
+
+// Package harness contains what the drivers of the benchmark share: the
+// profiles, the control of node processes, and the measurement of time and
+// memory.
+//
+// A driver is a program that adapts one system, such as chat or NATS, to the
+// profiles. Its main function calls [Main]. The command bench starts a driver
+// once for each measurement, with [Job.Run].
+//
+// The package imports only the standard library, so that the drivers of other
+// systems do not link chat.
+package harness
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime/pprof"
+	"sync"
+	"time"
+)
+
+// Job describes one measurement of one system.
+type Job struct {
+	Profile string
+	System  System
+
+	// N is the size of the load. Warm is the time before the measurement, and
+	// For is its duration. [Profile.Help] says what they mean in each profile.
+	N         int
+	Warm, For time.Duration
+
+	// Texts is the name of a file with one message in each line, if the profile
+	// needs real text.
+	Texts string
+
+	// S3 is the URL of a bucket for the profiles files and backup. If it is
+	// empty, they use a directory.
+	S3 string
+
+	// Dir is an empty directory for the data of the nodes.
+	Dir string
+
+	// CPUProfiles is a directory into which each process writes its CPU
+	// profile. If it is empty, no process does.
+	CPUProfiles string
+}
+
+// Figure is one result of a measurement. Its name includes the unit.
+type Figure struct {
+	Name  string
+	Value float64
+
+	// N is the size of the load at which the figure was measured.
+	N int
+}
+
+// Report is a line of JSON that a driver prints. One of its fields is set.
+type Report struct {
+	// Progress says what the driver is doing, and replaces the previous text.
+	Progress string `json:",omitempty"`
+
+	// Line is a line of output that belongs to the result, such as the first
+	// error of a storm.
+	Line string `json:",omitempty"`
+
+	// Figure is a result of the measurement.
+	Figure Figure `json:",omitzero"`
+}
+
+// The first argument of a driver selects its role. The second argument is a
+// [Job] or a [NodeConfig] as JSON.
+const (
+	jobRole  = "job"
+	nodeRole = "node"
+)
+
+// Run starts the driver at the given path, and passes each of its reports to
+// onReport. If ctx ends, Run tells the driver to stop, and still waits for it.
+func (j Job) Run(ctx context.Context, driver string, onReport func(Report)) error {
+	p, err := startProcess(driver, jobRole, j)
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, p.closeInput)()
+	for {
+		var report Report
+		if err := p.out.Decode(&report); errors.Is(err, io.EOF) {
+			return p.cmd.Wait()
+		} else if err != nil {
+			p.kill()
+			return fmt.Errorf("read the driver's report: %w", err)
+		}
+		onReport(report)
+	}
+}
+
+// Driver adapts a system to the profiles. A driver leaves out the functions
+// that none of its profiles needs.
+type Driver struct {
+	// StartNode starts a node, and returns when the node accepts clients. The
+	// node runs until its process ends. If describe is not nil, the harness
+	// calls it to complete each [Usage] of the node.
+	StartNode func(NodeConfig) (describe func(*Usage), err error)
+
+	// OpenStore serves the profiles that measure a [Store].
+	OpenStore func(context.Context, *Cluster) (Store, error)
+
+	// FillConcurrency is the number of sends that the profile load keeps in
+	// flight. Each system fills its store fastest with another number.
+	FillConcurrency int
+
+	// DiskParts divides the disk space of a node.
+	DiskParts []DiskPart
+
+	// OpenGateway serves the profile fanout.
+	OpenGateway func(context.Context, *Cluster) (Gateway, error)
+
+	// Profiles has the profiles that need the features of one system, by their
+	// names.
+	Profiles map[string]func(context.Context, *Cluster) error
+}
+
+// IsDriverProcess reports whether this process was started as a driver. A test
+// binary then calls [Main] instead of running its tests.
+func IsDriverProcess() bool {
+	return len(os.Args) == 3 && (os.Args[1] == jobRole || os.Args[1] == nodeRole)
+}
+
+// Main runs the job or the node that the arguments describe, and exits.
+func Main(d Driver) {
+	// A terminal sends Ctrl-C to all processes, but they have to stop in order.
+	// So each process stops when its standard input ends. That also happens
+	// when its parent crashes, so no process remains.
+	signal.Ignore(os.Interrupt)
+	var err error
+	switch {
+	case !IsDriverProcess():
+		err = errors.New("this is a driver; use go run ./examples/bench")
+	case os.Args[1] == jobRole:
+		err = runJob(d, os.Args[2])
+	default:
+		err = runNode(d, os.Args[2])
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", filepath.Base(os.Args[0]), err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func runJob(d Driver, argument string) (err error) {
+	c := &Cluster{driver: d, reporter: reporter{out: json.NewEncoder(os.Stdout)}}
+	if err := json.Unmarshal([]byte(argument), &c.Job); err != nil {
+		return err
+	}
+	profile, err := FindProfile(c.Profile)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	go func() { // ends with the process
+		_, _ = io.Copy(io.Discard, os.Stdin) // an error ends the input, too
+		cancel(errors.New("interrupted"))
+	}()
+	stopProfile, err := c.startCPUProfile("clients")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.stop(), stopProfile()) }()
+	if err := c.start(ctx); err != nil {
+		return err
+	}
+	if profile.run == nil {
+		return d.Profiles[c.Profile](ctx, c)
+	}
+	return profile.run(ctx, c)
+}
+
+// startCPUProfile profiles this process if the job asks for that.
+func (j Job) startCPUProfile(process string) (stop func() error, err error) {
+	if j.CPUProfiles == "" {
+		return func() error { return nil }, nil
+	}
+	f, err := os.Create(filepath.Join(j.CPUProfiles, process+".pprof"))
+	if err != nil {
+		return nil, err
+	}
+	if err := pprof.StartCPUProfile(f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return func() error {
+		pprof.StopCPUProfile()
+		return f.Close()
+	}, nil
+}
+
+// reporter sends the reports of a driver to the command bench. It is safe for
+// concurrent use.
+type reporter struct {
+	mu  sync.Mutex // guards out
+	out *json.Encoder
+}
+
+// ShowProgress tells the user what the driver is doing.
+func (r *reporter) ShowProgress(format string, args ...any) {
+	r.send(Report{Progress: fmt.Sprintf(format, args...)})
+}
+
+// PrintLine prints a line above the table of results.
+func (r *reporter) PrintLine(format string, args ...any) {
+	r.send(Report{Line: fmt.Sprintf(format, args...)})
+}
+
+// AddFigure adds a row to the table of results. The name includes the unit.
+// A profile that measures at several sizes sets c.N before.
+func (c *Cluster) AddFigure(name string, value float64) {
+	c.send(Report{Figure: Figure{name, value, c.N}})
+}
+
+func (r *reporter) send(report Report) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.out.Encode(report); err != nil { // JSON has no NaN and no infinity
+		fmt.Fprintf(os.Stderr, "report %v: %v\n", report, err)
+	}
+}
+
+// process is a driver that runs as a child of this process.
+type process struct {
+	cmd *exec.Cmd
+	in  io.WriteCloser
+	out *json.Decoder
+}
+
+func startProcess(driver, role string, argument any) (*process, error) {
+	text, err := json.Marshal(argument)
+	if err != nil {
+		return nil, err
+	}
+	p := &process{cmd: exec.Command(driver, role, string(text))}
+	p.cmd.Stderr = os.Stderr
+	if p.in, err = p.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	out, err := p.cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	p.out = json.NewDecoder(out)
+	return p, p.cmd.Start()
+}
+
+// closeInput tells the process to stop.
+func (p *process) closeInput() {
+	_ = p.in.Close() // fails if the process has ended already
+}
+
+// kill ends the process with SIGKILL, and waits for its end.
+func (p *process) kill() {
+	_ = p.cmd.Process.Kill() // fails if the process has ended already
+	_ = p.cmd.Wait()         // reports the signal
+}

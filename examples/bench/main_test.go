@@ -1,0 +1,185 @@
+//go:build unix
+
+package main
+
+import (
+	"encoding/xml"
+	"errors"
+	"flag"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/internal/dev/heavy"
+)
+
+// TestFormatProfile_Medians expects the median of the ratios, which is not the
+// ratio of the medians, and empty cells for a system without the figure.
+func TestFormatProfile_Medians(t *testing.T) {
+	all := results{{series: series{"send", 1024, "etcd", "failed calls"}, value: 1}}
+	for repetition, values := range [][]float64{{1000, 2000}, {4000, 1000}, {20000, 10000}} {
+		for i, system := range []string{"chat", "NATS"} {
+			s := series{"send", 1024, system, "send, per second"}
+			all = append(all, result{series: s, repetition: repetition, value: values[i]})
+		}
+	}
+	want := `| figure | n | chat | NATS | etcd | chat / NATS | chat / etcd |
+|---|---|---|---|---|---|---|
+| failed calls | 1,024 |  |  | 1 |  |  |
+| send, per second | 1,024 | 4,000 | 2,000 |  | 2 |  |
+`
+	if got := formatProfile(harness.Profiles[0], all); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if got, want := formatTargets(all), "| 2 | ≥ 1.36 | met |\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%swant the end %s", got, want)
+	}
+}
+
+// TestSaveResults_Merge expects that a second run replaces only the results
+// that it repeats, and keeps the prose of the document.
+func TestSaveResults_Merge(t *testing.T) {
+	dir := t.TempDir()
+	document := filepath.Join(dir, documentName)
+	if err := os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, run := range [][]result{
+		{{series: series{"import", 1, "chat", "a"}, value: 1}, {series: series{"import", 2, "chat", "gone"}, value: 2}},
+		{{series: series{"import", 2, "chat", "a"}, value: 3}, {series: series{"import", 2, "chat", "b"}, value: 4}},
+	} {
+		c := &comparison{save: dir}
+		if err := c.loadResults(); err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range run {
+			c.addResult(r)
+		}
+		if err := c.saveResults(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := `Prose
+<!-- import -->
+| figure | n = 1 | n = 2 |
+|---|---|---|
+| a | 1 | 3 |
+| b |  | 4 |
+
+<!-- end -->
+More
+`
+	if got, err := os.ReadFile(document); err != nil || string(got) != want {
+		t.Errorf("got %v\n%swant\n%s", err, got, want)
+	}
+}
+
+func TestChooseTicks(t *testing.T) {
+	for _, tt := range []struct {
+		low, high float64
+		isLog     bool
+		want      []float64
+	}{
+		{800, 34_000, false, []float64{0, 10_000, 20_000, 30_000, 40_000}},
+		{5, 5, false, []float64{0, 1, 2, 3, 4, 5}},
+		{1.2, 110, true, []float64{1, 10, 100, 1000}},
+		{1, 1, true, []float64{1, 10}},
+	} {
+		if got := chooseTicks(tt.low, tt.high, tt.isLog); !slices.Equal(got, tt.want) {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
+
+// TestChart_FewResults expects valid XML without NaN while a run has only its
+// first figure.
+func TestChart_FewResults(t *testing.T) {
+	for name, chart := range charts {
+		p, err := harness.FindProfile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		svg := chart.draw(p, results{{series: series{name, 1, "chat", chart.panels[0].figure}, value: 1}})
+		err = xml.Unmarshal([]byte(svg), new(struct{}))
+		if err != nil || strings.Contains(svg, "NaN") || !strings.Contains(svg, "<circle") {
+			t.Errorf("got %v, want a chart with a point:\n%s", err, svg)
+		}
+	}
+}
+
+func TestFormatNumber(t *testing.T) {
+	for value, want := range map[float64]string{
+		0: "0", 0.4567: "0.457", 12.34: "12.3", 99.96: "100", 123.4: "123", -123.4: "-123", 1234567: "1,234,567",
+	} {
+		if got := formatNumber(value); got != want {
+			t.Errorf("%v: got %q, want %q", value, got, want)
+		}
+	}
+}
+
+func TestParseArgs_Flags(t *testing.T) {
+	c, err := parseArgs(strings.Fields("-n 1,2 send -only chat,etcd load -for 2s"), io.Discard)
+	if err != nil || len(c.profiles) != 2 {
+		t.Fatalf("got %+v, %v, want two profiles", c, err)
+	}
+	p := c.profiles[0]
+	if got, want := formatFlags(p), "-n 1,2 -warm 500ms -for 2s -reps 3"; got != want || len(p.Systems) != 2 {
+		t.Errorf("got %q and %v, want %q and two systems", got, p.Systems, want)
+	}
+}
+
+// TestParseArgs_Errors expects that the error says which values are valid.
+func TestParseArgs_Errors(t *testing.T) {
+	for args, want := range map[string]string{
+		"none":             `unknown profile "none": want send, authorizer`,
+		"all":              "needs -texts",
+		"send -n 0":        "must be positive numbers",
+		"send -n 1,x":      "must be positive numbers",
+		"send -for -1s":    "must be positive",
+		"send -nodes 3":    "see -h",
+		"joins -only nats": "no such driver",
+	} {
+		if _, err := parseArgs(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}
+
+func TestParseArgs_Help(t *testing.T) {
+	var help strings.Builder
+	if _, err := parseArgs(nil, &help); !errors.Is(err, flag.ErrHelp) {
+		t.Errorf("got %v, want %v", err, flag.ErrHelp)
+	}
+	if want := "Defaults: -n 1,16,64,256,1024"; !strings.Contains(help.String(), want) {
+		t.Errorf("the help lacks %q:\n%s", want, &help)
+	}
+}
+
+// TestComparison_Before builds the driver of chat, and compares this checkout
+// with itself. The tests of that driver run the other profiles.
+func TestComparison_Before(t *testing.T) {
+	heavy.Only(t)
+	dir := t.TempDir()
+	args := strings.Fields("send -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
+	c, err := parseArgs(append(args, dir), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	c.out, c.progress.out = &out, io.Discard
+	if err := c.run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"| chat | before | chat / before |", "| send, per second | 2 |"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the output lacks %q:\n%s", want, &out)
+		}
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("the run has left %v, %v", left, err)
+	}
+}

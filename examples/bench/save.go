@@ -1,0 +1,71 @@
+//go:build unix
+
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"example.com/chat/examples/bench/internal/harness"
+)
+
+// These are files in the directory of -save.
+const resultsName, documentName = "results.csv", "RESULTS.md"
+
+// loadResults reads the results of earlier runs from the directory of -save.
+func (c *comparison) loadResults() (err error) {
+	if c.save == "" {
+		return nil
+	}
+	if err := os.MkdirAll(c.save, 0o755); err != nil {
+		return err
+	}
+	c.results, err = readResults(filepath.Join(c.save, resultsName))
+	return err
+}
+
+// saveResults writes all results to the directory of -save, and updates the
+// tables in its document, and the charts.
+func (c *comparison) saveResults() error {
+	if c.save == "" {
+		return nil
+	}
+	if err := c.results.write(filepath.Join(c.save, resultsName)); err != nil {
+		return err
+	}
+	name := filepath.Join(c.save, documentName)
+	data, err := os.ReadFile(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	document := replaceTable(string(data), "targets", formatTargets(c.results))
+	for _, p := range harness.Profiles {
+		document = replaceTable(document, p.Name, formatProfile(p, c.results))
+		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
+			svg := chart.draw(p, c.results.of(p.Name))
+			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
+				return err
+			}
+		}
+	}
+	return os.WriteFile(name, []byte(document), 0o644)
+}
+
+// replaceTable puts a table between the comments <!-- name --> and <!-- end -->
+// of a document, or into a new section at its end. An empty table changes
+// nothing.
+func replaceTable(document, name, table string) string {
+	if table == "" {
+		return document
+	}
+	begin, end := "<!-- "+name+" -->\n", "<!-- end -->\n"
+	before, rest, found := strings.Cut(document, begin)
+	if !found {
+		before += "\n## " + name + "\n\n"
+	}
+	_, after, _ := strings.Cut(rest, end)
+	return before + begin + table + "\n" + end + after
+}

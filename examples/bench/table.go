@@ -1,0 +1,95 @@
+//go:build unix
+
+package main
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"example.com/chat/examples/bench/internal/harness"
+)
+
+// formatProfile returns the results of a profile as a Markdown table, or the
+// empty string if there are none.
+func formatProfile(p harness.Profile, all results) string {
+	all = all.of(p.Name)
+	var systems []string
+	measured := distinct(all, func(r result) string { return r.system })
+	for _, s := range slices.Insert(slices.Clone(p.Systems), 1, harness.System{Title: beforeTitle}) {
+		if slices.Contains(measured, s.Title) {
+			systems = append(systems, s.Title)
+		}
+	}
+	switch len(systems) {
+	case 0:
+		return ""
+	case 1:
+		return formatSizes(all, series{profile: p.Name, system: systems[0]})
+	}
+	return formatSystems(all, p.Name, systems)
+}
+
+// formatSystems returns a table with the median of each system, and the ratio
+// of the first system to each other system.
+func formatSystems(all results, profile string, systems []string) string {
+	header := append([]string{"figure", "n"}, systems...)
+	for _, other := range systems[1:] {
+		header = append(header, systems[0]+" / "+other)
+	}
+	text := formatHeader(header...)
+	for _, figure := range distinct(all, func(r result) string { return r.figure }) {
+		for _, n := range all.sizes() {
+			cells := []string{figure, formatNumber(float64(n))}
+			for _, system := range systems {
+				cells = append(cells, formatNumber(all.median(series{profile, n, system, figure})))
+			}
+			for _, other := range systems[1:] {
+				ratio := all.ratio(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
+				cells = append(cells, formatNumber(ratio))
+			}
+			text += formatCells(cells...)
+		}
+	}
+	return text
+}
+
+// formatSizes returns a table for one system, with the median at each size.
+func formatSizes(all results, s series) string {
+	header := []string{"figure"}
+	for _, n := range all.sizes() {
+		header = append(header, "n = "+formatNumber(float64(n)))
+	}
+	text := formatHeader(header...)
+	for _, s.figure = range distinct(all, func(r result) string { return r.figure }) {
+		cells := []string{s.figure}
+		for _, s.n = range all.sizes() {
+			cells = append(cells, formatNumber(all.median(s)))
+		}
+		text += formatCells(cells...)
+	}
+	return text
+}
+
+func formatHeader(cells ...string) string {
+	return formatCells(cells...) + strings.Repeat("|---", len(cells)) + "|\n"
+}
+
+func formatCells(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+
+// formatNumber returns a value with three digits, or as an integer if it has
+// more digits. It returns the empty string for NaN.
+func formatNumber(value float64) string {
+	switch {
+	case math.IsNaN(value):
+		return ""
+	case math.Abs(value) < 100:
+		return strconv.FormatFloat(value, 'g', 3, 64)
+	}
+	digits := strconv.FormatFloat(value, 'f', 0, 64)
+	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}

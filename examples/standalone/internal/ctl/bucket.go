@@ -1,0 +1,33 @@
+package ctl
+
+import (
+	"context"
+
+	"example.com/chat/examples/standalone/internal/bucketurl"
+	"example.com/chat/fsm/offline"
+	"example.com/chat/rpc/client"
+)
+
+// takeBucket makes the running cluster the owner of a bucket.
+func takeBucket(ctx context.Context, c *call) error {
+	b, err := bucketurl.Open(c.bucket)
+	if err != nil {
+		return err
+	}
+	s, err := c.requestStatus(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Leader == "" {
+		return client.ErrNoLeader // the node may be left over from another cluster
+	}
+	object := map[string]any{"cluster": s.ClusterID, "done": c.yes}
+	if !c.yes {
+		return c.print(object, "cluster %s would own %s, and later delete the files and backups\n"+
+			"of other clusters there\nnothing was done; add --yes to take the bucket", s.ClusterID, b)
+	}
+	if err := offline.TakeBucket(ctx, b, s.ClusterID); err != nil {
+		return err
+	}
+	return c.print(object, "cluster %s owns %s; nodes with this --bucket use it within ten seconds", s.ClusterID, b)
+}

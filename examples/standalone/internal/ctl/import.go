@@ -1,0 +1,118 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"example.com/chat/rpc/admin/importer"
+	"example.com/chat/rpc/client"
+)
+
+const (
+	// progressInterval is the time between two lines with the progress.
+	progressInterval = 2 * time.Second
+	// maxShownLines is the number of line numbers that the text of a summary
+	// has for each reason.
+	maxShownLines = 10
+)
+
+// importHistory imports a file. A skipped message cannot be added later, so it
+// checks the whole file first, and imports nothing if a line has an error.
+func importHistory(ctx context.Context, c *call) error {
+	users, err := readUserNames(c.users)
+	if err != nil {
+		return err
+	}
+	run := func(verb string, dryRun bool) (importer.Summary, error) {
+		options := importer.Options{DryRun: dryRun, Public: c.public, Users: users, Progress: c.showProgress(verb)}
+		return importer.Import(ctx, c.cluster, c.arguments[0], options)
+	}
+	start := time.Now()
+	summary, err := run("checking", true)
+	switch {
+	case errors.Is(err, client.ErrNameTaken):
+		// The error is not wrapped, because execute would drop this advice.
+		return fmt.Errorf("nothing was imported from %s: %s\n"+
+			`For accounts, --users FILE renames and confirms users: {"ada": "ada.old", "ben": "ben"}`,
+			c.arguments[0], err.Error())
+	case err != nil:
+		return fmt.Errorf("nothing was imported from %s: %w", c.arguments[0], err)
+	case summary.Errors > 0 && !c.skipErrors:
+		return errors.Join(c.printSummary(summary, true, start), errors.New("nothing was imported; "+
+			"correct the lines with errors, or add --skip-errors to import the others without them"))
+	case c.dryRun:
+		return c.printSummary(summary, true, start)
+	}
+	summary, err = run("importing", false)
+	switch {
+	case err != nil:
+		// The error is not wrapped, because execute would drop this advice.
+		err = fmt.Errorf("the import has stopped: %s; run it again, which adds nothing twice", err.Error())
+	case summary.Errors > 0 && !c.skipErrors:
+		err = errors.New("the cluster has refused the lines with errors; the other lines are imported")
+	}
+	return errors.Join(c.printSummary(summary, false, start), err)
+}
+
+// readUserNames reads the file of --users. It returns nil if name is empty.
+func readUserNames(name string) (users map[string]string, err error) {
+	if name == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(text, &users)
+	}
+	if err != nil {
+		return nil, fmt.Errorf(`--users: %w; name a file with an object such as {"ada": "auth0|4711"}`, err)
+	}
+	return users, nil
+}
+
+// showProgress returns a function that prints the progress from time to time.
+func (c *call) showProgress(verb string) func(part float64) {
+	last := time.Now()
+	return func(part float64) {
+		if time.Since(last) >= progressInterval {
+			last = time.Now()
+			// The summary reports an output that fails.
+			_ = c.print(map[string]any{verb: part}, "%s: %.0f %%", verb, 100*part)
+		}
+	}
+}
+
+func (c *call) printSummary(s importer.Summary, dryRun bool, start time.Time) error {
+	var text strings.Builder
+	for _, n := range s.Notes {
+		shown := n.Lines[:min(len(n.Lines), maxShownLines)]
+		fmt.Fprintf(&text, "%s: %s\n  %s", n.Kind, n.Text, strings.Join(shown, ", "))
+		if n.Count > len(shown) {
+			fmt.Fprintf(&text, " and %d more, which --json lists", n.Count-len(shown))
+		}
+		text.WriteByte('\n')
+	}
+	switch {
+	case s.Added == 0:
+	case c.public:
+		text.WriteString("warning: everybody who has or registers an account can read the public rooms\n")
+	case !dryRun:
+		text.WriteString("New rooms are private: only their members can read them.\n" +
+			"New accounts have no password; admin update-account NAME --password sets one.\n")
+	}
+	if dryRun {
+		fmt.Fprintf(&text, "dry run: %d to import, %d already there", s.Added, s.Existing)
+	} else {
+		fmt.Fprintf(&text, "%d imported, %d already there", s.Added, s.Existing)
+	}
+	object := struct {
+		importer.Summary
+		DryRun bool `json:"dry_run"`
+	}{s, dryRun}
+	return c.print(object, "%s, %d cleaned, %d empty, %d with errors; rooms: %d, time: %v",
+		&text, s.Cleaned, s.Empty, s.Errors, s.Rooms, time.Since(start).Round(100*time.Millisecond))
+}

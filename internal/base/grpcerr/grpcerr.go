@@ -1,0 +1,273 @@
+// Package grpcerr converts the errors of package [chaterr] to gRPC statuses and
+// back.
+//
+// A status code alone does not identify an error. So each status also has a
+// reason, such as NO_LEADER, in a google.rpc.ErrorInfo, and the status of a
+// temporary error has a delay in a google.rpc.RetryInfo.
+package grpcerr
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"example.com/chat/internal/base/chaterr"
+)
+
+// Internal is the reason in the status for an unexpected error, which is one
+// that matches no error of package chaterr.
+const Internal = "INTERNAL"
+
+// HostRefused is the reason of a status with which the host program has refused
+// a call.
+const HostRefused = "HOST_REFUSED"
+
+// Domain is the domain of the google.rpc.ErrorInfo in each status that this
+// package creates.
+const Domain = "chat"
+
+// mapping describes the status for one error of package chaterr.
+type mapping struct {
+	sentinel   error
+	code       codes.Code
+	reason     string
+	retryDelay time.Duration // 0 for none, unless the error has its own
+}
+
+// mappings lists specific errors before general errors, because an error can
+// wrap several sentinels, and ToStatus uses the first that matches.
+var mappings = []mapping{
+	{chaterr.ErrUnknownOutcome, codes.DeadlineExceeded, "UNKNOWN_OUTCOME", 100 * time.Millisecond},
+	{chaterr.ErrNoToken, codes.Unavailable, "NO_TOKEN", 0},
+	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
+	{chaterr.ErrDraining, codes.Unavailable, "DRAINING", 100 * time.Millisecond},
+	{chaterr.ErrClosed, codes.Unavailable, "CLOSED", 100 * time.Millisecond},
+	{chaterr.ErrNodeRemoved, codes.FailedPrecondition, "NODE_REMOVED", 100 * time.Millisecond},
+	{chaterr.ErrOverloaded, codes.ResourceExhausted, "OVERLOADED", time.Second},
+	{chaterr.ErrBadCredentials, codes.Unauthenticated, "BAD_CREDENTIALS", 0},
+	{chaterr.ErrUnauthenticated, codes.Unauthenticated, "UNAUTHENTICATED", 0},
+	{chaterr.ErrLoginTooOld, codes.Unauthenticated, "LOGIN_TOO_OLD", 0},
+	{chaterr.ErrTLSRequired, codes.FailedPrecondition, "TLS_REQUIRED", 0},
+	{chaterr.ErrHostAccounts, codes.Unimplemented, "HOST_ACCOUNTS", 0},
+	{chaterr.ErrAccountDisabled, codes.PermissionDenied, "ACCOUNT_DISABLED", 0},
+	{chaterr.ErrRegistrationClosed, codes.PermissionDenied, "REGISTRATION_CLOSED", 0},
+	{chaterr.ErrNameTaken, codes.AlreadyExists, "NAME_TAKEN", 0},
+	{chaterr.ErrPasswordChanged, codes.Aborted, "PASSWORD_CHANGED", 0},
+	{chaterr.ErrNoSuchUser, codes.NotFound, "NO_SUCH_USER", 0},
+	{chaterr.ErrNoSuchRoom, codes.NotFound, "NO_SUCH_ROOM", 0},
+	{chaterr.ErrNoSuchMessage, codes.NotFound, "NO_SUCH_MESSAGE", 0},
+	{chaterr.ErrNoSuchReport, codes.NotFound, "NO_SUCH_REPORT", 0},
+	{chaterr.ErrNoSuchFile, codes.NotFound, "NO_SUCH_FILE", 0},
+	{chaterr.ErrNoBucket, codes.FailedPrecondition, "NO_BUCKET", 0},
+	{chaterr.ErrBucketUnavailable, codes.Unavailable, "BUCKET_UNAVAILABLE", time.Second},
+	{chaterr.ErrFileTooLarge, codes.InvalidArgument, "FILE_TOO_LARGE", 0},
+	{chaterr.ErrFileDamaged, codes.DataLoss, "FILE_DAMAGED", 0},
+	{chaterr.ErrTransferStalled, codes.DeadlineExceeded, "TRANSFER_STALLED", 0},
+	{chaterr.ErrNotMember, codes.PermissionDenied, "NOT_MEMBER", 0},
+	{chaterr.ErrNotAllowed, codes.PermissionDenied, "NOT_ALLOWED", 0},
+	{chaterr.ErrNotAccepted, codes.PermissionDenied, "NOT_ACCEPTED", 0},
+	{chaterr.ErrTooLate, codes.FailedPrecondition, "TOO_LATE", 0},
+	{chaterr.ErrRevisionChanged, codes.Aborted, "REVISION_CHANGED", 0},
+	{chaterr.ErrStreamEnded, codes.FailedPrecondition, "STREAM_ENDED", 0},
+	{chaterr.ErrSlowDown, codes.ResourceExhausted, "SLOW_DOWN", 0},
+	{chaterr.ErrRateLimited, codes.ResourceExhausted, "RATE_LIMITED", 0},
+	{chaterr.ErrDirectRoom, codes.FailedPrecondition, "DIRECT_ROOM", 0},
+	{chaterr.ErrLimit, codes.ResourceExhausted, "LIMIT", 0},
+	{chaterr.ErrQuotaExceeded, codes.ResourceExhausted, "QUOTA_EXCEEDED", 0},
+	{chaterr.ErrNoSpace, codes.ResourceExhausted, "NO_SPACE", 0},
+	{chaterr.ErrOperationMismatch, codes.AlreadyExists, "OPERATION_MISMATCH", 0},
+	{chaterr.ErrOperationTooOld, codes.FailedPrecondition, "OPERATION_TOO_OLD", 0},
+	{chaterr.ErrOperationFromFuture, codes.FailedPrecondition, "OPERATION_FROM_FUTURE", 0},
+	{chaterr.ErrBadCursor, codes.InvalidArgument, "BAD_CURSOR", 0},
+	{chaterr.ErrOtherCluster, codes.FailedPrecondition, "OTHER_CLUSTER", 0},
+	{chaterr.ErrUpgradeNeeded, codes.FailedPrecondition, "UPGRADE_NEEDED", 0},
+	{chaterr.ErrNodeIDTaken, codes.AlreadyExists, "NODE_ID_TAKEN", 0},
+	{chaterr.ErrDataDirInUse, codes.FailedPrecondition, "DATA_DIR_IN_USE", 0},
+	{chaterr.ErrQuorumAlive, codes.FailedPrecondition, "QUORUM_ALIVE", 0},
+	{chaterr.ErrNoSuchServer, codes.NotFound, "NO_SUCH_SERVER", 0},
+	{chaterr.ErrQuorumAtRisk, codes.FailedPrecondition, "QUORUM_AT_RISK", 0},
+	{chaterr.ErrPeerRefused, codes.PermissionDenied, "PEER_REFUSED", 0},
+	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
+	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
+	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},
+	// The error of a node that has failed because of its divergence also wraps
+	// ErrFault, which matches first.
+	{chaterr.ErrDiverged, codes.Internal, "DIVERGED", 100 * time.Millisecond},
+}
+
+// ToStatus returns the status error that a node sends for err, or nil for nil:
+//
+//   - An error of package chaterr gets its code and its reason.
+//   - Another error that is a status already is returned unchanged.
+//   - The error of a context becomes Canceled or DeadlineExceeded.
+//   - Every other error is caused by a bug or by the disk. It becomes
+//     [codes.Internal] with the reason [Internal], and its text is not sent.
+func ToStatus(err error) error {
+	if err == nil {
+		return nil
+	}
+	for _, m := range mappings {
+		if errors.Is(err, m.sentinel) {
+			return m.newStatus(err)
+		}
+	}
+	if _, ok := status.FromError(err); ok {
+		return err
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return status.FromContextError(err).Err()
+	}
+	return mapping{code: codes.Internal, reason: Internal}.newStatus(errors.New("internal error"))
+}
+
+// newStatus returns a status error with the text of err. If err is a status
+// from another node, the new status keeps its metadata and its retry delay.
+func (m mapping) newStatus(err error) error {
+	// The text may quote a request. If it were not UTF-8, the status could not
+	// be encoded, and the client would see neither the code nor the reason.
+	s := status.New(m.code, strings.ToValidUTF8(err.Error(), "\ufffd"))
+	info := &errdetails.ErrorInfo{Reason: m.reason, Domain: Domain, Metadata: errorInfo(err).GetMetadata()}
+	if r := (*chaterr.RateError)(nil); errors.As(err, &r) {
+		info.Metadata = map[string]string{"limit": r.Limit, "scope": r.Scope}
+	}
+	delay := cmp.Or(RetryDelay(err), m.retryDelay)
+	if d := (*chaterr.DelayError)(nil); errors.As(err, &d) {
+		delay = d.Delay
+	}
+	var detailed *status.Status
+	var detailsErr error
+	if delay > 0 {
+		detailed, detailsErr = s.WithDetails(info, &errdetails.RetryInfo{RetryDelay: durationpb.New(delay)})
+	} else {
+		detailed, detailsErr = s.WithDetails(info)
+	}
+	if detailsErr != nil {
+		return s.Err() // the details could not be marshaled
+	}
+	return detailed.Err()
+}
+
+// IsTemporary reports whether a call that has failed with a status code may
+// succeed when the caller repeats it unchanged.
+func IsTemporary(code codes.Code) bool {
+	switch code {
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted,
+		codes.ResourceExhausted, codes.Internal, codes.Unknown:
+		return true
+	default:
+		return false
+	}
+}
+
+// NameHostRefusal adds the reason [HostRefused] to an error with which the host
+// program has refused a call. Without a reason, clients would take the refusal
+// for the error of a proxy, and would repeat the call.
+//
+// It returns these errors unchanged: nil, an error that has a reason, a status
+// with a temporary code, and the error of a context.
+func NameHostRefusal(err error) error {
+	s, hasStatus := status.FromError(err)
+	if !hasStatus {
+		s = status.FromContextError(err)
+	}
+	isPlain := !hasStatus && s.Code() == codes.Unknown
+	if err == nil || Reason(err) != "" || IsTemporary(s.Code()) && !isPlain {
+		return err
+	}
+	named, detailsErr := s.WithDetails(&errdetails.ErrorInfo{Reason: HostRefused, Domain: Domain})
+	if detailsErr != nil {
+		return err
+	}
+	return named.Err()
+}
+
+// FromStatus reverses [ToStatus]. If a received status error has the reason of
+// an error of package chaterr, the result wraps that error, and keeps the text
+// and the details of the status. Any other error is returned unchanged.
+func FromStatus(err error) error {
+	if err == nil {
+		return nil
+	}
+	s, ok := status.FromError(err)
+	if !ok {
+		return err
+	}
+	reason := Reason(err)
+	for _, m := range mappings {
+		if m.reason == reason {
+			return &remoteError{sentinel: m.sentinel, status: s}
+		}
+	}
+	return err
+}
+
+// FromReason is like [FromStatus] for a status that was received as fields of a
+// message. retryDelay is 0 if the message has none. The result is never nil.
+func FromReason(code codes.Code, reason, message string, retryDelay time.Duration) error {
+	if code == codes.OK {
+		code = codes.Unknown // a status with codes.OK would not be an error
+	}
+	if reason == "" {
+		return status.Error(code, message)
+	}
+	return FromStatus(mapping{code: code, reason: reason, retryDelay: retryDelay}.newStatus(errors.New(message)))
+}
+
+// Reason returns the reason in a status error. It returns "" if err has no
+// google.rpc.ErrorInfo with the domain [Domain].
+func Reason(err error) string { return errorInfo(err).GetReason() }
+
+// errorInfo returns the ErrorInfo with our Domain in a status error, or nil.
+func errorInfo(err error) *errdetails.ErrorInfo {
+	s, ok := status.FromError(err)
+	if !ok {
+		return nil
+	}
+	for _, d := range s.Details() {
+		if info, ok := d.(*errdetails.ErrorInfo); ok && info.Domain == Domain {
+			return info
+		}
+	}
+	return nil
+}
+
+// RetryDelay returns how long the caller should wait before it repeats a call
+// that has failed with a status error. It returns 0 if the status has no delay.
+func RetryDelay(err error) time.Duration {
+	for _, d := range status.Convert(err).Details() {
+		if info, ok := d.(*errdetails.RetryInfo); ok {
+			return info.RetryDelay.AsDuration()
+		}
+	}
+	return 0
+}
+
+// remoteError is a received error of package chaterr together with its status.
+type remoteError struct {
+	sentinel error
+	status   *status.Status
+}
+
+func (e *remoteError) Error() string {
+	if e.status.Message() == "" {
+		return e.sentinel.Error()
+	}
+	return e.status.Message()
+}
+
+func (e *remoteError) Unwrap() error              { return e.sentinel }
+func (e *remoteError) GRPCStatus() *status.Status { return e.status }
+
+// Invalid returns an error that wraps [chaterr.ErrInvalid]. Its text has the
+// name of the field, followed by the formatted description of what is wrong.
+func Invalid(field, format string, args ...any) error {
+	return fmt.Errorf("%w: %s %s", chaterr.ErrInvalid, field, fmt.Sprintf(format, args...))
+}

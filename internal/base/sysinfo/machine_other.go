@@ -1,0 +1,7 @@
+//go:build !darwin && !windows
+
+package sysinfo
+
+import "os"
+
+func readMachine() uint64 { return readLinuxLimits(os.DirFS("/")) }

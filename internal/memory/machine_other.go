@@ -1,7 +1,0 @@
-//go:build !darwin && !windows
-
-package memory
-
-import "os"
-
-func readMachine() uint64 { return readLinuxLimits(os.DirFS("/")) }

@@ -1,0 +1,45 @@
+package nodeinfo
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+)
+
+// BelongsToCluster is part of the text with which a node refuses a caller of
+// another cluster. [SecretsDiffer] explains why it is a text and not an error.
+const BelongsToCluster = "belongs to cluster"
+
+// restoredPrefix begins the ID of each restored or recovered cluster. Such an
+// ID also contains a hash of the old ID, so that nodes of the old cluster can
+// recognize their successor.
+const restoredPrefix = "refounded-"
+
+// NewRestoredID returns a random ID for a cluster that is created from a backup
+// of the cluster oldID.
+func NewRestoredID(oldID string) string { return backupPrefix(oldID) + rand.Text() }
+
+// NewRecoveredID returns a random ID for a cluster that replaces the cluster
+// oldID after the loss of its majority.
+func NewRecoveredID(oldID string) string {
+	return restoredPrefix + rand.Text() + recoveredSuffix(oldID)
+}
+
+// IsRestored reports whether a cluster ID comes from [NewRestoredID] or
+// [NewRecoveredID].
+func IsRestored(id string) bool { return strings.HasPrefix(id, restoredPrefix) }
+
+// IsRecoveredFrom reports whether id comes from [NewRecoveredID] for the
+// cluster oldID.
+func IsRecoveredFrom(id, oldID string) bool { return strings.HasSuffix(id, recoveredSuffix(oldID)) }
+
+// IsRestoredFrom reports whether id comes from [NewRestoredID] for the cluster
+// oldID.
+func IsRestoredFrom(id, oldID string) bool { return strings.HasPrefix(id, backupPrefix(oldID)) }
+
+func backupPrefix(oldID string) string {
+	return fmt.Sprintf("%s%.4x-", restoredPrefix, sha256.Sum256([]byte(oldID)))
+}
+
+func recoveredSuffix(oldID string) string { return fmt.Sprintf("-%.4x", sha256.Sum256([]byte(oldID))) }

@@ -1,0 +1,295 @@
+package state
+
+import (
+	"cmp"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// AccountKind is the kind of an account.
+type AccountKind = fsmpb.AccountKind
+
+// The kinds of accounts.
+const (
+	Person = fsmpb.AccountKind_ACCOUNT_KIND_PERSON
+	Guest  = fsmpb.AccountKind_ACCOUNT_KIND_GUEST
+	Bot    = fsmpb.AccountKind_ACCOUNT_KIND_BOT
+)
+
+func kindOf(a *fsmpb.Account) AccountKind { return cmp.Or(a.GetKind(), Person) }
+
+// noPassword is auth.NoPassword, which is stored in place of the hash for an
+// account without a password.
+const noPassword = "!"
+
+// registerAccount creates the account of a person who registers, or of a user
+// of the host program.
+func (t *tx) registerAccount(c *RegisterAccount) *Result {
+	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
+		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
+	}
+	if !validProfile(c.DisplayName, c.AvatarUri) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	id, a, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
+	if r != nil {
+		return r
+	}
+	if profile := new(fsmpb.Profile); applyHostProfile(profile, c.DisplayName, c.AvatarUri) {
+		t.put(key(keyProfile, id), profile)
+	}
+	if c.LogsIn {
+		t.putLoginTime(id, a)
+	}
+	t.joinPool(id, Person, c.Network)
+	return &Result{Account: id}
+}
+
+// addAccount creates an account with a name that is not in use.
+func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Account, refusal *Result) {
+	if !validAccountName(n.name) || !validPasswordHash(passwordHash) {
+		return 0, nil, newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	id = t.newID()
+	a = &fsmpb.Account{PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
+	if !t.takeAccountName(id, a, n) {
+		return 0, nil, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+	}
+	t.put(key(keyAccount, id), a)
+	return id, a, nil
+}
+
+// changePassword replaces the password hash and ends all sessions of the
+// account. A thief may have a copy of the actor's own token, so the actor gets
+// a new session, too. The command is refused if the password was changed after
+// the node had checked the old one.
+func (t *tx) changePassword(c *ChangePassword) *Result {
+	a := t.activeAccount(t.account)
+	switch {
+	case !validPasswordHash(c.PasswordHash), kindOf(a) != Person:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case a == nil:
+		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+	case a.PasswordVersion != c.PasswordVersion:
+		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
+	}
+	a.PasswordHash = c.PasswordHash
+	a.PasswordVersion++
+	t.resetLoginNetworks(t.account, c.Network)
+	successor := t.successorOf(t.account, t.session)
+	t.endSessions(t.account, a)
+	return t.addSession(t.account, a, c.TokenHash, successor)
+}
+
+// updateAccount changes the profile and the privacy settings of the actor.
+func (t *tx) updateAccount(c *UpdateAccount) *Result {
+	a, profile := t.activeAccount(t.account), t.profile(t.account)
+	switch {
+	case a == nil:
+		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+	case !validProfile(c.GetDisplayName(), c.GetAvatarUri()) || len(c.GetData()) > MaxData:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case !c.ByHost && changesHostField(c, profile):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	setIfPresent(&profile.DisplayName, c.DisplayName)
+	setIfPresent(&profile.AvatarUri, c.AvatarUri)
+	setIfPresent(&profile.Data, c.Data)
+	setIfPresent(&a.HidePresence, c.HidePresence)
+	setIfPresent(&a.HideReadMarkers, c.HideReadMarkers)
+	setIfPresent(&a.RefuseNewContacts, c.RefuseNewContacts)
+	return t.recordAccount(t.account, a, profile)
+}
+
+// recordAccount writes the records of a changed account, and announces the
+// change to its sessions.
+func (t *tx) recordAccount(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) *Result {
+	e := Event{Kind: AccountChanged, Account: account, Object: newAccount(account, a, profile)}
+	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Account{Account: true}}
+	p := t.recordAccountChange(change, cursor.At(profile.ChangeIndex, profile.ChangeNumber), e)
+	profile.ChangeIndex, profile.ChangeNumber = p.Index, p.Number
+	t.put(key(keyProfile, account), profile)
+	t.put(key(keyAccount, account), a)
+	return &Result{Account: account}
+}
+
+// deleteAccount deletes the account of the actor.
+func (t *tx) deleteAccount(c *DeleteAccount) *Result {
+	a := t.activeAccount(t.account)
+	switch {
+	case a == nil:
+		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+	case a.PasswordVersion != c.PasswordVersion:
+		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
+	}
+	return t.removeAccount(t.account, a, c.Erase)
+}
+
+// removeAccount removes the name, ends all sessions, and ends all memberships
+// except those in direct rooms. The messages of the account remain. They refer
+// to its record, which remains without personal data.
+func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
+	t.unlistGuest(account, a)
+	t.endSessions(account, a)
+	t.remove(key(keyActive, account))
+	nextRoom := t.revokeInRooms(account, 0, true)
+	for _, room := range t.invitations(account) {
+		t.endInvitation(account, room)
+	}
+	if k := accountSourceKey(t.batch.meta, account); t.has(k) {
+		t.remove(k)
+	}
+	if k := key(keyProfile, account); t.has(k) {
+		t.remove(k)
+	}
+	if erase {
+		t.set(key(keyList, 0, listErasedAccounts, account), nil)
+	} else {
+		t.leavePool(account) // an erased account leaves after its refunds
+	}
+	t.emitToSinks(Event{Kind: AccountDeleted, Name: a.Name})
+	t.holdAccountName(a)
+	t.put(key(keyAccount, account), &fsmpb.Account{CreateTimeMs: a.CreateTimeMs, Deleted: true, NextRevokedRoom: nextRoom})
+	return &Result{Account: account}
+}
+
+// account returns nil if the account never existed.
+func (r *reader) account(id uint64) *fsmpb.Account {
+	a := r.records.newAccount()
+	if !r.get(r.lookupKey(keyAccount, id), a) {
+		return nil
+	}
+	return a
+}
+
+// activeAccount returns nil if the account is deleted or never existed.
+func (r *reader) activeAccount(id uint64) *fsmpb.Account {
+	if a := r.account(id); a != nil && !a.Deleted {
+		return a
+	}
+	return nil
+}
+
+// profile returns an empty record if the account has none.
+func (r *reader) profile(account uint64) *fsmpb.Profile {
+	p := &fsmpb.Profile{}
+	r.get(key(keyProfile, account), p)
+	return p
+}
+
+// shownProfile returns what others see of the profile p of an account. A
+// disabled account shows nothing, because its profile may be the abuse for
+// which it was disabled.
+func shownProfile(a *fsmpb.Account, p *fsmpb.Profile) *fsmpb.Profile {
+	if a.GetDisabled() {
+		return &fsmpb.Profile{}
+	}
+	return p
+}
+
+// accountID returns the account with a canonical name, or 0.
+func (r *reader) accountID(name string) uint64 { return r.readID(nameKey(keyName, name)) }
+
+// accountName returns an empty name if the account is deleted.
+func (r *reader) accountName(account uint64) string {
+	if a := r.account(account); a != nil {
+		return a.Name
+	}
+	return ""
+}
+
+// Account is the data of an account that a View returns. While the account is
+// disabled, DisplayName, AvatarURI and Data are empty.
+type Account struct {
+	ID              uint64
+	Name            string
+	PasswordHash    string
+	PasswordVersion uint64
+	CreateTimeMS    int64
+	LoginTimeMS     int64 // 0 before the first login
+	DisplayName     string
+	AvatarURI       string
+	Data            string
+	Privacy         Privacy
+	Kind            AccountKind
+	Operator        bool
+	Disabled        bool
+	HostBot         bool // a bot that the host program has made, and no operator
+
+	// These fields are true if the field belongs to the host program.
+	DisplayNameFromHost, AvatarFromHost bool
+
+	// HostSession is the session in which the account acts if the host program
+	// has authenticated the user. It is the same on all nodes, has no token,
+	// and does not expire. No command creates it: when it ends, another one
+	// takes its place. It is not active while the account is disabled.
+	HostSession uint64
+}
+
+// Privacy contains the privacy settings of an account.
+type Privacy struct{ HidePresence, HideReadMarkers, RefuseNewContacts bool }
+
+func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
+	p = shownProfile(a, p)
+	return Account{
+		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
+		p.DisplayName, p.AvatarUri, p.Data,
+		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
+		a.HostBot, p.DisplayNameFromHost, p.AvatarFromHost, hostSessionOf(id, a),
+	}
+}
+
+// AccountID returns the account with a canonical name, or 0.
+func (v *View) AccountID(name string) (uint64, error) { return v.accountID(name), v.err }
+
+// AccountByName returns the account with a canonical name.
+func (v *View) AccountByName(name string) (a Account, ok bool, err error) {
+	id := v.accountID(name)
+	if id == 0 {
+		return a, false, v.err
+	}
+	return v.Account(id)
+}
+
+// Account returns an account. ok is false if it is deleted or never existed.
+func (v *View) Account(id uint64) (a Account, ok bool, err error) {
+	rec := v.activeAccount(id)
+	if rec == nil {
+		return a, false, v.err
+	}
+	return newAccount(id, rec, v.profile(id)), true, v.err
+}
+
+// AccountName returns the name of an account, without the cost of its profile.
+// ok is as for [View.Account].
+func (v *View) AccountName(id uint64) (name string, ok bool, err error) {
+	rec := v.activeAccount(id)
+	return rec.GetName(), rec != nil, v.err
+}
+
+// IsBot reports whether an account is a bot. It returns false after an error of
+// the view.
+func (v *View) IsBot(account uint64) bool { return v.account(account).GetKind() == Bot }
+
+// DisplayName returns the display name of an account. It is empty if the
+// account has none or is disabled, and after an error of the view.
+func (v *View) DisplayName(account uint64) string {
+	return shownProfile(v.account(account), v.profile(account)).DisplayName
+}
+
+// Accounts calls f for each account that matches and whose name comes after
+// afterName, sorted by name, until f returns false. It examines at most limit
+// names. next is the afterName for the following call, and empty at the end.
+func (v *View) Accounts(
+	afterName string, limit int, match func(name, displayName string) bool, f func(Account) bool,
+) (next string, err error) {
+	return v.scanNames(keyName, afterName, limit, func(name string, id uint64) bool {
+		profile := v.profile(id)
+		if !match(name, profile.DisplayName) {
+			return true
+		}
+		a := v.account(id)
+		return a == nil || !match(name, shownProfile(a, profile).DisplayName) || f(newAccount(id, a, profile))
+	})
+}

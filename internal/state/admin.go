@@ -1,0 +1,187 @@
+package state
+
+import (
+	"cmp"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// The commands in this file ignore the roles and the rules of rooms. tx.run has
+// checked that the actor is an operator or the host program.
+
+// adminUpdateAccount creates or changes any account.
+func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
+	if c.Create {
+		if _, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.HostUser}, noPassword); r != nil {
+			return r
+		}
+	}
+	account, a, r := t.findAccount(c.Name)
+	if r != nil {
+		return r
+	}
+	kind := cmp.Or(c.Kind, kindOf(a))
+	switch hasPassword := c.PasswordHash != ""; {
+	case c.Kind != 0 && kind != Person && kind != Bot, len(c.PasswordHash) > MaxPasswordHash,
+		kind != Person && hasPassword,
+		kind == Guest && c.GetOperator(),
+		kind == Person && a.Kind == Guest && !hasPassword: // it could not log in
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	// The kind determines whether sessions expire. An operator may have the
+	// tokens of a bot that the host program takes over.
+	hostBot := kind == Bot && (a.HostBot || c.Kind == Bot && t.account == 0)
+	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) || hostBot != a.HostBot {
+		t.endSessions(account, a)
+	}
+	a.HostBot = hostBot
+	if kind != kindOf(a) {
+		t.unlistGuest(account, a)
+		t.leavePool(account)
+		a.Kind = kind
+	}
+	if c.QuotaBytes != nil {
+		t.setQuota(account, *c.QuotaBytes)
+	}
+	if c.FileQuotaBytes != nil {
+		t.setFileQuota(account, *c.FileQuotaBytes)
+	}
+	profile := t.profile(account)
+	if c.PasswordHash != "" || kind == Bot && a.PasswordHash != noPassword {
+		profile.LoginNetworks = nil // they may be those of a thief
+		a.PasswordHash = cmp.Or(c.PasswordHash, noPassword)
+		a.PasswordVersion++
+	}
+	if c.GetDisabled() {
+		a.NextRevokedRoom = t.revokeInRooms(account, 0, false)
+	}
+	setIfPresent(&a.Operator, c.Operator)
+	setIfPresent(&a.Disabled, c.Disabled)
+	return t.recordAccount(account, a, profile)
+}
+
+// findAccount returns the account with a canonical name, or a refusal.
+func (t *tx) findAccount(name string) (account uint64, a *fsmpb.Account, refusal *Result) {
+	account = t.accountID(name)
+	if a = t.activeAccount(account); a == nil {
+		refusal = newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	return account, a, refusal
+}
+
+// adminCreateToken creates a session for a bot.
+func (t *tx) adminCreateToken(c *AdminCreateToken) *Result {
+	account, a, r := t.findAccount(c.Name)
+	switch {
+	case r != nil:
+		return r
+	case a.Kind != Bot:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case a.HostBot && t.account != 0: // see mayUseType
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	t.emitToSinks(Event{Kind: AccountChanged, Account: account})
+	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{Label: c.Label})
+}
+
+// adminDeleteAccount deletes any account.
+func (t *tx) adminDeleteAccount(c *AdminDeleteAccount) *Result {
+	account, a, r := t.findAccount(c.Name)
+	if r != nil {
+		return r
+	}
+	return t.removeAccount(account, a, c.Erase)
+}
+
+// adminSetRole sets the role of any account in any room. It adds the account to
+// the room if necessary.
+func (t *tx) adminSetRole(c *AdminSetRole) *Result {
+	rec, roomRefusal := t.findNamedRoom(c.Room)
+	account, _, accountRefusal := t.findAccount(c.Name)
+	if r := cmp.Or(roomRefusal, accountRefusal); r != nil {
+		return r
+	}
+	m := t.member(account, c.Room)
+	switch old := roleOf(rec, account, m); {
+	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited, c.EndBan && c.Role != RoleNone,
+		c.Role == RoleOwner && rec.Keyed,
+		old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case isOutdatedRemoval(old, c.Role, c.EndBan):
+		return &Result{Room: c.Room}
+	case old < RoleReader && c.Role >= RoleReader:
+		if !t.mayJoin(account, rec) {
+			return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		}
+		if t.addMember(c.Room, rec, account, m); rec.Owner == account { // the room had no owner
+			return &Result{Room: c.Room}
+		}
+		m = t.member(account, c.Room)
+	}
+	if roleOf(rec, account, m) == c.Role {
+		if isRestriction(c.Role) {
+			t.confirmRestriction(c.Room, account, m, roleOperator)
+		}
+		return &Result{Room: c.Room}
+	}
+	return t.changeRole(c.Room, rec, account, cmp.Or(m, &fsmpb.Member{Left: true}), c.Role, roleOperator)
+}
+
+// findNamedRoom returns a public or private room, or a refusal.
+func (t *tx) findNamedRoom(room uint64) (*fsmpb.Room, *Result) {
+	switch rec := t.room(room); {
+	case !isManaged(rec):
+		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	case rec.Kind == DirectRoom:
+		return nil, newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+	default:
+		return rec, nil
+	}
+}
+
+// isManaged reports whether operators see a room. rec may be nil.
+func isManaged(rec *fsmpb.Room) bool {
+	return rec != nil && rec.DeleteTimeMs == 0 && rec.Kind != Thread
+}
+
+// adminDeleteRoom deletes any public or private room.
+func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
+	rec, r := t.findNamedRoom(c.Room)
+	if r != nil {
+		return r
+	}
+	return t.removeRoom(c.Room, rec)
+}
+
+// adminDeleteMessages deletes any messages. It can also erase their deleted
+// senders, which have no name for adminDeleteAccount.
+func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
+	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
+		m := t.loadMessage(c.Room, seq)
+		if m == nil || !isManaged(m.parent) {
+			return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		}
+		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
+			t.set(key(keyList, 0, listErasedAccounts, m.Sender), nil)
+		}
+		return m, nil
+	})
+}
+
+// adminResolveReport marks an open report as resolved.
+func (t *tx) adminResolveReport(c *AdminResolveReport) *Result {
+	var rec fsmpb.Report
+	switch k := key(keyReport, c.Report); {
+	case len(c.Resolution) > MaxReportReason:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case !t.get(k, &rec):
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_REPORT)
+	case rec.ResolveTimeMs == 0:
+		rec.ResolveTimeMs, rec.Resolver, rec.Resolution = t.batch.meta.TimeMs, t.account, c.Resolution
+		t.releaseEvidence(&rec)
+		if t.put(k, &rec); t.account != 0 {
+			t.set(key(keyList, t.account, listReports, c.Report), nil)
+		}
+	}
+	return &Result{}
+}

@@ -1,0 +1,426 @@
+package state
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sort"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// The commands below remove much data in small steps. The leader finds the data
+// in a View and proposes the steps. A new leader continues, because the lists
+// of rooms and accounts with such data are part of the state.
+
+// deleteRoom deletes a room of the actor.
+func (t *tx) deleteRoom(c *DeleteRoom) *Result {
+	rec, m, r := t.actorMembership(c.Room)
+	switch {
+	case r != nil:
+		return r
+	case rec.Kind == DirectRoom:
+		return newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+	case roleOf(rec, t.account, m) != RoleOwner:
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	return t.removeRoom(c.Room, rec)
+}
+
+// removeRoom deletes a public or private room, and announces that to its
+// members.
+func (t *tx) removeRoom(room uint64, rec *fsmpb.Room) *Result {
+	details := t.details(room)
+	if rec.Kind == PublicRoom {
+		t.holdRoomName(rec, details, 0) // no quota may refuse a deletion
+	}
+	t.markDeleted(room, rec)
+	t.recordRoom(room, rec, details)
+	return &Result{Room: room}
+}
+
+// markDeleted marks a room as deleted, so that nobody can read it and cleanRoom
+// removes its data. The caller writes its record.
+func (t *tx) markDeleted(room uint64, rec *fsmpb.Room) {
+	rec.DeleteTimeMs = t.batch.meta.TimeMs
+	t.setRules(room, rec, nil) // it needs no retention any more
+	if rec.Keyed {
+		t.remove(nameKey(keyRoomKey, rec.Name))
+	}
+	t.set(key(keyList, 0, listDeletedRooms, room), nil)
+}
+
+// trimRoom removes the first messages of a room. The messages of a thread are
+// removed only after its root message, which is older. The thread is deleted
+// with its last message.
+func (t *tx) trimRoom(c *TrimRoom) *Result {
+	rec := t.room(c.Room)
+	if rec == nil || rec.DeleteTimeMs != 0 || c.FirstSeq > rec.LastSeq+1 {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	if rec.Kind == Thread && rec.RootSeq >= t.parentOf(rec).GetFirstSeq() {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	first := firstSeq(rec)
+	firstTimeMS := t.message(c.Room, first).GetTimeMs()
+	if mentions, ok := t.removeMessages(c.Room, rec, c.FirstSeq); ok {
+		if rec.Kind == Thread && rec.FirstSeq > rec.LastSeq {
+			rec.DeleteTimeMs = t.batch.meta.TimeMs
+			t.remove(key(keyList, rec.Parent, listThreads, rec.RootSeq, c.Room))
+		}
+		t.recordRoom(c.Room, rec, t.details(c.Room))
+		effect := t.addEffect()
+		effect.FirstSeq, effect.TimeMs, effect.Mentions = first, firstTimeMS, mentions
+	}
+	return &Result{Room: c.Room, Seq: firstSeq(rec)}
+}
+
+// firstSeq returns the number of the first message of a room that was not
+// removed.
+func firstSeq(rec *fsmpb.Room) uint64 { return max(rec.FirstSeq, 1) }
+
+// removeMessages removes up to maxCleanup messages below a number. ok is false
+// if there are none. mentions has the accounts that they have notified by a
+// mention, which may include everyone. The caller writes the record of the
+// room.
+func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) (mentions []uint64, ok bool) {
+	first := firstSeq(rec)
+	end := min(below, first+maxCleanup)
+	if end <= first {
+		return nil, false
+	}
+	t.batch.state.removals.Add(1)
+	asRange := end-first >= minRange
+	for seq, m := range t.messageRange(room, first, end) {
+		if len(t.changes) >= maxCleanup { // the messages are in many lists
+			end = seq
+			break
+		}
+		if m == nil {
+			return nil, false // t.err has the reason
+		}
+		t.charge(messagePayer(m), -messageCharge(m))
+		for _, k := range listKeys(room, seq, m) {
+			t.remove(k)
+		}
+		t.removeReactions(room, rec, seq, m)
+		t.detachFiles(m)
+		if !m.Silent {
+			mentions = append(mentions, mentionsOf(m)...)
+		}
+		if m.ChangeIndex != 0 {
+			t.remove(positionKey(keyRoomEvent, room, cursor.At(m.ChangeIndex, m.ChangeNumber)))
+		}
+		if m.ImportKey != 0 {
+			t.remove(key(keyImported, cmp.Or(rec.Parent, room), m.ImportKey))
+		}
+		if !asRange {
+			t.remove(key(keyMessage, room, seq))
+		}
+	}
+	if asRange {
+		t.removeRange(key(keyMessage, room, first), key(keyMessage, room, end))
+	}
+	rec.FirstSeq = end
+	slices.Sort(mentions)
+	return slices.Compact(mentions), true
+}
+
+// messageRange yields the result of t.message for each number from first up to,
+// but not including, end. A message is valid until the next one. It reads the
+// store with one iterator, because a lookup for each message would search all
+// levels again.
+func (t *tx) messageRange(room, first, end uint64) iter.Seq2[uint64, *fsmpb.Message] {
+	return func(yield func(uint64, *fsmpb.Message) bool) {
+		var stored fsmpb.Message
+		seq, more := first, true
+		t.scanStore(key(keyMessage, room, first), key(keyMessage, room, end), func(k, v []byte) bool {
+			stored.Reset()
+			if lastNumber(k) != seq || !t.decode(k, v, &stored) {
+				return false
+			}
+			m := &stored
+			if _, changed := t.written.get(k); changed || t.findChange(k) != nil {
+				m = t.message(room, seq)
+			}
+			more = yield(seq, m)
+			seq++
+			return more
+		})
+		for ; more && seq < end; seq++ { // the store does not have the new messages of this batch
+			more = yield(seq, t.message(room, seq))
+		}
+	}
+}
+
+// minRange is the smallest number of messages that are removed as a range. The
+// store is slow while it has many deleted ranges in memory, and most threads
+// are short.
+const minRange = 64
+
+// maxCleanup is the approximate number of records that a step of a cleanup
+// removes.
+const maxCleanup = 500
+
+// cleanRoom removes a part of the data of a deleted room: first the members and
+// the open invitations, then the threads and the messages. The Member records
+// remain, so that EventsSince reports the end of each membership.
+func (t *tx) cleanRoom(c *CleanRoom) *Result {
+	rec := t.room(c.Room)
+	if rec == nil || rec.DeleteTimeMs == 0 {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	members, others := t.firstIDs(key(keyRoster, c.Room), maxCleanup), t.firstIDs(key(keyRole, c.Room), maxCleanup)
+	threads := t.firstIDs(key(keyList, c.Room, listThreads), maxCleanup)
+	switch {
+	case len(members) > 0:
+		rec.Owner = 0 // nobody becomes the next one
+		for _, account := range members {
+			if m := t.member(account, c.Room); m != nil {
+				t.removeMember(c.Room, rec, account, m, RoleNone)
+			}
+		}
+	case len(others) > 0:
+		for _, account := range others {
+			t.endInvitation(account, c.Room)
+		}
+	case len(threads) > 0:
+		for i := 0; i < len(threads) && len(t.changes) < maxCleanup; i++ {
+			t.cleanThread(threads[i])
+		}
+	default:
+		if _, ok := t.removeMessages(c.Room, rec, rec.LastSeq+1); !ok {
+			rec.Name = ""
+			t.remove(key(keyDetails, c.Room))
+			t.remove(key(keyList, 0, listDeletedRooms, c.Room))
+		}
+		t.put(key(keyRoom, c.Room), rec)
+	}
+	return &Result{Room: c.Room}
+}
+
+// cleanThread deletes a thread of a deleted room. It removes the messages of a
+// short thread at once, because a room can have millions of threads. A longer
+// thread needs steps of its own.
+func (t *tx) cleanThread(thread uint64) {
+	rec := t.room(thread)
+	if rec == nil {
+		return
+	}
+	t.remove(key(keyList, rec.Parent, listThreads, rec.RootSeq, thread))
+	if rec.LastSeq < minRange {
+		t.removeMessages(thread, rec, rec.LastSeq+1)
+	}
+	rec.DeleteTimeMs = t.batch.meta.TimeMs
+	if firstSeq(rec) <= rec.LastSeq {
+		t.markDeleted(thread, rec)
+	}
+	t.emitToSinks(Event{Kind: RoomChanged, Room: thread})
+	t.put(key(keyRoom, thread), rec)
+}
+
+// eraseMessages deletes messages that an erased account has sent or requested,
+// and its reactions to other messages.
+func (t *tx) eraseMessages(c *EraseMessages) *Result {
+	if a := t.reader.account(c.Account); a == nil || !a.Deleted || len(c.Seqs) > MaxDelete {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	deleted := 0
+	for _, seq := range c.Seqs {
+		m := t.loadMessage(c.Room, seq)
+		if m == nil || m.DeleteTimeMs != 0 {
+			continue
+		}
+		if m.Sender == c.Account || t.erasedWith(m.parent, m.Message) == c.Account {
+			t.deleteMessage(m)
+			deleted++
+		} else if t.has(key(keyReactions, c.Room, seq, c.Account)) {
+			t.removeReactionsOf(m, c.Account)
+		}
+	}
+	t.countReplies(c.Room, t.room(c.Room), -deleted)
+	return &Result{Account: c.Account}
+}
+
+// cleanAccount removes a part of the data that only an erased account could
+// read.
+func (t *tx) cleanAccount(c *CleanAccount) *Result {
+	if a := t.reader.account(c.Account); a == nil || !a.Deleted {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	if t.has(revocation{account: c.Account}.key()) { // it needs a list that is removed below
+		t.cleanRevocation(&CleanRevocation{Account: c.Account})
+		return &Result{Account: c.Account}
+	}
+	removed := 0
+	for _, letter := range []byte{keyHide, keyList, keyFollower, keyFollowed} {
+		t.scanPrefix(key(letter, c.Account), func(k, _ []byte) bool {
+			t.remove(append([]byte(nil), k...))
+			if letter == keyFollower {
+				t.remove(key(keyList, lastNumber(k), listFollowers, c.Account))
+			}
+			if letter == keyList && keyNumber(k, 1) == listReports {
+				t.eraseFromReport(lastNumber(k), c.Account)
+				removed += maxCleanup / maxReportsPerStep
+			}
+			removed++
+			return removed < maxCleanup
+		})
+	}
+	if removed == 0 {
+		t.removeAll(key(keyHidden, c.Account))
+		t.removeAll(key(keyAccountEvent, c.Account))
+		t.leavePool(c.Account)
+		t.remove(key(keyList, 0, listErasedAccounts, c.Account))
+	}
+	return &Result{Account: c.Account}
+}
+
+// DeletedRooms returns deleted rooms that still have data.
+func (v *View) DeletedRooms() ([]uint64, error) { return v.listItems(0, listDeletedRooms), v.err }
+
+// ErasedAccounts returns deleted accounts that still have messages or other
+// data that must be erased.
+func (v *View) ErasedAccounts() ([]uint64, error) { return v.listItems(0, listErasedAccounts), v.err }
+
+// RoomsWithRetention returns the rooms whose rules have a retention time.
+func (v *View) RoomsWithRetention() ([]uint64, error) { return v.listItems(0, listRetention), v.err }
+
+// ExpiringThreads returns up to limit threads of a room that can have expired
+// messages. Replies are younger than their root message, so these are the
+// threads whose root has expired. Only roots with numbers greater than above
+// count. next is the value of above for the following call, and 0 at the end.
+func (v *View) ExpiringThreads(room, above uint64, limit int) (threads []uint64, next uint64, err error) {
+	first := v.room(room).GetFirstSeq()
+	if first <= above+1 {
+		return nil, 0, v.err
+	}
+	lower, upper := key(keyList, room, listThreads, above+1), key(keyList, room, listThreads, first)
+	more := v.scanLimited(lower, upper, limit, func(k, _ []byte) bool {
+		threads, next = append(threads, lastNumber(k)), keyNumber(k, 2)
+		return true
+	})
+	if !more {
+		next = 0
+	}
+	return threads, next, v.err
+}
+
+// RoomsAfter returns the IDs of up to limit rooms whose IDs are greater than
+// room, in ascending order. It omits threads.
+func (v *View) RoomsAfter(room uint64, limit int) (rooms []uint64, err error) {
+	v.scan(append(key(keyRoom, room), 0), []byte{keyRoom + 1}, func(k, value []byte) bool {
+		var rec fsmpb.Room
+		if v.decode(k, value, &rec) && rec.Kind != Thread {
+			rooms = append(rooms, keyNumber(k, 0))
+		}
+		return len(rooms) < limit
+	})
+	return rooms, v.err
+}
+
+// FirstUnexpired returns the number of the first message of a room that has not
+// expired at nowMS. expired reports whether the room still has messages before
+// that number. nowMS may be later than log time. settings are those of the
+// cluster.
+func (v *View) FirstUnexpired(room uint64, nowMS int64, settings *Settings) (seq uint64, expired bool, err error) {
+	rec := v.room(room)
+	if rec == nil || rec.DeleteTimeMs != 0 {
+		return 0, false, v.err
+	}
+	retention := retentionMS(v.parentOf(rec).GetRules(), settings)
+	first := firstSeq(rec)
+	if retention == 0 {
+		return first, false, v.err
+	}
+	// A binary search that begins with the first message, which has not expired
+	// in most rooms. After ResetForNewCluster, messages can have times in the
+	// future. They expire with the next message that has a possible time.
+	low, high := first, rec.LastSeq+1
+	for middle := low; low < high; middle = low + (high-low)/2 {
+		seq, m := middle, v.message(room, middle)
+		for seq+1 < high && m.GetTimeMs() > max(nowMS, v.meta.TimeMs) {
+			seq++
+			m = v.message(room, seq)
+		}
+		if m != nil && nowMS-m.TimeMs > retention {
+			low = seq + 1
+		} else {
+			high = middle
+		}
+	}
+	return low, low > first, v.err
+}
+
+// OldMessagesOf returns the numbers of the messages in a room that are older
+// than an account, and to which the account has reacted. next is the first
+// message that is not older than the account. OldMessagesOf does not read all
+// old messages: a reaction is a change, so it finds these messages in the index
+// of changes. An imported message can be older than its sender, so no message
+// counts as old in a room with such messages.
+func (v *View) OldMessagesOf(account, room uint64) (seqs []uint64, next uint64, err error) {
+	a, rec := v.account(account), v.room(room)
+	if a == nil || rec == nil {
+		return nil, 0, v.err
+	}
+	first := firstSeq(rec)
+	if first <= rec.ImportedSeq {
+		return nil, first, v.err
+	}
+	next = first + uint64(sort.Search(int(rec.LastSeq+1-first), func(i int) bool {
+		m := v.message(room, first+uint64(i))
+		return m == nil || m.TimeMs >= a.CreateTimeMs
+	}))
+	var created Position // or earlier
+	if next > first {
+		if m := v.message(room, next-1); m != nil {
+			created = cursor.At(m.Index, m.Number)
+		}
+	}
+	v.scan(positionKey(keyRoomEvent, room, created), prefixEnd(key(keyRoomEvent, room)), func(k, value []byte) bool {
+		var e fsmpb.RoomEvent
+		if !v.decode(k, value, &e) {
+			return false
+		}
+		if seq := e.GetMessage(); seq != 0 && seq < next && v.has(key(keyReactions, room, seq, account)) {
+			seqs = append(seqs, seq)
+		}
+		return true
+	})
+	return seqs, next, v.err
+}
+
+// MessagesOf returns the numbers of messages in a room that an account has
+// sent, requested or reacted to, without deleted ones. It examines up to limit
+// messages from number first on. next is the first message for the following
+// call, and 0 at the end.
+func (v *View) MessagesOf(account, room, first uint64, limit int) (seqs []uint64, next uint64, err error) {
+	parent := v.parentOf(v.room(room))
+	v.scan(key(keyMessage, room, first), prefixEnd(key(keyMessage, room)), func(k, value []byte) bool {
+		var m fsmpb.Message
+		seq := lastNumber(k)
+		if !v.decode(k, value, &m) {
+			return false
+		}
+		hasReacted := len(m.Reactors) > 0 && v.has(key(keyReactions, room, seq, account))
+		if m.DeleteTimeMs == 0 && (m.Sender == account || hasReacted || v.erasedWith(parent, &m) == account) {
+			seqs = append(seqs, seq)
+		}
+		if limit--; limit == 0 {
+			next = seq + 1
+		}
+		return limit > 0
+	})
+	return seqs, next, v.err
+}
+
+// FormerRooms returns all rooms that an account is or was a member of, the
+// threads in which it may have replied or reacted, and the rooms and threads
+// with messages on its behalf.
+func (v *View) FormerRooms(account uint64) (rooms []uint64, err error) {
+	rooms = slices.Concat(v.lastNumbers(key(keyMember, account)), v.lastNumbers(key(keyFollower, account)),
+		v.listItems(account, listRequested))
+	slices.Sort(rooms)
+	return slices.Compact(rooms), v.err
+}

@@ -1,0 +1,172 @@
+package state
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// File is the data of a stored file that a View returns to an account.
+type File struct {
+	ID        string
+	Name      string
+	MediaType string
+	Size      int64 // in bytes
+	SHA256    []byte
+	URLKey    []byte // a secret of the nodes; see [ReserveFile]
+	TimeMS    int64  // at which the upload began
+	Uploader  uint64 // account, which may be deleted
+
+	// The fields below say why the account may read the file.
+
+	Access FileAccess
+	Room   uint64 // for FileOfMessage, where it may be a thread, and FileOfRoom
+	Seq    uint64 // for FileOfMessage
+}
+
+// FileAccess is the reason why an account may read a file.
+type FileAccess uint8
+
+const (
+	// FileOfUploader is an unused upload of the account.
+	FileOfUploader FileAccess = iota + 1
+	// FileOfMessage belongs to a message that the account can read or has sent.
+	FileOfMessage
+	// FileOfRoom is the avatar of a room that the account can see.
+	FileOfRoom
+	// FileOfAccount is the avatar of the uploader.
+	FileOfAccount
+	// FileOfReport is in a report, and the account is an operator.
+	FileOfReport
+)
+
+// File returns the stored file with an ID if an account, which may be [Host],
+// may read it at nowMS. Otherwise it returns [chaterr.ErrNoSuchFile], also for
+// a malformed ID. nowMS may be later than log time.
+func (v *View) File(account uint64, id string, nowMS int64) (File, error) {
+	f := v.file(id)
+	access := v.fileAccess(account, f, max(nowMS, v.meta.TimeMs))
+	if access == 0 || v.err != nil {
+		return File{}, cmp.Or(v.err, chaterr.ErrNoSuchFile)
+	}
+	file := File{
+		ID: id, Name: f.Name, MediaType: f.MediaType, Size: int64(f.SizeBytes), SHA256: f.Sha256,
+		URLKey: f.UrlKey, TimeMS: f.TimeMs, Uploader: f.Account, Access: access,
+	}
+	if access != FileOfReport {
+		file.Room, file.Seq = f.Room, f.Seq
+	}
+	return file, nil
+}
+
+// fileAccess returns 0 if an account may not read a file, which may be nil.
+func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess {
+	switch status, isHost := f.GetStatus(), account == Host; {
+	case f.GetReports() > 0 && (isHost || v.activeAccount(account).GetOperator()):
+		return FileOfReport
+	case status == fileUnused && (isHost || account == f.Account) && v.activeAccount(f.Account) != nil:
+		return FileOfUploader
+	case status == fileInMessage && v.readsFileOfMessage(account, f, nowMS):
+		return FileOfMessage
+	case status == fileRoomAvatar && v.seesRoom(account, f.Room):
+		return FileOfRoom
+	case status == fileAccountAvatar && (isHost || account == f.Account || !v.account(f.Account).GetDisabled()):
+		return FileOfAccount // also without a shared room
+	default:
+		return 0
+	}
+}
+
+// readsFileOfMessage reports whether [View.Messages] returns the message of a
+// file to an account. The sender can read it in any case, as in an export.
+//
+// The messages of an erased account and expired messages stay until the cleanup
+// reaches them. Their files do not wait for that.
+func (v *View) readsFileOfMessage(account uint64, f *fsmpb.File, nowMS int64) (ok bool) {
+	parent, message := v.parentOf(v.room(f.Room)), v.message(f.Room, f.Seq)
+	if message == nil || v.has(key(keyList, 0, listErasedAccounts, f.Account)) ||
+		v.has(key(keyList, 0, listErasedAccounts, v.erasedWith(parent, message))) {
+		return false
+	}
+	if account == f.Account {
+		account = Host
+	}
+	retention := retentionMS(parent.GetRules(), v.settings())
+	_, err := v.Messages(account, f.Room, f.Seq, f.Seq, AllMessages, false, 1, func(m Message) bool {
+		ok = retention == 0 || nowMS-m.TimeMS <= retention
+		return true
+	})
+	return ok && err == nil
+}
+
+// seesRoom reports whether [View.VisibleRoom] returns a room that is no thread.
+// Operators list all rooms.
+func (v *View) seesRoom(account, room uint64) bool {
+	rec := v.room(room)
+	return isVisible(rec, v.member(account, room)) ||
+		isManaged(rec) && (account == Host || v.activeAccount(account).GetOperator())
+}
+
+// ExpiredUploads returns the IDs of uploads that have expired at nowMS, as many
+// as one [AbandonFiles] may contain. nowMS may be later than log time.
+func (v *View) ExpiredUploads(nowMS int64) ([]string, error) {
+	return v.filesBefore(listUnusedFiles, nowMS-UploadLifetime.Milliseconds(), nowMS, nil), v.err
+}
+
+// DeletableFiles returns the IDs of queued files that no state since oldestMS
+// needs, as many as one [ForgetFiles] may contain. oldestMS is the earliest
+// time to which a restore can go back. For [RestoreGrace] after a restore, it
+// returns only failed uploads, which no cluster has ever needed. nowMS may be
+// later than log time. The IDs in skip are left out.
+func (v *View) DeletableFiles(oldestMS, nowMS int64, skip map[string]bool) ([]string, error) {
+	if !isOlder(v.meta.ResetTimeMs, nowMS, RestoreGrace.Milliseconds()) {
+		return v.appendFiles(nil, listQueuedFiles, 0, 1, skip), v.err
+	}
+	return v.filesBefore(listQueuedFiles, oldestMS, nowMS, skip), v.err
+}
+
+// filesBefore returns up to MaxFileIDs entries of a list of files whose times
+// are before a limit. As for isOlder, a time far after nowMS counts, too.
+func (v *View) filesBefore(list uint64, limitMS, nowMS int64, skip map[string]bool) []string {
+	futureMS := max(nowMS, v.meta.TimeMs) + 2*RestoreGrace.Milliseconds()
+	return v.appendFiles(v.appendFiles(nil, list, 0, limitMS, skip), list, futureMS, math.MaxInt64, skip)
+}
+
+// appendFiles appends the entries of a list of files from fromMS up to, but not
+// including, endMS, while there are fewer than MaxFileIDs.
+func (v *View) appendFiles(ids []string, list uint64, fromMS, endMS int64, skip map[string]bool) []string {
+	at := func(timeMS int64) []byte { return key(keyList, 0, list, uint64(max(timeMS, 0))) }
+	v.scan(at(fromMS), at(endMS), func(k, _ []byte) bool {
+		if id := string(k[len(k)-fileIDSize:]); len(ids) < MaxFileIDs && !skip[id] {
+			ids = append(ids, id)
+		}
+		return len(ids) < MaxFileIDs
+	})
+	return ids
+}
+
+// OrphanFiles returns those of some IDs that are valid and have no record.
+func (v *View) OrphanFiles(ids []string) ([]string, error) {
+	isNoOrphan := func(id string) bool { return !ValidFileID(id) || v.has(nameKey(keyFile, id)) }
+	return slices.DeleteFunc(slices.Clone(ids), isNoOrphan), v.err
+}
+
+// FileURLKey returns [File.URLKey] for a caller that is not known yet. It
+// returns nil if no file has the ID, which may be malformed.
+func (v *View) FileURLKey(id string) ([]byte, error) { return v.file(id).GetUrlKey(), v.err }
+
+// StoredFiles passes the ID of each file whose bytes the state needs to yield,
+// in ascending order, until yield returns false.
+func (v *View) StoredFiles(yield func(id string) bool) error {
+	v.scan([]byte{keyFile}, []byte{keyFile + 1}, func(k, value []byte) bool {
+		var f fsmpb.File
+		if !v.decode(k, value, &f) {
+			return false
+		}
+		return f.Status == fileReserved || f.Status == fileQueued || yield(string(k[len(k)-fileIDSize:]))
+	})
+	return v.err
+}

@@ -1,0 +1,239 @@
+package state
+
+import (
+	"cmp"
+	"math"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// The commands in this file ignore the roles and the rules of rooms. tx.run has
+// checked that they come from the host program.
+
+// Host stands for the host program where a View needs the account that reads
+// messages. It can read every room, and is never stored.
+const Host = math.MaxUint64
+
+// ensureRoom creates or updates the room with a key, and adds members. If
+// everything is as the command says, it writes nothing.
+func (t *tx) ensureRoom(c *EnsureRoom) *Result {
+	if c.Key == "" || len(c.Key) > MaxRoomKey || len(c.Members) > MaxNamedMembers ||
+		len(c.GetDisplayName()) > MaxDisplayName || len(c.GetData()) > MaxData || !ValidRules(c.Rules) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	room := t.roomByKey(Host, c.Key)
+	rec := t.room(room)
+	if rec == nil {
+		room = t.newID()
+		rec = &fsmpb.Room{
+			Kind: PrivateRoom, Name: c.Key, Keyed: true, Creator: t.payer(), CreateTimeMs: t.batch.meta.TimeMs,
+		}
+		t.setID(nameKey(keyRoomKey, c.Key), room)
+	}
+	t.updateKeyedRoom(room, rec, c)
+	for _, name := range c.Members {
+		account, _, r := t.findAccount(name)
+		if r == nil {
+			r = t.ensureMember(room, rec, account, c.Unread)
+		}
+		if r != nil {
+			return r
+		}
+	}
+	return &Result{Room: room}
+}
+
+// updateKeyedRoom writes and announces a room if the command changes it. A new
+// room always changes, because it has no rules yet.
+func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
+	rules := proto.CloneOf(cmp.Or(c.Rules, rec.Rules, &Rules{}))
+	rules.Invite = cmp.Or(rules.Invite, fsmpb.Role_ROLE_NOBODY)
+	details := t.details(room)
+	displayName, data := *cmp.Or(c.DisplayName, &details.DisplayName), *cmp.Or(c.Data, &details.Data)
+	if displayName != details.DisplayName || data != details.Data {
+		details.DisplayName, details.Data, details.Payer = displayName, data, t.payer()
+	} else if proto.Equal(rules, rec.Rules) {
+		return
+	}
+	if rec.Rules != nil {
+		t.voidInvitationsByRule(room, details, rec.Rules, rules)
+	}
+	t.setRules(room, rec, rules)
+	t.recordRoom(room, rec, details)
+}
+
+// ensureMember adds an account to a room, unless it is a member or banned. Up
+// to unread of the last messages are then unread.
+func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) (refusal *Result) {
+	former := t.member(account, room)
+	if role := roleOf(rec, account, former); role == RoleBanned || role >= RoleReader {
+		return nil
+	}
+	if !t.mayJoin(account, rec) {
+		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+	}
+	t.addMemberAt(room, rec, account, former, rec.LastSeq-min(unread, rec.LastSeq))
+	return nil
+}
+
+// removeMembers ends memberships and invitations, but no bans.
+func (t *tx) removeMembers(c *RemoveMembers) *Result {
+	if len(c.Members) > MaxNamedMembers {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	rec, r := t.findNamedRoom(c.Room)
+	if r != nil {
+		return r
+	}
+	for _, name := range c.Members {
+		account := t.accountID(name)
+		if m := t.member(account, c.Room); roleOf(rec, account, m) >= RoleInvited {
+			t.changeRole(c.Room, rec, account, m, RoleNone, roleOperator)
+		}
+	}
+	return &Result{Room: c.Room}
+}
+
+// postMessage adds a message to any room, with or without a sender.
+func (t *tx) postMessage(c *PostMessage) *Result {
+	send := c.Message
+	if !validMessage(send, send.GetType()) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	sender := t.accountID(c.Sender)
+	if sender == 0 && c.Sender != "" {
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	t.account = sender
+	defer func() { t.account = 0 }()
+	room := cmp.Or(send.GetRoom(), t.roomByKey(Host, send.GetRoomKey()))
+	if send.ThreadRoot != 0 {
+		var r *Result
+		if room, r = t.findOrCreateAnyThread(room, send.ThreadRoot); r != nil {
+			return r
+		}
+	}
+	a, r := t.hostAccess(sender, room)
+	if r != nil {
+		return r
+	}
+	if sender != 0 && a.parentMember.Left {
+		t.recordAuthor(&a)
+	}
+	return t.addMessage(&a, send)
+}
+
+// findOrCreateAnyThread is findOrCreateThread for the host program.
+func (t *tx) findOrCreateAnyThread(room, seq uint64) (thread uint64, refusal *Result) {
+	root, refusal := t.openAnyMessage(room, seq)
+	if refusal != nil {
+		return t.threadOf(Host, room, seq) // the root may have expired
+	}
+	return t.ensureThread(root)
+}
+
+// updatePost replaces the content of any message, as its sender would.
+func (t *tx) updatePost(c *UpdatePost) *Result {
+	m, r := t.openAnyMessage(c.Update.GetRoom(), c.Update.GetSeq())
+	switch {
+	case r != nil:
+		return r
+	case m.DeleteTimeMs != 0:
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	case !validMessage(c.Update, m.Type):
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	t.account = m.Sender
+	defer func() { t.account = 0 }()
+	return t.editMessage(m, c.Update)
+}
+
+// appendPost appends to any open message, as its sender would.
+func (t *tx) appendPost(c *AppendPost) *Result {
+	m, r := t.openAnyMessage(c.Append.GetRoom(), c.Append.GetSeq())
+	if r != nil {
+		return r
+	}
+	return t.appendText(m, c.Append)
+}
+
+// openAnyMessage is openMessage for the host program. The result has the access
+// of the sender.
+func (t *tx) openAnyMessage(room, seq uint64) (*openedMessage, *Result) {
+	m := t.loadMessage(room, seq)
+	var sender uint64
+	if m != nil {
+		sender = m.Sender
+	}
+	a, r := t.hostAccess(sender, room)
+	if r != nil || m == nil {
+		return nil, cmp.Or(r, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE))
+	}
+	m.access = a
+	return m, nil
+}
+
+// hostAccess returns the access to any room that is not deleted. It has the
+// records of an account, which need not be a member and may be 0.
+func (r *reader) hostAccess(account, room uint64) (access, *Result) {
+	rec := r.room(room)
+	parent := r.parentOf(rec)
+	if !isManaged(parent) || rec.DeleteTimeMs != 0 {
+		return access{}, newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	}
+	m := cmp.Or(r.storedMember(account, cmp.Or(rec.Parent, room)), &fsmpb.Member{Left: true})
+	a := access{account, room, rec, m, parent, m, RoleOwner}
+	if a.isThread() {
+		a.member = r.follower(account, room)
+	}
+	return a, nil
+}
+
+// recordAuthor stores that an account which is not a member has a message or a
+// reaction in a room. Export and erasure find rooms through memberships, so the
+// account gets an ended one, of which nobody is told. In a thread, the caller
+// must also call putMember.
+func (t *tx) recordAuthor(a *access) {
+	a.parentMember.PostedIndex = t.batch.meta.Index
+	t.putMemberRecord(key(keyMember, a.account, cmp.Or(a.rec.Parent, a.room)), a.parentMember)
+}
+
+// roomKey returns the key of a room, which may be nil, or "" if it has none.
+func roomKey(rec *fsmpb.Room) string {
+	if rec.GetKeyed() {
+		return rec.Name
+	}
+	return ""
+}
+
+// roomByKey returns the room with a key, or 0 if there is none or the account
+// cannot read it. Keys are easy to guess, so both cases must look the same.
+func (r *reader) roomByKey(account uint64, roomKey string) uint64 {
+	room := r.readID(nameKey(keyRoomKey, roomKey))
+	if _, refusal := r.access(account, room); refusal != nil {
+		return 0
+	}
+	return room
+}
+
+// RoomByKey returns the room with a key. It returns [chaterr.ErrNoSuchRoom]
+// unless the account is a member, or is [Host].
+func (v *View) RoomByKey(account uint64, roomKey string) (uint64, error) {
+	if room := v.roomByKey(account, roomKey); room != 0 {
+		return room, v.err
+	}
+	return 0, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
+}
+
+// HostRoom returns any room, also a deleted one, without the fields that depend
+// on an account.
+func (v *View) HostRoom(room uint64) (Room, error) {
+	rec := v.room(room)
+	if rec == nil {
+		return Room{}, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
+	}
+	return newRoom(room, rec, v.details(room)), v.err
+}

@@ -1,0 +1,376 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Parts of an [ImportMessages] command and of its result.
+type (
+	ImportedMessage  = fsmpb.ImportMessages_Message
+	ImportedReaction = fsmpb.ImportMessages_Reaction
+	ImportedUser     = fsmpb.ImportMessages_User
+	ImportOutcome    = fsmpb.ImportOutcome
+)
+
+// The outcomes of an imported message. The first four mean that it was added.
+const (
+	ImportAdded         = fsmpb.ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED
+	ImportWithoutReply  = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY
+	ImportWithoutThread = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_THREAD
+	ImportWithoutPin    = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN
+	ImportExists        = fsmpb.ImportOutcome_IMPORT_OUTCOME_EXISTS
+	ImportOutOfOrder    = fsmpb.ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER
+	ImportFromFuture    = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
+	ImportLive          = fsmpb.ImportOutcome_IMPORT_OUTCOME_LIVE
+	ImportRoomDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED
+)
+
+// ImportCost returns the work to import a message, in the unit of [Cost].
+func ImportCost(m *ImportedMessage) int {
+	cost := 1 + len(m.Mentions) + len(filesOf(m.Attachments))
+	for _, r := range m.Reactions {
+		cost += len(r.Users)
+	}
+	return cost
+}
+
+// importer carries out one ImportMessages.
+type importer struct {
+	*tx
+	importTarget
+	command  *ImportMessages
+	accounts []uint64 // of command.Users; 0 until an account is needed
+	position Position // of all new messages
+	newKeys  []uint64
+	refusal  *Result // of the first file that a message may not use
+}
+
+// importMessages adds old messages to a room. Subscribers receive one
+// RoomChanged for all of them, and sinks receive nothing.
+func (t *tx) importMessages(c *ImportMessages) *Result {
+	if !validImport(c) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users))}
+	if r := im.openRoom(); r != nil {
+		return r
+	}
+	// This is the position of the next event, which is the RoomChanged.
+	im.position = cursor.At(t.batch.meta.Index, t.batch.nextEventNumber+uint32(len(t.batch.events)-t.eventsBefore))
+	filter := &t.batch.state.importFilter
+	filter.beginImport(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
+	im.loadPlaces(c.Messages, filter)
+	r := &Result{Room: im.room.id}
+	for _, m := range c.Messages {
+		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
+	}
+	im.finish()
+	return cmp.Or(im.refusal, r)
+}
+
+// refuseImport returns the result for a room that was deleted.
+func refuseImport(c *ImportMessages) *Result {
+	return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
+}
+
+func validImport(c *ImportMessages) bool {
+	isUnknown := func(user uint32) bool { return user >= uint32(len(c.Users)) }
+	cost := 0
+	for _, m := range c.Messages {
+		cost += ImportCost(m)
+		if m.Key == 0 || isUnknown(m.Sender) || m.TimeMs <= 0 || m.UpdateTimeMs != 0 && m.UpdateTimeMs < m.TimeMs ||
+			!validMessage(m, m.Type) || len(m.Reactions) > MaxReactions {
+			return false
+		}
+		for _, r := range m.Reactions {
+			if !validReaction(r.Key) || slices.ContainsFunc(r.Users, isUnknown) {
+				return false
+			}
+		}
+	}
+	for _, u := range c.Users {
+		if !validAccountName(u.Name) || len(u.DisplayName) > MaxDisplayName {
+			return false
+		}
+	}
+	return cost <= MaxImportCost && (len(c.Direct) == 0 || len(c.Direct) == 2 && c.Room == 0) &&
+		len(c.Members) <= MaxNamedMembers &&
+		!slices.ContainsFunc(c.Members, isUnknown) && !slices.ContainsFunc(c.Direct, isUnknown)
+}
+
+// openRoom finds or creates the room, and adds its members. It returns a result
+// if the command ends here.
+func (im *importer) openRoom() (r *Result) {
+	c, members, meta := im.command, im.command.Members, im.batch.meta
+	id, isDeleted := im.findImportRoom(meta, c)
+	isNew := id == 0
+	switch {
+	case isDeleted:
+		return refuseImport(c)
+	case len(im.doubtfulUsers(meta, c)) > 0:
+		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+	case len(c.Direct) == 2:
+		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
+	case !isNew:
+	case im.roomByKey(Host, c.RoomKey) != 0:
+		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+	case c.RoomKey != "":
+		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName}); r.Room == 0 {
+			return r
+		}
+		id = im.roomByKey(Host, c.RoomKey)
+	case len(members) == 0 && len(c.Messages) == 0:
+		return &Result{}
+	default:
+		// Without an owner, the room would belong to the first user who joins.
+		if len(members) == 0 && c.Public {
+			members = []uint32{c.Messages[0].Sender}
+		}
+		if id, r = im.createNamedRoom(); r != nil {
+			return r
+		}
+	}
+	rec := im.tx.room(id)
+	if !isManaged(rec) {
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	}
+	im.importTarget = newImportTarget(&im.reader, meta.TimeMs, id, rec)
+	if rec.Kind == DirectRoom {
+		return nil
+	}
+	if c.Room == 0 {
+		im.rememberSource(roomSourceKey(meta, c), id)
+	}
+	for _, user := range members {
+		// A room without messages takes its members in each run, which must
+		// not bring a deleted member back.
+		if rec.LastSeq > 0 || !isNew && im.isDeletedUser(meta, c.Users[user]) {
+			continue
+		}
+		if account := im.rememberUser(user); r == nil && im.member(account, id) == nil {
+			r = im.ensureMember(id, rec, account, 0)
+		}
+	}
+	return r
+}
+
+// openDirectRoom creates a direct room if room is 0. Its users have talked
+// before, so neither is a stranger, and their privacy settings do not apply.
+func (im *importer) openDirectRoom(room uint64, first, second uint32) uint64 {
+	opener := im.rememberUser(first)
+	peer := im.rememberUser(second)
+	if room == 0 {
+		im.account = opener
+		room = im.createDirectRoom(peer)
+		im.account = 0
+	}
+	for _, account := range []uint64{opener, peer} {
+		im.acceptDirectRoom(room, im.tx.room(room), account, im.member(account, room))
+	}
+	return room
+}
+
+// rememberUser is ensureAccount for a member. See isDeletedUser.
+func (im *importer) rememberUser(user uint32) uint64 {
+	account := im.ensureAccount(user)
+	im.rememberSource(userSourceKey(im.batch.meta, im.command.Users[user]), account)
+	return account
+}
+
+func (im *importer) createNamedRoom() (room uint64, refusal *Result) {
+	c := im.command
+	details := &fsmpb.RoomDetails{DisplayName: c.DisplayName, Topic: c.Topic}
+	if !validName(c.Name) || !validDetails(details) {
+		return 0, newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	room = im.newID()
+	kind := PrivateRoom
+	if c.Public {
+		if kind = PublicRoom; !im.takeRoomName(room, 0, details, c.Name, c.Skeleton) {
+			return 0, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		}
+	}
+	im.put(key(keyDetails, room), details)
+	im.put(key(keyRoom, room), &fsmpb.Room{Kind: kind, Name: c.Name, CreateTimeMs: im.batch.meta.TimeMs})
+	return room, nil
+}
+
+// ensureAccount returns the account of a user, and creates a missing one. The
+// source has told its users apart, so names that look alike are no obstacle.
+func (im *importer) ensureAccount(user uint32) uint64 {
+	u := im.command.Users[user]
+	if im.accounts[user] != 0 {
+		return im.accounts[user]
+	}
+	if im.accounts[user] = im.accountID(u.Name); im.accounts[user] == 0 {
+		// The name is valid and free, so there is no refusal.
+		im.accounts[user], _, _ = im.addAccount(newName{u.Name, u.Skeleton, true}, noPassword)
+		if u.DisplayName != "" {
+			im.put(key(keyProfile, im.accounts[user]), &fsmpb.Profile{DisplayName: u.DisplayName})
+		}
+	}
+	if u.Key != 0 {
+		im.rememberSource(accountSourceKey(im.batch.meta, im.accounts[user]), u.Key)
+	}
+	return im.accounts[user]
+}
+
+// addMessage adds a message to the room or to a thread, if its time fits. A
+// message that is not added changes nothing, and creates no account.
+func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
+	to, outcome := im.checkMessage(m)
+	switch {
+	case outcome != ImportAdded:
+		return outcome
+	case max(m.TimeMs, m.UpdateTimeMs) > im.nowMS:
+		return ImportFromFuture
+	case m.ThreadRoot != 0 && to == im.room:
+		outcome = ImportWithoutThread
+	}
+	msg := &fsmpb.Message{
+		Index: im.position.Index, Number: im.position.Number, ImportKey: m.Key,
+		TimeMs: m.TimeMs, UpdateTimeMs: m.UpdateTimeMs, Type: m.Type,
+	}
+	if m.UpdateTimeMs != 0 {
+		msg.Revision = 1
+	}
+	var thread uint64
+	if to != im.room {
+		thread = im.countReply(to, m.TimeMs)
+	}
+	if quoted := im.places[m.ReplyTo]; quoted != nil && quoted.Thread == thread {
+		msg.ReplyTo = quoted.Seq
+	} else if m.ReplyTo != 0 && (thread == 0 || m.ReplyTo != m.ThreadRoot) { // a thread shows its root anyway
+		outcome = cmp.Or(outcome, ImportWithoutReply)
+	}
+	if m.Pinned && im.countPin(to) {
+		msg.PinTimeMs = m.TimeMs
+	} else if m.Pinned {
+		outcome = cmp.Or(outcome, ImportWithoutPin)
+	}
+	seq := to.rec.LastSeq + 1
+	to.rec.LastSeq, to.rec.ImportedSeq, to.rec.ImportedTimeMs, to.changed = seq, seq, m.TimeMs, true
+	msg.Sender = im.ensureAccount(m.Sender)
+	im.addAuthor(to, msg.Sender)
+	im.refusal = cmp.Or(im.refusal, im.attachFiles(to.id, seq, msg, m.Attachments))
+	im.setContent(im.room.id, msg, m)
+	im.addReactions(&openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}, to, m.Reactions)
+	for _, k := range listKeys(to.id, seq, msg) {
+		im.set(k, nil)
+	}
+	im.put(im.newKey(keyMessage, to.id, seq), msg)
+	im.places[m.Key], im.newKeys = &fsmpb.Imported{Thread: thread, Seq: seq}, append(im.newKeys, m.Key)
+	im.charge(msg.Sender, messageCharge(msg))
+	return outcome
+}
+
+// countReply counts a further reply in the root of a thread. It returns the ID
+// of the thread, which it assigns for the first reply.
+func (im *importer) countReply(c *conversation, timeMS int64) (thread uint64) {
+	if c.id == 0 {
+		c.id, c.rec.CreateTimeMs = im.newID(), timeMS
+		im.set(key(keyList, im.room.id, listThreads, c.rec.RootSeq, c.id), nil)
+	}
+	if c.root != nil {
+		c.root.Thread, c.root.ThreadReplyTimeMs = c.id, timeMS
+		c.root.ThreadReplies++
+	}
+	return c.id
+}
+
+// countPin counts a further pin. It returns false if there are too many.
+func (im *importer) countPin(c *conversation) bool {
+	if c.pins == 0 {
+		c.pins = im.countEntries(key(keyList, c.id, listPinned), MaxPins)
+	}
+	c.pins++
+	return c.pins <= MaxPins
+}
+
+// addAuthor gives the account an ended membership if it has no record in a
+// conversation, because erasure and export find messages through these records.
+func (im *importer) addAuthor(c *conversation, account uint64) {
+	if c.authors[account] {
+		return
+	}
+	c.authors[account] = true
+	k, ended := key(keyMember, account, c.id), &fsmpb.Member{Left: true}
+	if c != im.room {
+		im.addAuthor(im.room, account)
+		k, ended = key(keyFollower, account, c.id), im.follower(account, c.id)
+	}
+	if !im.has(k) {
+		im.putMemberRecord(k, ended)
+	}
+}
+
+// addReactions adds reactions to a new message. It omits those of banned
+// accounts, and those above the limit of an account.
+func (im *importer) addReactions(m *openedMessage, to *conversation, reactions []*ImportedReaction) {
+	if len(reactions) == 0 {
+		return
+	}
+	var reactors []uint64
+	own := map[uint64][]string{}
+	for _, r := range reactions {
+		for _, user := range r.Users {
+			account := im.ensureAccount(user)
+			keys := own[account]
+			if len(keys) == MaxOwnReactions || slices.Contains(keys, r.Key) ||
+				im.member(account, im.room.id).GetRole() == RoleBanned {
+				continue
+			}
+			if own[account] = append(keys, r.Key); len(keys) == 0 {
+				reactors = append(reactors, account)
+			}
+			m.countReaction(r.Key, 1)
+		}
+	}
+	m.Reactors = reactors[:min(len(reactors), maxReactors)]
+	for _, account := range reactors {
+		im.addAuthor(to, account)
+		im.putReactions(m, account, own[account])
+	}
+}
+
+// finish writes the new places, the changed threads and the room, and keeps
+// the events of the command from the sinks.
+func (im *importer) finish() {
+	slices.Sort(im.newKeys)
+	for _, k := range im.newKeys {
+		im.put(im.newKey(keyImported, im.room.id, k), im.places[k])
+		im.batch.state.importFilter.add(im.room.id, k)
+	}
+	for _, c := range im.threads {
+		if !c.changed {
+			continue
+		}
+		if im.putRoom(c.id, c.rec, im.position); c.root != nil {
+			im.put(key(keyMessage, im.room.id, c.rec.RootSeq), c.root)
+		}
+		im.room.changed = true
+	}
+	if im.room.changed {
+		im.recordImport(im.room.id, im.room.rec)
+	}
+	for i := im.eventsBefore; i < len(im.batch.events); i++ {
+		im.batch.events[i].subscribersOnly = true
+	}
+}
+
+// recordImport is recordRoom for an import. The import has its own entry in the
+// index of changes, because only this change makes clients read the messages
+// again.
+func (t *tx) recordImport(room uint64, rec *fsmpb.Room) {
+	details := t.details(room)
+	e := Event{Kind: RoomChanged, Imported: true, Object: newRoom(room, rec, details)}
+	change := &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Imported{Imported: true}}
+	p := t.recordChange(room, change, cursor.At(details.ImportIndex, details.ImportNumber), e)
+	details.ImportIndex, details.ImportNumber = p.Index, p.Number
+	t.put(key(keyDetails, room), details)
+	t.putRoom(room, rec, p)
+}

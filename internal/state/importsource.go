@@ -1,0 +1,139 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"slices"
+	"strconv"
+	"strings"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// A deleted room or account loses its name, so a second import would create it
+// again. ImportSource records remember what the names stood for. They outlast
+// an erasure, so their keys have only salted hashes of the names.
+
+// sourceKey returns the key of an ImportSource record.
+func sourceKey(meta *fsmpb.Meta, parts ...string) []byte {
+	sum := sha256.Sum256([]byte(meta.FirstClusterId + "\x00" + strings.Join(parts, "\x00")))
+	return append([]byte{keyImportSource}, sum[:]...)
+}
+
+// roomSourceKey returns the key for a room that a command selects by its key,
+// its source ID or its name.
+func roomSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
+	if c.RoomKey != "" {
+		return sourceKey(meta, "key", c.RoomKey)
+	}
+	if c.SourceId != "" {
+		return sourceKey(meta, "id", c.SourceId)
+	}
+	return sourceKey(meta, "name", c.Name)
+}
+
+// userSourceKey returns the key for a user. Its first half depends only on the
+// skeleton, by which an operator releases a name.
+func userSourceKey(meta *fsmpb.Meta, u *ImportedUser) []byte {
+	prefix := userSourcePrefix(meta, cmp.Or(u.Skeleton, u.Name))
+	return append(prefix, sourceKey(meta, "user", u.Name)[len(prefix):]...)
+}
+
+func userSourcePrefix(meta *fsmpb.Meta, skeleton string) []byte {
+	return sourceKey(meta, "skeleton", skeleton)[:1+sha256.Size/2]
+}
+
+// accountSourceKey returns the key of the record that has the first
+// ImportedUser.Key of an account.
+func accountSourceKey(meta *fsmpb.Meta, account uint64) []byte {
+	return sourceKey(meta, "account", strconv.FormatUint(account, 10))
+}
+
+// findImportRoom returns the room of a command, or 0 if it does not exist yet.
+// isDeleted is true if an earlier import has used the room or one of its direct
+// users, which was then deleted.
+func (r *reader) findImportRoom(meta *fsmpb.Meta, c *ImportMessages) (room uint64, isDeleted bool) {
+	switch {
+	case c.Room != 0:
+		return c.Room, false
+	case len(c.Direct) == 2:
+		a, b := c.Users[c.Direct[0]], c.Users[c.Direct[1]]
+		isDeleted = slices.ContainsFunc([]*ImportedUser{a, b},
+			func(u *ImportedUser) bool { return r.isDeletedUser(meta, u) })
+		return r.readID(directKey(r.accountID(a.Name), r.accountID(b.Name))), isDeleted
+	}
+	// Anybody may have created a room with the same name, so only the room of
+	// an earlier import counts.
+	room = r.readID(roomSourceKey(meta, c))
+	return room, room != 0 && !isManaged(r.room(room))
+}
+
+// ImportRoom returns the room of a command, without the fields that depend on
+// an account. Its ID is 0 if the room does not exist.
+func (v *View) ImportRoom(c *ImportMessages) (Room, error) {
+	id, _ := v.findImportRoom(v.meta, c)
+	if rec := v.room(id); isManaged(rec) {
+		return newRoom(id, rec, v.details(id)), v.err
+	}
+	return Room{}, v.err
+}
+
+// isDeletedUser reports whether an earlier import has made a user a member, and
+// that account was deleted. The name may have a new account by now.
+func (r *reader) isDeletedUser(meta *fsmpb.Meta, u *ImportedUser) bool {
+	account := r.readID(userSourceKey(meta, u))
+	return account != 0 && r.activeAccount(account) == nil
+}
+
+// doubtfulUsers returns the names of the unconfirmed users of a command whose
+// accounts may belong to somebody else. An account that an earlier import
+// has made a member was created or confirmed then, but only for that source.
+func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []string) {
+	for _, u := range c.Users {
+		if !u.Unconfirmed {
+			continue
+		}
+		id := r.accountID(u.Name)
+		a := r.activeAccount(id)
+		if a == nil {
+			continue
+		}
+		wasMember, firstKey := r.readID(userSourceKey(meta, u)) == id, r.readID(accountSourceKey(meta, id))
+		isNamesake := firstKey != u.Key && (wasMember || firstKey != 0)
+		if isNamesake || !wasMember && (a.PasswordHash != noPassword || kindOf(a) != Person) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// DoubtfulUsers returns the names of the accounts for which an import is
+// refused; see [ImportedUser].
+func (v *View) DoubtfulUsers(c *ImportMessages) ([]string, error) {
+	return v.doubtfulUsers(v.meta, c), v.err
+}
+
+// rememberSource writes an ImportSource record, unless there is one.
+func (t *tx) rememberSource(k []byte, id uint64) {
+	if !t.has(k) {
+		t.setID(k, id)
+	}
+}
+
+// forgetImportedUsers removes the ImportSource records of deleted accounts with
+// a skeleton. It returns false if there are none.
+func (t *tx) forgetImportedUsers(skeleton string) (found bool) {
+	var keys [][]byte
+	t.scanPrefix(userSourcePrefix(t.batch.meta, skeleton), func(k, _ []byte) bool {
+		keys = append(keys, bytes.Clone(k))
+		return len(keys) < maxCleanup
+	})
+	for _, k := range keys {
+		if t.activeAccount(t.readID(k)) == nil {
+			t.remove(k)
+			found = true
+		}
+	}
+	return found
+}

@@ -1,0 +1,190 @@
+package state
+
+import "example.com/chat/internal/state/fsmpb"
+
+// An invitation ends for good when its inviter loses the right to invite. One
+// command can take this right from 100,000 members, and cannot change all their
+// invitations. So each inviter has a generation, which grows with each loss,
+// and an invitation of an earlier generation is void.
+
+func mayInvite(rules *Rules, r Role) bool { return allows(rules.GetInvite(), RoleMember, r) }
+
+// invite stores an invitation from the actor, whose record is inviter. m is the
+// record of the invited account.
+func (t *tx) invite(room uint64, rec *fsmpb.Room, inviter *fsmpb.Member, account uint64, m *fsmpb.Member) {
+	if inviter.InviterRole == 0 {
+		t.setInviterRole(room, inviter, roleOf(rec, t.account, inviter))
+		t.putMemberRecord(key(keyMember, t.account, room), inviter)
+	}
+	if m.Inviter == 0 {
+		t.limitInvitations(account)
+	}
+	t.storeRole(room, account, m, RoleInvited)
+	m.Inviter, m.InvitationGeneration = t.account, t.inviterGeneration(room, inviter)
+	t.putRoom(room, rec, t.updateMember(room, rec, account, m))
+}
+
+// isVoid reports whether the invitation m has expired, or its inviter has lost
+// the right to invite.
+func (r *reader) isVoid(room uint64, m *fsmpb.Member) bool {
+	if isOlder(m.InvitationTimeMs, r.logTimeMS, InvitationLifetime.Milliseconds()) {
+		return true // expireInvitations may not have reached it yet
+	}
+	if a := r.activeAccount(m.Inviter); a == nil || a.Disabled {
+		return true // revokeInRooms may not have reached the room yet
+	}
+	return m.InvitationGeneration != r.inviterGeneration(room, r.storedMember(m.Inviter, room))
+}
+
+// inviterGeneration returns how often an account has lost the right to invite:
+// by itself, or together with all members that had its role.
+func (r *reader) inviterGeneration(room uint64, m *fsmpb.Member) int64 {
+	return m.GetInviterOffset() + r.inviteLosses(room, m.GetInviterRole())
+}
+
+// inviteLosses returns how often the rules of a room have taken the right to
+// invite from a role.
+func (r *reader) inviteLosses(room uint64, role Role) int64 {
+	if losses := r.details(room).InviteLosses; int(role) < len(losses) {
+		return losses[role]
+	}
+	return 0
+}
+
+// setInviterRole changes the role whose losses count for an inviter, and keeps
+// the generation. The caller writes the record.
+func (t *tx) setInviterRole(room uint64, m *fsmpb.Member, role Role) {
+	m.InviterOffset, m.InviterRole = t.inviterGeneration(room, m)-t.inviteLosses(room, role), role
+}
+
+// updateInviter keeps or voids the invitations that an account has sent, after
+// the role of the account has changed. The caller writes the record.
+func (t *tx) updateInviter(room uint64, rec *fsmpb.Room, m *fsmpb.Member, role Role) {
+	switch {
+	case m.InviterRole == 0: // it has sent none
+	case mayInvite(rec.Rules, role):
+		t.setInviterRole(room, m, role)
+	default:
+		t.voidInvitations(room, m)
+	}
+}
+
+// voidInvitations voids the invitations to a room that an account has sent. The
+// caller writes the record.
+func (t *tx) voidInvitations(room uint64, m *fsmpb.Member) {
+	t.setInviterRole(room, m, 0)
+	m.InviterOffset++
+	t.revoke(revocation{room: room})
+}
+
+// voidInvitationsByRule voids the invitations from the roles that may invite by
+// the old rules of a room, but not by the new rules. The caller writes details.
+func (t *tx) voidInvitationsByRule(room uint64, details *fsmpb.RoomDetails, old, rules *Rules) {
+	for role := RoleReader; role <= RoleOwner; role++ {
+		if mayInvite(old, role) && !mayInvite(rules, role) {
+			if details.InviteLosses == nil {
+				details.InviteLosses = make([]int64, RoleOwner+1)
+			}
+			details.InviteLosses[role]++
+			t.revoke(revocation{room: room})
+		}
+	}
+}
+
+// removeVoidInvitations examines up to limit invitations to a room, from the
+// invited account first on. It removes the void invitations, which announces
+// their end. more reports whether invitations are left to examine.
+func (t *tx) removeVoidInvitations(room, first uint64, limit int) (examined int, more bool) {
+	var next uint64
+	prefix := key(keyRole, room, uint64(RoleInvited))
+	t.scan(key(keyRole, room, uint64(RoleInvited), first), prefixEnd(prefix), func(k, _ []byte) bool {
+		account := lastNumber(k)
+		if examined == limit {
+			next = account
+			return false
+		}
+		examined++
+		if m := t.member(account, room); m.GetInviter() != 0 && m.Role != RoleInvited {
+			t.endInvitation(account, room)
+		}
+		return true
+	})
+	if details := t.details(room); details.NextInvited != next {
+		details.NextInvited = next
+		t.put(key(keyDetails, room), details)
+	}
+	return examined, next != 0
+}
+
+// expireInvitations removes up to maxRevoked old invitations.
+func (t *tx) expireInvitations(c *ExpireInvitations) *Result {
+	t.scanInvitations(c.BeforeMs, maxRevoked, t.endInvitation)
+	return &Result{}
+}
+
+// HasInvitationsBefore reports whether [ExpireInvitations] with this time would
+// remove an invitation.
+func (v *View) HasInvitationsBefore(beforeMS int64) (found bool, err error) {
+	v.scanInvitations(beforeMS, 1, func(_, _ uint64) { found = true })
+	return found, v.err
+}
+
+// scanInvitations calls f for up to limit invitations from before a time.
+func (r *reader) scanInvitations(beforeMS int64, limit int, f func(account, room uint64)) {
+	end := key(keyList, 0, listInvitations, uint64(max(beforeMS, 0)))
+	r.scan(key(keyList, 0, listInvitations), end, func(k, _ []byte) bool {
+		f(keyNumber(k, 3), keyNumber(k, 4))
+		limit--
+		return limit > 0
+	})
+}
+
+// invitationKey returns the entry of the invitation m in listInvitations.
+func invitationKey(account, room uint64, m *fsmpb.Member) []byte {
+	return key(keyList, 0, listInvitations, uint64(m.InvitationTimeMs), account, room)
+}
+
+// limitInvitations removes an open invitation of an account that has
+// MaxInvitations: the oldest one of the inviter with the most. So no account
+// can displace the invitations of others.
+func (t *tx) limitInvitations(account uint64) {
+	type invitation struct {
+		room uint64
+		sent Position
+	}
+	rooms := t.invitations(account)
+	if len(rooms) < MaxInvitations {
+		return
+	}
+	count, oldest := map[uint64]int{}, map[uint64]invitation{}
+	var most uint64
+	for _, room := range rooms {
+		m := t.member(account, room)
+		if m == nil {
+			return // t.err has the reason
+		}
+		count[m.Inviter]++
+		if i := (invitation{room, lastChange(m)}); count[m.Inviter] == 1 || oldest[m.Inviter].sent.After(i.sent) {
+			oldest[m.Inviter] = i
+		}
+		if count[m.Inviter] > count[most] {
+			most = m.Inviter
+		}
+	}
+	t.endInvitation(account, oldest[most].room)
+}
+
+// invitations returns the rooms to which an account has an open invitation.
+func (r *reader) invitations(account uint64) []uint64 {
+	return r.lastNumbers(key(keyInvitation, account))
+}
+
+// endInvitation ends the open invitation of an account to a room.
+func (t *tx) endInvitation(account, room uint64) {
+	rec, m := t.room(room), t.member(account, room)
+	if rec == nil || m == nil {
+		return // t.err has the reason
+	}
+	t.storeRole(room, account, m, RoleNone)
+	t.putRoom(room, rec, t.updateMember(room, rec, account, m))
+}

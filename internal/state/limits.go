@@ -1,0 +1,277 @@
+package state
+
+import (
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Limits that Apply enforces. A new value would change the meaning of existing
+// log entries, so after a release it needs a new feature level.
+const (
+	// MaxName is the maximum size of the canonical name of a room, or of a name
+	// that a user chooses, in bytes.
+	MaxName = 64
+	// MaxAccountName is the maximum size of the name of any account in bytes.
+	// The IDs of OpenID Connect have this limit.
+	MaxAccountName = 255
+	// MaxText is the maximum size of a message in bytes.
+	MaxText = 16 << 10
+	// MaxPasswordHash is the maximum size of a password hash (a PHC string) in
+	// bytes.
+	MaxPasswordHash = 512
+	// MaxSessions is the maximum number of sessions of an account. One more
+	// session ends the oldest.
+	MaxSessions = 32
+	// MaxLoginNetworks is the number of networks that an account remembers; see
+	// [View.HasLoggedInFrom].
+	MaxLoginNetworks = 8
+	// MaxRoomKey is the maximum size of the key of a room in bytes.
+	MaxRoomKey = 255
+	// MaxNamedMembers is the maximum number of accounts in one EnsureRoom or
+	// RemoveMembers, and of members in one ImportMessages.
+	MaxNamedMembers = 100
+	// MaxMessageType is the maximum size of the type of a message in bytes.
+	MaxMessageType = 64
+	// MaxActiveRooms is the maximum number of active rooms of an account. One
+	// more room archives another one. Direct rooms that strangers have opened
+	// count separately, with the same limit, and so do large rooms.
+	MaxActiveRooms = 1000
+	// MaxArchiveMembers is the number of members up to which a room can be
+	// archived. It limits the work for a message, which restores the room for
+	// all of them.
+	MaxArchiveMembers = 100
+	// MaxMembersWithEvents is the number of members up to which all members of
+	// a room receive each MemberChanged.
+	MaxMembersWithEvents = 1000
+	// MaxInvitations is the maximum number of open invitations of an account. A
+	// further invitation replaces the oldest invitation of the inviter who has
+	// sent the most.
+	MaxInvitations = 100
+	// MaxDisplayName is the maximum size of the display name of a room or an
+	// account, and of the label of a session, in bytes.
+	MaxDisplayName = 256
+	// MaxTopic is the maximum size of a topic or of the URI of an avatar in
+	// bytes.
+	MaxTopic = 1 << 10
+	// MaxData is the maximum size of custom data in bytes.
+	MaxData = 4 << 10
+	// MaxHide is the maximum number of messages that one command can hide, and
+	// MaxDelete is the maximum number that one command can delete.
+	MaxHide, MaxDelete = 100, 100
+	// MaxTrim is the maximum number of messages that one TrimRoom removes.
+	MaxTrim = maxCleanup
+	// MaxMentions is the maximum number of accounts that a message can mention.
+	MaxMentions = 50
+	// MaxAttachments is the maximum number of attachments of a message. MaxURI
+	// and MaxAttachmentData are the maximum sizes of their fields in bytes.
+	MaxAttachments, MaxURI, MaxAttachmentData = 10, 2 << 10, 1 << 10
+	// MaxChoices is the maximum number of choices of a message, and MaxChoice
+	// the maximum size of each in bytes.
+	MaxChoices, MaxChoice = 10, 80
+	// MaxOpenStreams is the maximum number of open messages of one sender in a
+	// room or a thread. All messages without a sender count as those of one
+	// sender.
+	MaxOpenStreams = 1000
+	// MaxInterrupt is the maximum number of messages in one InterruptMessages.
+	MaxInterrupt = 100
+	// MaxReactions is the maximum number of different reactions to a message,
+	// and MaxOwnReactions that of one account.
+	MaxReactions, MaxOwnReactions = 32, 8
+	// MaxReactionKey is the maximum size of a reaction in bytes. Users have 32
+	// bytes, and a node adds up to 16 variation selectors of 3 bytes.
+	MaxReactionKey = 80
+	// MaxPins is the maximum number of pinned messages of a room.
+	MaxPins = 100
+	// MaxSaved is the maximum number of saved messages of an account.
+	MaxSaved = 1000
+	// MaxFollowed is the maximum number of threads that an account follows.
+	// When the account begins to follow one more, it stops following the
+	// oldest. Threads that it follows only because of other accounts count
+	// separately, with the same limit.
+	MaxFollowed = 1000
+	// MaxBlocked is the maximum number of accounts that an account blocks.
+	MaxBlocked = 1000
+	// MaxPushToken is the maximum size of a push token in bytes.
+	MaxPushToken = 2 << 10
+	// MaxReportsPerDay is the maximum number of reports of an account on one
+	// day (UTC).
+	MaxReportsPerDay = 20
+	// MaxReportReason is the maximum size of the reason or the resolution of a
+	// report in bytes.
+	MaxReportReason = 1 << 10
+	// MaxImportCost is the maximum [ImportCost] of one ImportMessages.
+	MaxImportCost = 2000
+	// MaxSinks is the maximum number of sinks. At this number, a new sink can
+	// only replace a suspended sink.
+	MaxSinks = 32
+	// MaxRemove is the maximum number of servers that one command can mark for
+	// removal, or keep.
+	MaxRemove = 64
+	// MaxRemovedServers is the number of removed servers that the state
+	// remembers. After a further removal, it forgets the oldest.
+	MaxRemovedServers = 1000
+	// MaxServerID is the maximum size of a server ID in bytes.
+	MaxServerID = 160
+	// MaxOperator is the maximum size of the name of an operator in bytes.
+	MaxOperator = MaxAccountName
+	// DefaultQuota is the number of bytes that an account may store for each
+	// year of its age, unless Settings have another one.
+	DefaultQuota = 100 << 20
+	// PoolFactor is the number of accounts whose quota and rates a pool has.
+	// With 1, a single account could use up the limits of all its neighbors.
+	PoolFactor = 2
+	// DefaultMaxFileBytes is the size of the largest file, unless Settings have
+	// another one. MaxFileBytes is the highest such setting, which is the limit
+	// of S3 for one request.
+	DefaultMaxFileBytes, MaxFileBytes = 100 << 20, 5 << 30
+	// DefaultFileQuota and DefaultGuestFileQuota are the numbers of bytes that
+	// the files of a person and of a guest may have for each year of the
+	// account's age, unless Settings have other ones.
+	DefaultFileQuota, DefaultGuestFileQuota = 10 << 30, 100 << 20
+	// MaxFiles is the number of files that an account with a quota may have for
+	// each year of its age.
+	MaxFiles = 100_000
+	// MaxUnusedFiles is the maximum number of running and of unused uploads of
+	// an account with a quota.
+	MaxUnusedFiles = 1000
+	// MaxDailyUploads is the number of uploads that an account with a quota, or
+	// its pool, may begin on one day.
+	MaxDailyUploads = 10_000
+	// MaxAvatarBytes is the maximum size of an avatar or a thumbnail.
+	MaxAvatarBytes = 5 << 20
+	// MaxAvatarSide limits an avatar or a thumbnail to the pixels of a square
+	// with this side.
+	MaxAvatarSide = 1024
+	// MaxFileIDs is the maximum number of IDs in one AbandonFiles,
+	// QueueOrphanFiles or ForgetFiles.
+	MaxFileIDs = 100
+
+	// A user pays for at most maxPaidAnswers replies of bots to one message,
+	// within answerWindow, and for maxPaidFileBytes of files in each of them.
+	// These limits do not apply if the application names the requester.
+	maxPaidAnswers   = 4
+	answerWindow     = time.Hour
+	maxPaidFileBytes = 10 << 20
+
+	// EditWindow is the time after which a message can no longer be edited,
+	// unless Settings have another one.
+	EditWindow = 24 * time.Hour
+	// MaxSlowMode is the maximum time that a room can demand between two
+	// messages of an account.
+	MaxSlowMode = 6 * time.Hour
+	// MinRetention is the shortest retention that a room or the cluster can
+	// have.
+	MinRetention = time.Minute
+	// OperationWindow is the time for which an operation ID is remembered, in
+	// log time. Older IDs are refused, so that no retry is carried out twice.
+	OperationWindow = 24 * time.Hour
+	// OperationSkew is how far the timestamp of an operation ID may be ahead of
+	// log time.
+	OperationSkew = 5 * time.Minute
+	// SessionLifetime is the lifetime of the session of a person in log time.
+	SessionLifetime = 90 * 24 * time.Hour
+	// SessionIdleTimeout is the log time without use after which the session of
+	// a person ends. The end can be up to a day late; see [RenewSession].
+	SessionIdleTimeout = 30 * 24 * time.Hour
+	// GuestLifetime is the time without use after which the account of a guest
+	// is deleted.
+	GuestLifetime = 30 * 24 * time.Hour
+	// InvitationLifetime is the time after which an open invitation expires.
+	InvitationLifetime = 30 * 24 * time.Hour
+	// NameHold is the time for which the name of a deleted account, and the
+	// former name of a public room, stay taken.
+	NameHold = 30 * 24 * time.Hour
+	// NewAccountTime is the time for which a registered account stays in the
+	// pool of its network.
+	NewAccountTime = 24 * time.Hour
+	// UploadLifetime is the time after its reservation at which a file expires,
+	// unless it is used.
+	UploadLifetime = 24 * time.Hour
+	// RestoreGrace is the time for which no bytes are deleted after a restore,
+	// and for which an object without a record is kept. The restore may be a
+	// mistake, and the earlier cluster may still need the bytes.
+	RestoreGrace = 7 * 24 * time.Hour
+)
+
+// quotaPeriod is the age after which an account gets the quota of the cluster
+// once more. A fixed total would be too high for a flood, or too low for ten
+// years of use.
+const quotaPeriod = 365 * 24 * time.Hour
+
+// operationCleanupInterval is the minimum log time between two deletions of old
+// operations.
+const operationCleanupInterval = time.Minute
+
+// format is the version of the key and record format.
+const format = 1
+
+func validName(s string) bool { return s != "" && len(s) <= MaxName && utf8.ValidString(s) }
+func validAccountName(s string) bool {
+	return s != "" && len(s) <= MaxAccountName && utf8.ValidString(s)
+}
+func validPasswordHash(s string) bool { return s != "" && len(s) <= MaxPasswordHash }
+func validServerID(s string) bool     { return s != "" && len(s) <= MaxServerID && utf8.ValidString(s) }
+func validOperator(s string) bool     { return len(s) <= MaxOperator && utf8.ValidString(s) }
+
+func validContent(c content) bool {
+	send, _ := c.(*SendMessage)
+	if c.GetText() == "" && len(c.GetAttachments()) == 0 && c.GetData() == "" && !send.GetStream() ||
+		len(c.GetText()) > MaxText || !utf8.ValidString(c.GetText()) || !validChoices(send.GetChoices()) {
+		return false
+	}
+	for _, a := range c.GetAttachments() {
+		if !ValidAttachment(a) {
+			return false
+		}
+	}
+	return len(c.GetMentions()) <= MaxMentions && len(c.GetAttachments()) <= MaxAttachments &&
+		len(c.GetData()) <= MaxData
+}
+
+// validMessage is validContent for a message with a type, which may be empty.
+// Not every client knows a type, so a message with a type needs a text.
+func validMessage(c content, messageType string) bool {
+	return validContent(c) && len(messageType) <= MaxMessageType && (messageType == "" || c.GetText() != "")
+}
+
+func validChoices(labels []string) bool {
+	return len(labels) <= MaxChoices &&
+		!slices.ContainsFunc(labels, func(label string) bool { return label == "" || len(label) > MaxChoice })
+}
+
+// ValidAttachment reports whether the fields of an attachment are within their
+// limits.
+func ValidAttachment(a *Attachment) bool {
+	return a.Uri != "" && len(a.Uri) <= MaxURI && len(a.Name) <= MaxDisplayName && len(a.MediaType) <= MaxDisplayName &&
+		(len(a.Sha256) == 0 || len(a.Sha256) == 32) && len(a.Data) <= MaxAttachmentData && len(a.ThumbnailUri) <= MaxURI
+}
+
+func validProfile(displayName, avatarURI string) bool {
+	return len(displayName) <= MaxDisplayName && len(avatarURI) <= MaxTopic
+}
+
+func validReaction(k string) bool { return k != "" && len(k) <= MaxReactionKey }
+
+func validDetails(d *fsmpb.RoomDetails) bool {
+	return len(d.DisplayName) <= MaxDisplayName && len(d.Topic) <= MaxTopic &&
+		len(d.AvatarUri) <= MaxTopic && len(d.Data) <= MaxData
+}
+
+// ValidRules reports whether each rule names a role that a member can have, or
+// nobody.
+func ValidRules(r *Rules) bool {
+	for _, role := range []Role{
+		r.GetSend(), r.GetInvite(), r.GetUpdate(), r.GetReact(), r.GetMentionEveryone(), r.GetPin(), r.GetThreadReply(),
+	} {
+		if role != 0 && (role < RoleReader || role > fsmpb.Role_ROLE_NOBODY) {
+			return false
+		}
+	}
+	if retention := r.GetRetentionMs(); retention != 0 && retention < MinRetention.Milliseconds() {
+		return false
+	}
+	return r.GetSlowModeMs() >= 0 && r.GetSlowModeMs() <= MaxSlowMode.Milliseconds()
+}

@@ -1,0 +1,537 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// ToRoom returns the target of a SendMessage to a room.
+func ToRoom(id uint64) *fsmpb.SendMessage_Room { return &fsmpb.SendMessage_Room{Room: id} }
+
+// ToUser returns the target of a SendMessage to the direct room of the actor
+// and the account with a canonical name.
+func ToUser(name string) *fsmpb.SendMessage_Name { return &fsmpb.SendMessage_Name{Name: name} }
+
+// ToKey returns the target of a SendMessage to the room with a key.
+func ToKey(roomKey string) *fsmpb.SendMessage_RoomKey {
+	return &fsmpb.SendMessage_RoomKey{RoomKey: roomKey}
+}
+
+// content is the part of a message that an edit replaces. SendMessage and
+// UpdateMessage have it.
+type content interface {
+	GetText() string
+	GetMentions() []string
+	GetMentionsEveryone() bool
+	GetAttachments() []*fsmpb.Attachment
+	GetData() string
+}
+
+// sendMessage adds a message of the actor to a room.
+func (t *tx) sendMessage(c *SendMessage) *Result {
+	if !validMessage(c, c.Type) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	a, r := t.openTarget(c)
+	if r == nil {
+		r = t.checkSend(&a, c)
+	}
+	if r != nil {
+		return r
+	}
+	return t.addMessage(&a, c)
+}
+
+// addMessage adds a message that the actor may send. The actor has then read
+// the room up to this message. Only in a PostMessage can the actor be 0, or not
+// a member.
+func (t *tx) addMessage(a *access, c *SendMessage) *Result {
+	if c.ReplyTo != 0 && (c.ReplyTo < a.firstReadable() || c.ReplyTo > a.rec.LastSeq) {
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	msg, isMember := &t.sent, !a.parentMember.Left
+	msg.Reset()
+	msg.TimeMs, msg.Sender, msg.ReplyTo, msg.Silent = t.batch.meta.TimeMs, t.account, c.ReplyTo, c.Silent
+	msg.Type, msg.Choices = c.Type, c.Choices
+	if r := t.setRequester(a, msg); r != nil {
+		return r
+	}
+	if c.Stream {
+		if t.countEntries(key(keyList, 0, listStreams, t.account, a.room), MaxOpenStreams) == MaxOpenStreams {
+			return newRefusal(fsmpb.Reason_REASON_TOO_MANY_STREAMS)
+		}
+		msg.StreamState, msg.AppendTimeMs = StreamOpen, msg.TimeMs
+	}
+	if r := t.attachFiles(a.room, a.rec.LastSeq+1, msg, c.Attachments); r != nil {
+		return r
+	}
+	t.setContent(a.room, msg, c)
+	if a.isThread() { // before the event, so that new followers receive it
+		if isMember {
+			if a.member.Left {
+				t.followThread(a, a.rec.LastSeq, nil)
+			}
+			t.confirmFollow(a)
+		}
+		t.addFollowers(a.room, a.rec.LastSeq, msg.Mentions...)
+	}
+	if t.batch.hasSinks && isMember && (a.member.ReadSeq < a.rec.LastSeq || a.member.ReadEdit != a.rec.LastEdit) {
+		t.emitToSinks(Event{Kind: MarkerMoved, Room: a.room, Account: t.account, Seq: a.rec.LastSeq})
+		t.addReadEffect(a.rec, markerOf(a.member))
+	}
+	t.writeNewMessage(a, msg)
+	if isMember {
+		t.clearUnreadMark(a)
+	}
+	if t.account != 0 {
+		setMarker(a.member, a.rec, a.rec.LastSeq)
+		t.putMember(a)
+	}
+	if a.isThread() {
+		t.countReplies(a.room, a.rec, 1)
+	}
+	return t.roomResult(a.room, a.rec.LastSeq)
+}
+
+// openTarget returns the access of the actor to the room of a new message. It
+// creates a direct room or a thread if necessary.
+func (t *tx) openTarget(c *SendMessage) (a access, refusal *Result) {
+	room := c.GetRoom()
+	switch to := c.Target.(type) {
+	case *fsmpb.SendMessage_Name:
+		room, refusal = t.findOrCreateDirectRoom(to.Name)
+	case *fsmpb.SendMessage_RoomKey:
+		room = t.roomByKey(t.account, to.RoomKey)
+	}
+	if refusal == nil && c.ThreadRoot != 0 {
+		room, refusal = t.findOrCreateThread(room, c.ThreadRoot)
+	}
+	if refusal != nil {
+		return a, refusal
+	}
+	return t.actorAccess(room)
+}
+
+// checkSend returns a refusal if the actor may not send a message now. In a
+// room with slow mode, it stores the time of the message in the membership.
+func (t *tx) checkSend(a *access, c *SendMessage) *Result {
+	switch peer := directPeer(a.parent, t.account); {
+	case peer != 0 && t.activeAccount(peer) == nil:
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	case t.isBlockedByPeer(a):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	case !a.maySend() || c.MentionsEveryone && !a.mayMentionEveryone(), !t.mayUseType(c.Type),
+		(c.Stream || len(c.Choices) > 0) && !t.mayStream():
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	// A bot of the host program answers all members, so the rate of one member
+	// would cost answers.
+	if interval, m := a.parent.Rules.GetSlowModeMs(), a.parentMember; interval > 0 && a.role < RoleModerator &&
+		!t.reader.account(t.account).GetHostBot() {
+		// The wait exceeds the interval only after ResetForNewCluster has set
+		// the log time back. It does not apply then.
+		if wait := m.SentTimeMs + interval - t.batch.meta.TimeMs; wait > 0 && wait <= interval {
+			return &Result{Reason: fsmpb.Reason_REASON_SLOW_DOWN, RetryDelayMs: wait}
+		}
+		if m.SentTimeMs = t.batch.meta.TimeMs; a.isThread() {
+			t.putMemberRecord(key(keyMember, t.account, a.rec.Parent), m)
+		}
+	}
+	return nil
+}
+
+// mayUseType reports whether the actor may send or edit a message with a type,
+// which may be empty. Clients trust the data of such a message, so persons must
+// not write it, not even in a message that the host has posted in their name.
+// Nor must a bot that an operator has made, because operators are persons.
+func (t *tx) mayUseType(messageType string) bool {
+	return messageType == "" || t.byHost || t.reader.account(t.account).GetHostBot()
+}
+
+// writeNewMessage writes a message of the actor with the next number of its
+// room, and announces it. The room becomes active for all who see the message.
+func (t *tx) writeNewMessage(a *access, msg *fsmpb.Message) {
+	t.acceptDirectRoom(cmp.Or(a.rec.Parent, a.room), a.parent, a.account, a.parentMember)
+	t.restoreAll(a)
+	a.rec.LastSeq++
+	a.rec.MessageTimeMs = msg.TimeMs
+	room, seq := a.room, a.rec.LastSeq
+	e := newMessageEvent(room, seq, msg)
+	if !isPlain(msg) {
+		for _, k := range listKeys(room, seq, msg) {
+			t.set(k, nil)
+		}
+		e.Object = newMessage(room, seq, msg, t.accountName)
+	}
+	e.Name, e.Parent = t.accountName(t.account), a.rec.Parent
+	e.Restricted = a.isThread() && a.parent.Rules.GetHideHistory()
+	e.subscribersOnly = isHiddenFromSinks(msg)
+	p := t.emit(e)
+	msg.Index, msg.Number = p.Index, p.Number
+	t.put(t.newKey(keyMessage, room, seq), msg)
+	t.charge(messagePayer(msg), messageCharge(msg))
+	t.putRoom(room, a.rec, p)
+}
+
+// setContent replaces the content of a message, except for what attachFiles
+// sets. It omits mentions of accounts that cannot read the room, or block the
+// actor.
+func (t *tx) setContent(room uint64, msg *fsmpb.Message, c content) {
+	msg.Text, msg.MentionsEveryone, msg.Data = c.GetText(), c.GetMentionsEveryone(), c.GetData()
+	msg.Mentions = nil
+	for _, name := range c.GetMentions() {
+		account := t.accountID(name)
+		_, refusal := t.access(account, room)
+		if refusal == nil && !t.blocks(account, t.account) && !slices.Contains(msg.Mentions, account) {
+			msg.Mentions = append(msg.Mentions, account)
+		}
+	}
+}
+
+// isPlain reports whether a message has only a sender and a text, as most do.
+func isPlain(m *fsmpb.Message) bool {
+	return m.Revision == 0 && m.DeleteTimeMs == 0 && m.ReplyTo == 0 && m.Sender != 0 && m.Type == "" &&
+		len(m.Mentions) == 0 && !m.MentionsEveryone && !m.Silent && m.StreamState == 0 && len(m.Choices) == 0 &&
+		len(m.Attachments) == 0 && m.Data == "" && len(m.Reactions) == 0 && m.PinTimeMs == 0 && m.Thread == 0 &&
+		!m.ShowsRequester
+}
+
+// firstReadable returns the number of the first message of a room that a member
+// may read.
+func firstReadable(rec *fsmpb.Room, m *fsmpb.Member) uint64 {
+	if rec.Rules.GetHideHistory() {
+		return max(firstSeq(rec), m.JoinedSeq+1)
+	}
+	return firstSeq(rec)
+}
+
+// openedMessage is a message that a command changes, with its room.
+type openedMessage struct {
+	access // of the actor; without an actor, it has only room, rec and parent
+	seq    uint64
+	*fsmpb.Message
+	oldKeys [][]byte // entries in the lists before the change
+	charged int64    // messageCharge before the change
+}
+
+// loadMessage returns a message without checking the actor. It returns nil if
+// there is no such message.
+func (t *tx) loadMessage(room, seq uint64) *openedMessage {
+	rec := t.room(room)
+	if rec == nil || seq < firstSeq(rec) { // a removed message may still be in the store
+		return nil
+	}
+	msg := t.message(room, seq)
+	if msg == nil {
+		return nil
+	}
+	return &openedMessage{
+		access: access{room: room, rec: rec, parent: t.parentOf(rec)},
+		seq:    seq, Message: msg, oldKeys: listKeys(room, seq, msg), charged: messageCharge(msg),
+	}
+}
+
+// openMessage returns a message of a room of the actor, or a refusal. The
+// message may be deleted.
+func (t *tx) openMessage(room, seq uint64) (*openedMessage, *Result) {
+	a, r := t.actorAccess(room)
+	if r != nil {
+		return nil, r
+	}
+	msg := t.loadMessage(room, seq)
+	if msg == nil || seq < a.firstReadable() {
+		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	msg.access = a
+	return msg, nil
+}
+
+// openOwnMessage returns a message that the actor has sent. The actor need not
+// be a member of the room any more.
+func (t *tx) openOwnMessage(room, seq uint64) (*openedMessage, *Result) {
+	m := t.loadMessage(room, seq)
+	if m == nil || m.Sender != t.account {
+		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	return m, nil
+}
+
+// openExistingMessage is openMessage for a message that is not deleted.
+func (t *tx) openExistingMessage(room, seq uint64) (*openedMessage, *Result) {
+	m, r := t.openMessage(room, seq)
+	if r == nil && m.DeleteTimeMs != 0 {
+		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	return m, r
+}
+
+// recordMessage writes a changed message, and announces it as a whole. If the
+// actor has reacted, reactions contains its current reactions.
+func (t *tx) recordMessage(m *openedMessage, reactions []string) *Result {
+	change := ChangedMessage{Message: newMessage(m.room, m.seq, m.Message, t.accountName)}
+	if reactions != nil {
+		change.Reactor, change.Reactions = t.accountName(t.account), reactions
+	}
+	return t.writeChangedMessage(m, Event{Kind: MessageChanged, Name: change.Sender, Object: change})
+}
+
+// writeChangedMessage writes a message with its entries in the lists and in the
+// index of changes. It completes the event e, and emits it.
+func (t *tx) writeChangedMessage(m *openedMessage, e Event) *Result {
+	if keys := listKeys(m.room, m.seq, m.Message); !slices.EqualFunc(keys, m.oldKeys, bytes.Equal) {
+		for _, k := range m.oldKeys {
+			t.remove(k)
+		}
+		for _, k := range keys {
+			t.set(k, nil)
+		}
+	}
+	e.Parent, e.Seq, e.Account = m.rec.Parent, m.seq, m.Sender
+	e.Restricted, e.subscribersOnly = m.parent.GetRules().GetHideHistory(), isHiddenFromSinks(m.Message)
+	entry := &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Message{Message: m.seq}}
+	p := t.recordChange(m.room, entry, cursor.At(m.ChangeIndex, m.ChangeNumber), e)
+	m.ChangeIndex, m.ChangeNumber = p.Index, p.Number
+	t.put(key(keyMessage, m.room, m.seq), m.Message)
+	t.charge(messagePayer(m.Message), messageCharge(m.Message)-m.charged)
+	m.charged = messageCharge(m.Message)
+	t.putRoom(m.room, m.rec, p)
+	return &Result{Room: m.room, Seq: m.seq}
+}
+
+// updateMessage replaces the content of a message of the actor.
+func (t *tx) updateMessage(c *UpdateMessage) *Result {
+	m, r := t.openExistingMessage(c.Room, c.Seq)
+	switch {
+	case r != nil:
+		return r
+	case !validMessage(c, m.Type):
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case t.isBlockedByPeer(&m.access):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	case m.Sender != t.account || !m.maySend() || !t.mayUseType(m.Type),
+		c.MentionsEveryone && !m.MentionsEveryone && !m.mayMentionEveryone():
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	case t.isTooLate(m, t.settings().GetEditWindowMs()):
+		return newRefusal(fsmpb.Reason_REASON_TOO_LATE)
+	case m.Payer != 0 && t.activeAccount(m.Payer) == nil:
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	t.inheritRequester(m.Message)
+	return t.editMessage(m, c)
+}
+
+// editMessage carries out an edit that the actor may make.
+func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
+	if m.StreamState == StreamOpen { // the offsets of its writer must stay valid
+		return newRefusal(fsmpb.Reason_REASON_STREAM_OPEN)
+	}
+	if c.Revision != nil && *c.Revision != m.Revision {
+		return newRefusal(fsmpb.Reason_REASON_REVISION_CHANGED)
+	}
+	if r := t.attachFiles(c.Room, c.Seq, m.Message, c.Attachments); r != nil {
+		return r
+	}
+	mentionedBefore := mentionsOf(m.Message)
+	t.setContent(c.Room, m.Message, c)
+	for _, account := range m.Mentions {
+		if m.isThread() && !slices.Contains(mentionedBefore, account) {
+			t.addFollowers(c.Room, c.Seq-1, account)
+		}
+	}
+	lastEdit := m.rec.LastEdit
+	if m.recordMentions(mentionedBefore); m.rec.LastEdit != lastEdit {
+		t.restoreAll(&m.access)
+	}
+	m.Revision++
+	m.UpdateTimeMs = t.batch.meta.TimeMs
+	r := t.recordMessage(m, nil)
+	if effect := t.addEffect(); m.rec.LastEdit != lastEdit {
+		effect.Edit = m.rec.LastEdit
+	}
+	return r
+}
+
+// deleteMessages deletes messages for all members. Only their positions,
+// senders, times and threads remain.
+func (t *tx) deleteMessages(c *DeleteMessages) *Result {
+	windowMS := t.settings().GetDeleteWindowMs()
+	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
+		m, r := t.openMessage(c.Room, seq)
+		if r != nil && c.ByHost {
+			m, r = t.openOwnMessage(c.Room, seq)
+		}
+		switch {
+		case r != nil || m.role >= RoleModerator:
+		case !mayDelete(m.Message, t.account):
+			r = newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		case !c.ByHost && m.DeleteTimeMs == 0 && t.isTooLate(m, windowMS):
+			r = newRefusal(fsmpb.Reason_REASON_TOO_LATE)
+		}
+		return m, r
+	})
+}
+
+// isTooLate reports whether a message is older than a window of the Settings.
+func (t *tx) isTooLate(m *openedMessage, windowMS int64) bool {
+	return windowMS != 0 && t.batch.meta.TimeMs-m.TimeMs > windowMS
+}
+
+// deleteEach deletes messages of a room. open returns one of them, or a
+// refusal.
+func (t *tx) deleteEach(room uint64, seqs []uint64, open func(seq uint64) (*openedMessage, *Result)) *Result {
+	if len(seqs) == 0 || len(seqs) > MaxDelete {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	deleted := 0
+	for _, seq := range seqs {
+		m, r := open(seq)
+		if r != nil {
+			return r
+		}
+		if m.DeleteTimeMs == 0 {
+			t.deleteMessage(m)
+			deleted++
+		}
+	}
+	t.countReplies(room, t.room(room), -deleted)
+	return &Result{Room: room}
+}
+
+func (t *tx) deleteMessage(m *openedMessage) {
+	t.removeReactions(m.room, m.rec, m.seq, m.Message)
+	t.detachFiles(m.Message)
+	before := m.Message
+	m.Message = &fsmpb.Message{
+		Index: m.Index, Number: m.Number, TimeMs: m.TimeMs, Sender: m.Sender, DeleteTimeMs: t.batch.meta.TimeMs,
+		ChangeIndex: m.ChangeIndex, ChangeNumber: m.ChangeNumber, ImportKey: m.ImportKey, AppendTimeMs: m.AppendTimeMs,
+		Thread: m.Thread, ThreadReplies: m.ThreadReplies, ThreadReplyTimeMs: m.ThreadReplyTimeMs,
+		Requester: m.Requester, Payer: m.Payer, PaidAnswers: m.PaidAnswers,
+	}
+	t.recordMessage(m, nil)
+	t.addDeletionEffect(before)
+}
+
+// countReaction adds n, which is 1 or -1, to the number of accounts with a
+// reaction.
+func (m *openedMessage) countReaction(key string, n int) {
+	i := slices.IndexFunc(m.Reactions, func(r *fsmpb.Reaction) bool { return r.Key == key })
+	if i < 0 {
+		m.Reactions = append(m.Reactions, &fsmpb.Reaction{Key: key, Count: 1, Generation: m.ReactionGeneration})
+		return
+	}
+	if m.Reactions[i].Count += uint64(n); m.Reactions[i].Count == 0 {
+		m.Reactions = slices.Delete(m.Reactions, i, i+1)
+	}
+}
+
+// react adds a reaction of the actor to a message, or removes it.
+func (t *tx) react(c *React) *Result {
+	m, r := t.openExistingMessage(c.Room, c.Seq)
+	switch {
+	case r != nil:
+		return r
+	case !validReaction(c.Key), c.Everybody && !c.Remove:
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case c.Everybody:
+		return t.clearReaction(m, c.Key)
+	case t.isBlockedByPeer(&m.access), !c.Remove && t.blocks(m.Sender, t.account):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	case !allows(m.parent.Rules.GetReact(), RoleReader, m.role):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	own := t.ownReactions(t.account, c.Room, c.Seq, m.Message)
+	i := slices.Index(own, c.Key)
+	if (i < 0) == c.Remove {
+		return &Result{Room: c.Room, Seq: c.Seq} // no change
+	}
+	if c.Remove {
+		own = slices.Delete(own, i, i+1)
+		m.countReaction(c.Key, -1)
+	} else {
+		own = append(own, c.Key)
+		m.countReaction(c.Key, 1)
+		if len(m.Reactors) < maxReactors && !slices.Contains(m.Reactors, t.account) {
+			m.Reactors = append(m.Reactors, t.account)
+		}
+	}
+	if len(own) > MaxOwnReactions || len(m.Reactions) > MaxReactions {
+		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+	}
+	t.putReactions(m, t.account, own)
+	if m.member.Left {
+		t.putMember(&m.access) // FormerRooms finds the thread by this record
+	}
+	return t.recordMessage(m, slices.Clip(append([]string{}, own...)))
+}
+
+// pinMessage pins a message for all members, or removes the pin.
+func (t *tx) pinMessage(c *PinMessage) *Result {
+	m, r := t.openExistingMessage(c.Room, c.Seq)
+	switch {
+	case r != nil:
+		return r
+	case t.isBlockedByPeer(&m.access):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	case m.parent.Kind != DirectRoom && !allows(m.parent.Rules.GetPin(), RoleModerator, m.role):
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	case (m.PinTimeMs == 0) == c.Remove:
+		return &Result{Room: c.Room, Seq: c.Seq} // no change
+	case !c.Remove && t.countEntries(key(keyList, c.Room, listPinned), MaxPins) == MaxPins:
+		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+	}
+	if m.PinTimeMs = t.batch.meta.TimeMs; c.Remove {
+		m.PinTimeMs = 0
+	}
+	return t.recordMessage(m, nil)
+}
+
+// saveMessage saves a message for the actor, or removes it from the saved ones.
+func (t *tx) saveMessage(c *SaveMessage) *Result {
+	k := key(keyList, t.account, listSaved, c.Room, c.Seq)
+	if t.has(k) != c.Remove {
+		return &Result{Room: c.Room, Seq: c.Seq} // no change
+	}
+	if c.Remove {
+		t.remove(k)
+		return &Result{Room: c.Room, Seq: c.Seq}
+	}
+	if _, r := t.openExistingMessage(c.Room, c.Seq); r != nil {
+		return r
+	}
+	if t.countEntries(key(keyList, t.account, listSaved), MaxSaved) == MaxSaved {
+		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+	}
+	t.set(k, nil)
+	return &Result{Room: c.Room, Seq: c.Seq}
+}
+
+// hideMessages hides messages from the actor. Other members still see them.
+func (t *tx) hideMessages(c *HideMessages) *Result {
+	a, r := t.actorAccess(c.Room)
+	if r != nil {
+		return r
+	}
+	if len(c.Seqs) == 0 || len(c.Seqs) > MaxHide {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	var hidden []uint64
+	for _, seq := range c.Seqs {
+		if seq == 0 || seq > a.rec.LastSeq {
+			return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		}
+		if k := key(keyHide, t.account, c.Room, seq); !t.has(k) {
+			t.set(k, nil)
+			hidden = append(hidden, seq)
+		}
+	}
+	if len(hidden) > 0 {
+		rec := &fsmpb.Hidden{Room: c.Room, Seqs: hidden, TimeMs: t.batch.meta.TimeMs}
+		p := t.emit(newHiddenEvent(t.account, Position{}, rec))
+		t.put(positionKey(keyHidden, t.account, p), rec)
+	}
+	return &Result{Room: c.Room}
+}

@@ -1,0 +1,146 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+func isAdminPayload(p proto.Message) bool {
+	return strings.HasPrefix(string(proto.MessageName(p).Name()), "Admin")
+}
+
+func (m *model) isOlder(msg *modelMessage, windowMS int64) bool {
+	return windowMS > 0 && m.nowMS > msg.sentMS+windowMS
+}
+
+func (m *model) createGuest(p *CreateGuest, r *Result) fsmpb.Reason {
+	if !m.settings.GetGuestsAllowed() {
+		return fsmpb.Reason_REASON_REGISTRATION_CLOSED
+	}
+	if reason := m.registerAccount(&RegisterAccount{Name: p.Name}, r); reason != 0 {
+		return reason
+	}
+	m.accounts[r.Account].kind = Guest
+	return m.createSession(&CreateSession{Account: r.Account, PasswordVersion: 1}, r)
+}
+
+// applyAdmin applies a command of an operator.
+func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
+	switch p := payload.(type) {
+	case *AdminUpdateSettings:
+		m.settings = p.Settings // the generator always sets the same fields
+	case *AdminReleaseName:
+		if m.isDeletedUser(p.Skeleton) {
+			delete(m.importedUsers, p.Skeleton)
+		} else if m.heldNames[p.Skeleton] == 0 {
+			return fsmpb.Reason_REASON_NO_SUCH_USER
+		}
+		delete(m.heldNames, p.Skeleton)
+	case *AdminResolveReport:
+		if !slices.Contains(m.reports, p.Report) {
+			return fsmpb.Reason_REASON_NO_SUCH_REPORT
+		}
+	case *AdminDeleteMessages:
+		room, seq := m.rooms[p.Room], p.Seqs[0]
+		if r.Room = p.Room; room == nil || room.top().deleted || seq < room.first || seq > uint64(len(room.messages)) {
+			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+		}
+		room.messages[seq-1].delete()
+	case interface{ GetRoom() uint64 }:
+		r.Room = p.GetRoom()
+		return m.manageRoom(m.rooms[r.Room], payload)
+	case interface{ GetName() string }:
+		return m.manageAccount(actor, p.GetName(), payload, r)
+	}
+	return 0
+}
+
+func (m *model) manageAccount(actor Actor, name string, payload proto.Message, r *Result) fsmpb.Reason {
+	if p, ok := payload.(*AdminUpdateAccount); ok && p.Create {
+		if p.Kind == Guest && !m.isNameTaken(name) {
+			return fsmpb.Reason_REASON_INVALID
+		}
+		if reason := m.registerAccount(&RegisterAccount{Name: name}, r); reason != 0 {
+			return reason
+		}
+	}
+	if r.Account = m.accountIDs[name]; r.Account == 0 {
+		return fsmpb.Reason_REASON_NO_SUCH_USER
+	}
+	switch a := m.accounts[r.Account]; p := payload.(type) {
+	case *AdminCreateToken:
+		if a.kind != Bot {
+			return fsmpb.Reason_REASON_INVALID
+		}
+		if a.hostBot && actor.Account != 0 {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		return m.createSession(&CreateSession{Account: r.Account, PasswordVersion: a.passwordVersion}, r)
+	case *AdminUpdateAccount:
+		if p.Kind == Guest || a.kind == Guest && (p.GetOperator() || p.Kind == Person) {
+			return fsmpb.Reason_REASON_INVALID
+		}
+		if a.kind, a.disabled = cmp.Or(p.Kind, a.kind), *p.Disabled; p.EndSessions {
+			a.sessions, a.hostSession = nil, m.newID()
+		}
+		a.hostBot = a.kind == Bot && (a.hostBot || p.Kind == Bot && actor.Account == 0)
+		if a.kind == Bot && a.hasPassword {
+			a.hasPassword = false
+			a.passwordVersion++
+		}
+		setIfPresent(&a.operator, p.Operator)
+		return 0
+	default:
+		return m.changeAccount(Actor{Account: r.Account}, &DeleteAccount{PasswordVersion: a.passwordVersion}, r)
+	}
+}
+
+func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason {
+	p, setsRole := payload.(*AdminSetRole)
+	account, role := m.accountIDs[p.GetName()], p.GetRole()
+	switch {
+	case room == nil || room.deleted || room.parent != nil:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
+	case room.isDirect():
+		return fsmpb.Reason_REASON_DIRECT_ROOM
+	case !setsRole:
+		if room.kind == PublicRoom {
+			m.holdRoomName(room)
+		}
+		room.deleted = true
+		return 0
+	case account == 0:
+		return fsmpb.Reason_REASON_NO_SUCH_USER
+	}
+	old := room.role(account)
+	switch {
+	case role == RoleInvited || role > RoleOwner || role == RoleOwner && room.key != "" || old == RoleOwner && role >= RoleReader && role != RoleOwner:
+		return fsmpb.Reason_REASON_INVALID
+	case role == RoleNone && p.EndBan != (old == RoleBanned):
+		return 0
+	case role == old:
+		room.restrict(account, roleOperator)
+		return 0
+	case role >= RoleReader && old < RoleReader && room.becomesOwner(account):
+		role = RoleOwner
+	case role == RoleOwner:
+		for _, member := range room.members {
+			member.role = min(member.role, RoleModerator)
+		}
+	}
+	room.setRole(account, role)
+	if room.restrict(account, roleOperator); old < RoleReader && role >= RoleReader {
+		room.members[account].markRead(uint64(len(room.messages)))
+		for _, thread := range m.rooms {
+			if thread.parent == room && thread.member(account).role != RoleNone {
+				thread.member(account).markRead(uint64(len(thread.messages)))
+			}
+		}
+	}
+	return 0
+}

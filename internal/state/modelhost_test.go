@@ -1,0 +1,154 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+func isHostPayload(p proto.Message) bool {
+	switch p.(type) {
+	case *EnsureRoom, *RemoveMembers, *PostMessage, *UpdatePost, *AppendPost, *ImportMessages:
+		return true
+	default:
+		return false
+	}
+}
+
+// sender returns an empty account for a message without a sender.
+func (m *model) sender(msg *modelMessage) *modelAccount {
+	return cmp.Or(m.accounts[msg.sender], &modelAccount{})
+}
+
+func (m *model) roomByKey(key string) uint64 {
+	for id, room := range m.rooms {
+		if room.key == key && key != "" && !room.deleted {
+			return id
+		}
+	}
+	return 0
+}
+
+func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
+	if slices.ContainsFunc(p.Members, func(name string) bool { return m.accountIDs[name] == 0 }) {
+		return fsmpb.Reason_REASON_NO_SUCH_USER
+	}
+	if r.Room = m.roomByKey(p.Key); r.Room == 0 {
+		r.Room = m.newRoom(PrivateRoom)
+	}
+	room := m.rooms[r.Room]
+	room.name, room.key = p.Key, p.Key
+	room.rules = &Rules{Invite: cmp.Or(cmp.Or(p.Rules, room.rules).GetInvite(), fsmpb.Role_ROLE_NOBODY)}
+	for _, name := range p.Members {
+		account, role := m.accountIDs[name], RoleMember
+		if old := room.role(account); old == RoleBanned || old >= RoleReader {
+			continue
+		}
+		if member := room.members[account]; member != nil && member.silenced {
+			role = RoleReader
+		}
+		room.setRole(account, role)
+		read := max(0, len(room.messages)-int(p.Unread))
+		for read < len(room.messages) && room.messages[read].importKey != 0 {
+			read++ // imported messages are never unread
+		}
+		room.members[account].markRead(uint64(read))
+		for _, thread := range m.rooms {
+			if thread.parent == room && thread.member(account).role != RoleNone {
+				thread.member(account).markRead(uint64(len(thread.messages)))
+			}
+		}
+	}
+	return 0
+}
+
+func (m *model) removeMembers(p *RemoveMembers, r *Result) fsmpb.Reason {
+	room := m.rooms[p.Room]
+	switch r.Room = p.Room; {
+	case room == nil || room.deleted || room.parent != nil:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
+	case room.isDirect():
+		return fsmpb.Reason_REASON_DIRECT_ROOM
+	}
+	for _, name := range p.Members {
+		if account := m.accountIDs[name]; room.role(account) >= RoleInvited {
+			room.setRole(account, RoleNone)
+		}
+	}
+	return 0
+}
+
+func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
+	r.Room = cmp.Or(p.Message.GetRoom(), m.roomByKey(p.Message.GetRoomKey()))
+	room, sender := m.rooms[r.Room], m.accountIDs[p.Sender]
+	switch {
+	case sender == 0 && p.Sender != "":
+		return fsmpb.Reason_REASON_NO_SUCH_USER
+	case room == nil || room.deleted || room.top().deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
+	}
+	if seq := p.Message.ThreadRoot; seq != 0 {
+		if reason := m.openAnyThread(room, seq, sender, r); reason != 0 {
+			return reason
+		}
+		room = m.rooms[r.Room]
+	}
+	msg := modelMessage{sender: sender, typ: p.Message.Type, sentMS: m.nowMS, reactions: map[string][]uint64{}}
+	m.setRequester(room, &msg)
+	m.setContent(room, &msg, p.Message)
+	room.messages = append(room.messages, msg)
+	r.Seq = uint64(len(room.messages))
+	room.addFollowers(r.Seq-1, append([]uint64{sender}, msg.mentions...)...)
+	if sender == 0 {
+		return 0
+	}
+	if top := room.top(); top.members[sender] == nil {
+		top.members[sender] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}}
+	}
+	member := room.member(sender)
+	member.markRead(r.Seq)
+	member.marked = member.marked && room.role(sender) < RoleReader
+	return 0
+}
+
+// openAnyThread sets r.Room to the thread of a message, which may be new.
+func (m *model) openAnyThread(room *modelRoom, seq, sender uint64, r *Result) fsmpb.Reason {
+	if seq > uint64(len(room.messages)) {
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	}
+	root := &room.messages[seq-1]
+	switch {
+	case root.thread != 0 && !m.rooms[root.thread].deleted:
+	case seq < room.first:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	case room.parent != nil:
+		return fsmpb.Reason_REASON_INVALID
+	case root.deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	default:
+		root.thread = m.newRoom(Thread)
+		thread := m.rooms[root.thread]
+		if thread.parent, thread.rootSeq = room, seq; !m.sender(root).blocks[sender] {
+			thread.addFollowers(0, root.sender)
+		}
+	}
+	r.Room = root.thread
+	return 0
+}
+
+func (m *model) updatePost(p *UpdateMessage, r *Result) fsmpb.Reason {
+	room := m.rooms[p.Room]
+	switch r.Room, r.Seq = p.Room, p.Seq; {
+	case room == nil || room.deleted || room.top().deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
+	case p.Seq < room.first || p.Seq > uint64(len(room.messages)) || room.messages[p.Seq-1].deleted:
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	case room.messages[p.Seq-1].stream == StreamOpen:
+		return fsmpb.Reason_REASON_STREAM_OPEN
+	}
+	m.edit(room, p.Seq, p)
+	return 0
+}

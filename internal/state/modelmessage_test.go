@@ -1,0 +1,216 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+type modelMessage struct {
+	sender, requester uint64
+	payer             uint64
+	paidAnswers       int
+	text, data, typ   string
+	sentMS            int64
+	revision          uint32
+	deleted, silent   bool
+	pinned            bool
+	replyTo           uint64
+	mentions          []uint64
+	everMentioned     []uint64 // 0 stands for everyone
+	everyone, hasFile bool
+	files             []string
+	reactions         map[string][]uint64 // accounts by key
+	thread            uint64
+	importKey         uint64
+	stream            StreamState
+	choices           []string
+}
+
+// mention reports whether a message mentions an account so that it is notified.
+func (m *modelMessage) notifies(account uint64) bool {
+	return !m.silent && !m.deleted && (m.everyone || slices.Contains(m.mentions, account))
+}
+
+// setContent sets what an edit replaces.
+func (m *model) setContent(room *modelRoom, msg *modelMessage, c content) {
+	msg.text, msg.data, msg.everyone, msg.hasFile, msg.mentions = c.GetText(), c.GetData(), c.GetMentionsEveryone(), len(c.GetAttachments()) > 0, nil
+	msg.files = filesOf(c.GetAttachments())
+	if send, ok := c.(*SendMessage); ok {
+		if msg.choices = send.Choices; send.Stream {
+			msg.stream = StreamOpen
+		}
+	}
+	for _, name := range c.GetMentions() {
+		if a := m.accountIDs[name]; room.role(a) >= RoleReader && !m.accounts[a].blocks[msg.sender] {
+			msg.mentions = append(msg.mentions, a)
+		}
+	}
+	if msg.everMentioned = append(msg.everMentioned, msg.mentions...); msg.everyone {
+		msg.everMentioned = append(msg.everMentioned, 0)
+	}
+}
+
+// eraseMessages removes the messages and reactions of a deleted account.
+func (m *model) eraseMessages(p *EraseMessages, r *Result) fsmpb.Reason {
+	if r.Account = p.Account; m.accounts[p.Account] == nil || !m.accounts[p.Account].deleted {
+		return fsmpb.Reason_REASON_INVALID
+	}
+	room := m.rooms[p.Room]
+	for _, seq := range p.Seqs {
+		if room == nil || seq < room.first || seq > uint64(len(room.messages)) {
+			continue
+		}
+		msg := &room.messages[seq-1]
+		if m.isErasedWith(room, msg, p.Account) {
+			msg.delete()
+		}
+		for key := range msg.reactions {
+			msg.reactions[key] = slices.DeleteFunc(msg.reactions[key], func(a uint64) bool { return a == p.Account })
+		}
+	}
+	return 0
+}
+
+// delete keeps only the sender and the time.
+func (m *modelMessage) delete() {
+	*m = modelMessage{sender: m.sender, requester: m.requester, payer: m.payer, paidAnswers: m.paidAnswers, sentMS: m.sentMS, deleted: true, thread: m.thread, importKey: m.importKey}
+}
+
+// changeMessage applies a command of a member to a message.
+func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload proto.Message) fsmpb.Reason {
+	if seq < room.first || seq > uint64(len(room.messages)) {
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	}
+	msg, role := &room.messages[seq-1], room.role(account)
+	if _, ok := payload.(*DeleteMessages); ok {
+		if msg.sender != account && (msg.payer != account || msg.typ != "") && role < RoleModerator {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {
+			return fsmpb.Reason_REASON_TOO_LATE
+		}
+		msg.delete()
+		return 0
+	}
+	switch payload.(type) {
+	case *AppendMessage, *StopMessage:
+		return m.changeStream(room, account, msg, payload)
+	}
+	if msg.deleted {
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	}
+	if p, ok := payload.(*React); ok && p.Everybody {
+		if role < RoleModerator {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		delete(msg.reactions, p.Key)
+		return 0
+	}
+	switch payload.(type) {
+	case *React, *PinMessage, *UpdateMessage:
+		if m.isBlockedByPeer(room, account) {
+			return fsmpb.Reason_REASON_NOT_ACCEPTED
+		}
+	}
+	switch p := payload.(type) {
+	case *UpdateMessage:
+		switch {
+		case msg.sender != account || role < room.sendRule(), msg.typ != "" && !m.accounts[account].hostBot,
+			p.MentionsEveryone && !msg.everyone && role < RoleModerator:
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		case m.isOlder(msg, m.settings.GetEditWindowMs()):
+			return fsmpb.Reason_REASON_TOO_LATE
+		case m.hasDeletedPayer(msg):
+			return fsmpb.Reason_REASON_NO_SUCH_USER
+		case msg.stream == StreamOpen:
+			return fsmpb.Reason_REASON_STREAM_OPEN
+		}
+		if reason := m.useFiles(account, msg.files, filesOf(p.Attachments), thumbnailsOf(p.Attachments)); reason != 0 {
+			return reason
+		}
+		m.edit(room, seq, p)
+	case *React:
+		if !p.Remove && m.sender(msg).blocks[account] {
+			return fsmpb.Reason_REASON_NOT_ACCEPTED
+		}
+		accounts := msg.reactions[p.Key]
+		if i := slices.Index(accounts, account); i >= 0 && p.Remove {
+			accounts = slices.Delete(accounts, i, i+1)
+		} else if i < 0 && !p.Remove {
+			accounts = append(accounts, account)
+		}
+		msg.reactions[p.Key] = accounts
+	case *PinMessage:
+		if !room.isDirect() && role < RoleModerator {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		msg.pinned = !p.Remove
+	case *ReportMessage:
+		if m.accounts[account].reports++; m.accounts[account].reports > MaxReportsPerDay {
+			return fsmpb.Reason_REASON_LIMIT
+		}
+		m.reports = append(m.reports, m.newID())
+	}
+	return 0
+}
+
+func (m *model) edit(room *modelRoom, seq uint64, p *UpdateMessage) {
+	msg := &room.messages[seq-1]
+	before, everBefore := msg.mentions, msg.everMentioned
+	m.setContent(room, msg, p)
+	if !slices.Equal(before, msg.mentions) { // there is at most one
+		room.addFollowers(seq-1, msg.mentions...)
+	}
+	for a, member := range room.members {
+		if msg.notifies(a) && !slices.Contains(everBefore, a) && !slices.Contains(everBefore, 0) {
+			member.added = append(member.added, seq)
+		}
+	}
+	msg.revision++
+}
+
+func (m *model) hasDeletedPayer(msg *modelMessage) bool {
+	return msg.payer != 0 && m.accounts[msg.payer].deleted
+}
+
+// isErasedWith reports whether the erasure of an account deletes a message.
+func (m *model) isErasedWith(room *modelRoom, msg *modelMessage, account uint64) bool {
+	isBotToUser := msg.requester == 0 && room.isDirect() && room.role(account) == RoleMember &&
+		m.sender(msg).kind == Bot && !m.sender(msg).deleted
+	return msg.sender == account || msg.requester == account || isBotToUser
+}
+
+// setRequester completes a message that is about to be added to a room.
+func (m *model) setRequester(room *modelRoom, msg *modelMessage) {
+	seq, members := msg.replyTo, 0
+	for account := range room.members {
+		if room.role(account) >= RoleReader {
+			members++
+		}
+	}
+	if seq == 0 && (room.parent != nil || members == 2 && !room.isDirect()) {
+		if seq = uint64(len(room.messages)); seq == 0 && room.parent != nil {
+			room, seq = room.parent, room.rootSeq
+		}
+	}
+	if seq == 0 || seq < room.first || m.sender(msg).kind != Bot {
+		return
+	}
+	question := &room.messages[seq-1]
+	asker, isRecent := cmp.Or(question.requester, question.sender), !m.isOlder(question, answerWindow.Milliseconds())
+	switch a := m.accounts[asker]; {
+	case a == nil || a.deleted || a.kind == Bot, msg.replyTo == 0 && !isRecent:
+	case msg.replyTo == 0:
+		msg.requester = asker
+	case isRecent && question.sender == asker && question.paidAnswers < maxPaidAnswers &&
+		room.role(asker) >= RoleReader && !a.blocks[msg.sender]:
+		msg.requester, msg.payer = asker, asker
+		question.paidAnswers++
+	default:
+		msg.requester, msg.payer = asker, msg.sender
+	}
+}

@@ -1,0 +1,71 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// This file has the parts of the model for sinks and reports.
+
+type modelSink struct {
+	position    Position
+	active, gap bool
+}
+
+func (m *model) changeSink(payload proto.Message) fsmpb.Reason {
+	s := m.sinks[payload.(interface{ GetName() string }).GetName()]
+	if p, ok := payload.(interface{ GetIndex() uint64 }); ok && (s == nil || p.GetIndex() >= m.index) {
+		return fsmpb.Reason_REASON_INVALID
+	}
+	switch p := payload.(type) {
+	case *RegisterSink:
+		if p.MaxLagMs == 0 {
+			return fsmpb.Reason_REASON_INVALID
+		}
+		if s = cmp.Or(s, &modelSink{}); !s.active {
+			m.sinks[p.Name] = &modelSink{cursor.EndOf(m.index), true, s.gap}
+		}
+	case *AdvanceSink:
+		if to := cursor.At(p.Index, p.Number); s.active && to.Compare(s.position) >= 0 {
+			*s = modelSink{to, true, false}
+		}
+	case *SkipSinkEvents:
+		if to := cursor.EndOf(p.Index); s.active && to.After(s.position) {
+			*s = modelSink{to, !p.Suspend, true}
+		}
+	}
+	return 0
+}
+
+// checkSinks checks the gaps and the new messages that wait for each sink, and
+// the IDs of the reports.
+func (m *model) checkSinks(h *harness, v *View) {
+	h.t.Helper()
+	if got := v.lastNumbers(key(keyReport)); !slices.Equal(got, m.reports) {
+		h.t.Fatalf("the reports are %v, want %v", got, m.reports)
+	}
+	for name, s := range m.sinks {
+		var got, want []Position
+		if s.active && s.gap {
+			want = append(want, s.position)
+		}
+		for _, e := range completeMessages(h.events) {
+			if r := m.rooms[e.Room]; s.active && e.After(s.position) && !r.top().deleted && e.Seq >= r.first {
+				want = append(want, e.Position)
+			}
+		}
+		for _, e := range h.waitingEvents(name) {
+			if e.Kind == MessageSent || e.Kind == EventsSkipped {
+				got = append(got, e.Position)
+			}
+		}
+		if !slices.Equal(got, want) {
+			h.t.Fatalf("%v wait for %s, want %v", got, name, want)
+		}
+	}
+}

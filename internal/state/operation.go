@@ -1,0 +1,178 @@
+package state
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"time"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// checkOperation deduplicates commands by their operation IDs. It returns nil
+// for a new operation. Otherwise it returns the result of the first attempt, or
+// a refusal. Operation IDs are checked only here: the result of a check before
+// the log could be wrong when the command is applied.
+func (t *tx) checkOperation(c *Command) *Result {
+	if len(c.OperationId) != 16 {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	t.operationID = newOperationID(c)
+	switch made, now := ulidTime(c.OperationId), t.batch.meta.TimeMs; {
+	case made < max(now-OperationWindow.Milliseconds(), t.batch.meta.ForgottenMs):
+		// ForgottenMs is the later limit only after ResetForNewCluster has set
+		// the log time back.
+		return newRefusal(fsmpb.Reason_REASON_OPERATION_TOO_OLD)
+	case made > now+OperationSkew.Milliseconds():
+		return newRefusal(fsmpb.Reason_REASON_OPERATION_FROM_FUTURE)
+	case t.batch.state.recentOperations.isNew(&t.operationID):
+		return nil
+	}
+	o := new(fsmpb.Operation)
+	if !t.get(operationKey(c.OperationId, c.Account), o) {
+		return nil
+	}
+	if !bytes.HasPrefix(t.intent[:], o.Intent) { // see storedIntent and BackupValue
+		return newRefusal(fsmpb.Reason_REASON_OPERATION_MISMATCH)
+	}
+	o.Result.Duplicate = true
+	return o.Result
+}
+
+// operationID is the ULID of an operation and the account, as in the key of its
+// record.
+type operationID [16 + 8]byte
+
+// newOperationID returns the ID of a command's operation. The ULID of the
+// command must have 16 bytes.
+func newOperationID(c *Command) (id operationID) {
+	copy(id[:], c.OperationId)
+	binary.BigEndian.PutUint64(id[16:], c.Account)
+	return id
+}
+
+// newOperationKey returns the key of the current operation. It is valid until
+// the end of the command.
+func (t *tx) newOperationKey() []byte {
+	at := len(t.buf)
+	t.buf = append(append(t.buf, keyOperation), t.operationID[:]...)
+	return t.buf[at:len(t.buf):len(t.buf)]
+}
+
+// HasOperation reports whether the state remembers an operation of an account
+// as carried out.
+func (v *View) HasOperation(account uint64, id []byte) (bool, error) {
+	return len(id) > 0 && v.has(operationKey(id, account)), v.err
+}
+
+// AccountsWithOperation returns up to limit accounts that have carried out an
+// operation with this ID.
+func (v *View) AccountsWithOperation(id []byte, limit int) (accounts []uint64, err error) {
+	if len(id) == 16 {
+		accounts = v.firstIDs(append([]byte{keyOperation}, id...), limit)
+	}
+	return accounts, v.err
+}
+
+// intentSize is the size of an intent in bytes. An intent is the kind of a
+// command in one byte, and a hash of the data that a retry has in common with
+// the first attempt.
+const intentSize = 16
+
+// shortIntentSize is the part of an intent that is stored for a message.
+const shortIntentSize = 8
+
+// storedIntent returns the intent for the record of a command's operation. Each
+// message has such a record, and a hash cannot be compressed. A short hash is
+// enough there: only the sender can use its operation IDs, and a collision only
+// gives it the receipt of its own earlier message.
+func (t *tx) storedIntent(c *Command) []byte {
+	if c.Kind == fsmpb.Kind_KIND_SEND_MESSAGE && c.Account != 0 {
+		return t.intent[:shortIntentSize]
+	}
+	return t.intent[:]
+}
+
+// hashIntent sets the intent of a command.
+func (t *tx) hashIntent(d decodedCommand) {
+	if copy(t.intent[:], d.command.Intent) == intentSize {
+		return
+	}
+	b := d.appendIntent(t.buf)
+	t.intent = d.newIntent(b[len(t.buf):])
+	t.buf = b[:len(t.buf)] // keep the memory if it has grown
+}
+
+// newIntent returns the intent for the result of appendIntent.
+func (d decodedCommand) newIntent(data []byte) [intentSize]byte {
+	sum := sha256.Sum256(data)
+	sum[0] = byte(d.command.Kind)
+	return [intentSize]byte(sum[:])
+}
+
+// appendIntent appends the data that an intent is a hash of, as the retryRule
+// of the command demands.
+func (d decodedCommand) appendIntent(b []byte) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(d.command.Kind))
+	switch d.kind.retry {
+	case samePayload:
+		b = append(b, d.command.Payload...)
+	case sameName:
+		b = append(b, d.payload.(*RegisterAccount).Name...)
+	case sameKind: // the kind is in b already
+	}
+	return b
+}
+
+// Intent returns the hash by which the state recognizes other attempts of the
+// operation in c. If the host program changes a request, the payloads of two
+// attempts can differ. The changed command then needs the hash of the original
+// command in its field Intent.
+func Intent(c *Command) []byte {
+	if len(c.Intent) == intentSize {
+		return c.Intent
+	}
+	k := commandKinds[c.Kind]
+	p, _ := k.decodePayload(c) // NewCommand has encoded it
+	d := decodedCommand{c, k, p}
+	intent := d.newIntent(d.appendIntent(nil))
+	return intent[:]
+}
+
+// expireOperations has no effect, because [Batch.Apply] has deleted the old
+// operations before.
+func (t *tx) expireOperations(*ExpireOperations) *Result { return &Result{} }
+
+// HasExpiredOperations reports whether the leader should propose
+// ExpireOperations. Otherwise an idle cluster would keep its last intents,
+// which confirm a guess of a deleted text. nowMS may be later than log time.
+func (v *View) HasExpiredOperations(nowMS int64) (expired bool, err error) {
+	cutoff := nowMS - (OperationWindow + time.Hour).Milliseconds()
+	v.scan([]byte{keyOperation}, operationKey(minULID(cutoff), 0), func(_, _ []byte) bool {
+		expired = true
+		return false
+	})
+	return expired, v.err
+}
+
+// recordRefusal carries out RecordRefusal. Later attempts of the operation get
+// the result that storedResult returns.
+func (t *tx) recordRefusal(*RecordRefusal) *Result { return &Result{} }
+
+// storedResult returns the result that later attempts of an operation get. r is
+// the result of the command that was carried out.
+func storedResult(c *Command, r *Result) *Result {
+	if c.Kind == fsmpb.Kind_KIND_RECORD_REFUSAL {
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	return r
+}
+
+// ulidTime returns the timestamp of a ULID in milliseconds since 1970. See
+// github.com/ulid/spec.
+func ulidTime(id []byte) int64 { return int64(binary.BigEndian.Uint64(id) >> 16) }
+
+// minULID returns the smallest ULID with a timestamp.
+func minULID(ms int64) []byte {
+	return append(binary.BigEndian.AppendUint64(nil, uint64(max(ms, 0)))[2:], make([]byte, 10)...)
+}

@@ -1,0 +1,84 @@
+package state
+
+import (
+	"fmt"
+	"time"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// reasonErrors maps the reason in a result to the error that callers receive.
+var reasonErrors = map[fsmpb.Reason]error{
+	fsmpb.Reason_REASON_INVALID:               chaterr.ErrInvalid,
+	fsmpb.Reason_REASON_OPERATION_MISMATCH:    chaterr.ErrOperationMismatch,
+	fsmpb.Reason_REASON_OPERATION_TOO_OLD:     chaterr.ErrOperationTooOld,
+	fsmpb.Reason_REASON_OPERATION_FROM_FUTURE: chaterr.ErrOperationFromFuture,
+	fsmpb.Reason_REASON_UNAUTHENTICATED:       chaterr.ErrUnauthenticated,
+	fsmpb.Reason_REASON_NAME_TAKEN:            chaterr.ErrNameTaken,
+	fsmpb.Reason_REASON_NO_SUCH_USER:          chaterr.ErrNoSuchUser,
+	fsmpb.Reason_REASON_PASSWORD_CHANGED:      chaterr.ErrPasswordChanged,
+	fsmpb.Reason_REASON_NO_SUCH_ROOM:          chaterr.ErrNoSuchRoom,
+	fsmpb.Reason_REASON_NOT_MEMBER:            chaterr.ErrNotMember,
+	fsmpb.Reason_REASON_DIRECT_ROOM:           chaterr.ErrDirectRoom,
+	fsmpb.Reason_REASON_LIMIT:                 chaterr.ErrLimit,
+	fsmpb.Reason_REASON_NO_SUCH_MESSAGE:       chaterr.ErrNoSuchMessage,
+	fsmpb.Reason_REASON_CLUSTER_FORMED:        chaterr.ErrOtherCluster,
+	fsmpb.Reason_REASON_QUARANTINED:           chaterr.ErrQuarantined,
+	fsmpb.Reason_REASON_NOT_ALLOWED:           chaterr.ErrNotAllowed,
+	fsmpb.Reason_REASON_TOO_LATE:              chaterr.ErrTooLate,
+	fsmpb.Reason_REASON_REVISION_CHANGED:      chaterr.ErrRevisionChanged,
+	fsmpb.Reason_REASON_SLOW_DOWN:             chaterr.ErrSlowDown,
+	fsmpb.Reason_REASON_NOT_ACCEPTED:          chaterr.ErrNotAccepted,
+	fsmpb.Reason_REASON_ACCOUNT_DISABLED:      chaterr.ErrAccountDisabled,
+	fsmpb.Reason_REASON_REGISTRATION_CLOSED:   chaterr.ErrRegistrationClosed,
+	fsmpb.Reason_REASON_NO_SUCH_REPORT:        chaterr.ErrNoSuchReport,
+	fsmpb.Reason_REASON_QUOTA_EXCEEDED:        chaterr.ErrQuotaExceeded,
+	fsmpb.Reason_REASON_NO_SUCH_FILE:          chaterr.ErrNoSuchFile,
+	fsmpb.Reason_REASON_FILE_TOO_LARGE:        chaterr.ErrFileTooLarge,
+	fsmpb.Reason_REASON_STREAM_ENDED:          chaterr.ErrStreamEnded,
+
+	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
+		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_BAD_AVATAR: fmt.Errorf(
+		"%w: an avatar or a thumbnail must be a PNG, JPEG, GIF or WebP image of at most %d MiB and %d by %[3]d "+
+			"pixels; scale it down or convert it, and upload it again",
+		chaterr.ErrInvalid, MaxAvatarBytes>>20, MaxAvatarSide),
+	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
+		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
+	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(
+		"%w: too much was uploaded today by this account, or by the guests or new accounts from its address; "+
+			"try again after midnight (UTC)", chaterr.ErrLimit),
+	fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES: fmt.Errorf(
+		"%w: the account has %d unused uploads; send them, or wait a day until they expire",
+		chaterr.ErrLimit, MaxUnusedFiles),
+	fsmpb.Reason_REASON_STREAM_OPEN: fmt.Errorf(
+		"%w: the message is still being streamed; finish or stop it before an edit", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_WRONG_OFFSET: fmt.Errorf(
+		"%w: the offset is after the end of the message, or the message has another text there; "+
+			"read the message, and append at the size of its text in bytes", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_TEXT_TOO_LONG: fmt.Errorf(
+		"%w: the message would have more than %d bytes; finish it, and continue in a new message",
+		chaterr.ErrInvalid, MaxText),
+	fsmpb.Reason_REASON_TOO_MANY_STREAMS: fmt.Errorf(
+		"%w: the sender has %d open messages here; finish one of them first", chaterr.ErrLimit, MaxOpenStreams),
+}
+
+// Err returns the error for a result. It returns nil if the command was carried
+// out.
+func Err(r *Result) error {
+	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
+		return nil
+	}
+	if r.RetryDelayMs > 0 {
+		return &chaterr.DelayError{Err: reasonErrors[r.Reason], Delay: time.Duration(r.RetryDelayMs) * time.Millisecond}
+	}
+	if err, ok := reasonErrors[r.Reason]; ok {
+		return err
+	}
+	return fmt.Errorf("refused by a newer node for reason %d: %w", r.Reason, chaterr.ErrInvalid)
+}
+
+// newRefusal returns the result of a command that was refused and changes
+// nothing.
+func newRefusal(r fsmpb.Reason) *Result { return &Result{Reason: r} }

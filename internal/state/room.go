@@ -1,0 +1,451 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// RoomKind is the kind of a room.
+type RoomKind = fsmpb.RoomKind
+
+// The kinds of rooms.
+const (
+	DirectRoom  = fsmpb.RoomKind_ROOM_KIND_DIRECT
+	PublicRoom  = fsmpb.RoomKind_ROOM_KIND_PUBLIC
+	PrivateRoom = fsmpb.RoomKind_ROOM_KIND_PRIVATE
+	Thread      = fsmpb.RoomKind_ROOM_KIND_THREAD
+)
+
+// openDirectRoom returns the direct room of the actor and another account. It
+// creates the room if there is none, and makes it active for the actor.
+func (t *tx) openDirectRoom(c *OpenDirectRoom) *Result {
+	id, r := t.findOrCreateDirectRoom(c.Name)
+	if r != nil {
+		return r
+	}
+	t.acceptDirectRoom(id, t.room(id), t.account, t.member(t.account, id))
+	return t.archiveRoom(&ArchiveRoom{Room: id, Restore: true})
+}
+
+// findOrCreateDirectRoom returns the direct room of the actor and the account
+// with a name, or a refusal.
+func (t *tx) findOrCreateDirectRoom(name string) (room uint64, refusal *Result) {
+	peer := t.accountID(name)
+	if peer == 0 {
+		return 0, newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	if id := t.readID(directKey(t.account, peer)); id != 0 {
+		return id, nil
+	}
+	if t.isGuest(t.account) {
+		return 0, newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	if !t.acceptsContact(peer) {
+		return 0, newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	}
+	return t.createDirectRoom(peer), nil
+}
+
+// createDirectRoom creates the direct room of the actor and another account.
+func (t *tx) createDirectRoom(peer uint64) uint64 {
+	id := t.newID()
+	t.setID(directKey(t.account, peer), id)
+	rec := &fsmpb.Room{
+		Kind: DirectRoom, Creator: t.account, CreateTimeMs: t.batch.meta.TimeMs, Pair: []uint64{t.account},
+	}
+	if peer != t.account {
+		rec.Pair = append(rec.Pair, peer)
+	}
+	for _, a := range rec.Pair {
+		t.addMember(id, rec, a, nil)
+	}
+	return id
+}
+
+// createRoom creates a public or private room with the actor as its owner.
+func (t *tx) createRoom(c *CreateRoom) *Result {
+	details := &fsmpb.RoomDetails{DisplayName: c.DisplayName, Topic: c.Topic, AvatarUri: c.AvatarUri, Data: c.Data}
+	kind := cmp.Or(c.Kind, PublicRoom)
+	public := kind == PublicRoom
+	if !validName(c.Name) || !public && kind != PrivateRoom || !validDetails(details) || !ValidRules(c.Rules) {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	if t.isGuest(t.account) {
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	id := t.newID()
+	if public && !t.takeRoomName(id, t.account, details, c.Name, c.Skeleton) {
+		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+	}
+	if !proto.Equal(details, &fsmpb.RoomDetails{}) {
+		details.Payer = t.payer()
+		t.put(key(keyDetails, id), details)
+	}
+	rec := &fsmpb.Room{Kind: kind, Name: c.Name, Creator: t.account, CreateTimeMs: t.batch.meta.TimeMs}
+	t.setRules(id, rec, c.Rules)
+	t.addMember(id, rec, t.account, nil)
+	return &Result{Room: id}
+}
+
+// updateRoom changes the name, the details and the rules of a room.
+func (t *tx) updateRoom(c *UpdateRoom) *Result {
+	rec, m, r := t.actorMembership(c.Room)
+	if r != nil {
+		return r
+	}
+	details := t.details(c.Room)
+	setIfPresent(&details.DisplayName, c.DisplayName)
+	setIfPresent(&details.Topic, c.Topic)
+	setIfPresent(&details.AvatarUri, c.AvatarUri)
+	setIfPresent(&details.Data, c.Data)
+	if hasText(c.GetDisplayName(), c.GetTopic(), c.GetAvatarUri(), c.GetData()) {
+		details.Payer = t.payer()
+	}
+	switch role := roleOf(rec, t.account, m); {
+	case rec.Kind == DirectRoom:
+		return newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+	case c.Name != nil && !validName(*c.Name) || !validDetails(details) || !ValidRules(c.Rules):
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	case !allows(rec.Rules.GetUpdate(), RoleModerator, role) && role != RoleOwner, c.Rules != nil && role != RoleOwner,
+		rec.Keyed && c.Name != nil && *c.Name != rec.Name:
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	if c.Name != nil && *c.Name != rec.Name {
+		if rec.Kind == PublicRoom {
+			t.holdRoomName(rec, details, t.account) // the new name may look like the old name
+			if !t.takeRoomName(c.Room, rec.Owner, details, *c.Name, c.Skeleton) {
+				return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+			}
+		}
+		rec.Name = *c.Name
+	}
+	if c.Rules != nil {
+		t.voidInvitationsByRule(c.Room, details, rec.Rules, c.Rules)
+		t.setRules(c.Room, rec, c.Rules)
+	}
+	t.recordRoom(c.Room, rec, details)
+	return &Result{Room: c.Room}
+}
+
+// setRules replaces the rules of a room. The caller writes its record.
+func (t *tx) setRules(room uint64, rec *fsmpb.Room, rules *Rules) {
+	k := key(keyList, 0, listRetention, room)
+	if rules != nil && rules.RetentionMs != nil {
+		t.set(k, nil)
+	} else if rec.Rules != nil && rec.Rules.RetentionMs != nil {
+		t.remove(k)
+	}
+	rec.Rules = rules
+}
+
+func setIfPresent[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+// recordRoom writes the records of a changed room and announces the change to
+// its members.
+func (t *tx) recordRoom(room uint64, rec *fsmpb.Room, details *fsmpb.RoomDetails) {
+	e := Event{Kind: RoomChanged, Parent: rec.Parent, Object: newRoom(room, rec, details)}
+	e.Restricted = rec.Kind == Thread && t.parentOf(rec).GetRules().GetHideHistory()
+	change := &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Room{Room: true}}
+	p := t.recordChange(room, change, cursor.At(details.ChangeIndex, details.ChangeNumber), e)
+	details.ChangeIndex, details.ChangeNumber, details.AnnouncedMembers = p.Index, p.Number, rec.Members
+	t.put(key(keyDetails, room), details)
+	t.putRoom(room, rec, p)
+}
+
+// details returns an empty record if the room has none.
+func (r *reader) details(room uint64) *fsmpb.RoomDetails {
+	d := &fsmpb.RoomDetails{}
+	r.get(key(keyDetails, room), d)
+	return d
+}
+
+// joinRoom makes the actor a member of a public room or of one to which it is
+// invited. If the actor is already a member, it only makes the room active.
+func (t *tx) joinRoom(c *JoinRoom) *Result {
+	rec := t.room(c.Room)
+	m := t.member(t.account, c.Room)
+	switch {
+	case !isVisible(rec, m):
+		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	case m != nil && !m.Left:
+		return t.archiveRoom(&ArchiveRoom{Room: c.Room, Restore: true})
+	case m.GetRole() == RoleBanned, t.needsInvitation(rec) && m.GetRole() != RoleInvited:
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	case !t.mayJoin(t.account, rec):
+		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+	}
+	t.addMember(c.Room, rec, t.account, m)
+	return &Result{Room: c.Room}
+}
+
+// needsInvitation reports whether the actor can join a room only with an
+// invitation.
+func (t *tx) needsInvitation(rec *fsmpb.Room) bool {
+	return rec.Kind == PrivateRoom || t.isGuest(t.account) && !rec.Rules.GetGuestsAllowed()
+}
+
+// leaveRoom ends the actor's membership, or declines an invitation. A direct
+// room always has both its members, so it is archived instead.
+func (t *tx) leaveRoom(c *LeaveRoom) *Result {
+	if m := t.member(t.account, c.Room); m.GetLeft() && m.Role == RoleInvited && isVisible(t.room(c.Room), m) {
+		t.endInvitation(t.account, c.Room)
+		return &Result{Room: c.Room}
+	}
+	rec, m, r := t.actorMembership(c.Room)
+	if r != nil {
+		return r
+	}
+	if rec.Kind == DirectRoom {
+		return t.archiveRoom(&ArchiveRoom{Room: c.Room})
+	}
+	t.removeMember(c.Room, rec, t.account, m, RoleNone)
+	return &Result{Room: c.Room}
+}
+
+func directKey(a, b uint64) []byte { return key(keyDirect, min(a, b), max(a, b)) }
+
+// room returns nil if the room does not exist.
+func (r *reader) room(id uint64) *fsmpb.Room {
+	rec := r.records.newRoom()
+	if !r.get(r.lookupKey(keyRoom, id), rec) {
+		return nil
+	}
+	return rec
+}
+
+func (t *tx) putRoom(id uint64, rec *fsmpb.Room, last Position) {
+	rec.LastIndex, rec.LastNumber = last.Index, last.Number
+	t.put(t.newKey(keyRoom, id), rec)
+}
+
+// directPeer returns the other account of a direct room, or 0 for a public
+// room. A direct room of an account with itself has no other account; there, it
+// returns the account.
+func directPeer(rec *fsmpb.Room, account uint64) uint64 {
+	for _, a := range rec.Pair {
+		if a != account || len(rec.Pair) == 1 {
+			return a
+		}
+	}
+	return 0
+}
+
+// Room is the data of a room that a View returns to an account.
+type Room struct {
+	ID           uint64
+	Kind         RoomKind
+	Name         string // empty for a direct room
+	Key          string // empty unless the room belongs to the host program
+	DisplayName  string
+	Topic        string
+	AvatarURI    string
+	Data         string
+	Rules        *Rules // nil for the default rules
+	CreateTimeMS int64
+	DeleteTimeMS int64 // 0 if the room is not deleted
+	Members      uint64
+	FirstSeq     uint64 // first message, or 0 if no message was removed
+	LastSeq      uint64
+	Parent       uint64 // room of the message to which a thread belongs
+	RootSeq      uint64 // number of this message
+
+	// The fields below depend on the account.
+
+	Role    Role
+	ReadSeq uint64 // last message that the account has read; 0 if it is not a member
+	Unread  uint64 // messages that the account can read and has not read, at most MaxUnread
+	// UnreadMentions is the number of unread messages that mention the account
+	// or everyone.
+	UnreadMentions uint64
+	// Peer is the name of the other account in a direct room. It is empty if
+	// that account is deleted.
+	Peer    string
+	Inviter string // name of the account that sent the open invitation
+	// LastMessage is the newest message that the account can read, or nil.
+	LastMessage *Message
+	Settings    *NotificationSettings // nil for the default settings
+	Archived    bool                  // for a thread, whether its parent is archived
+}
+
+func newRoom(id uint64, rec *fsmpb.Room, d *fsmpb.RoomDetails) Room {
+	return Room{
+		ID: id, Kind: rec.Kind, Name: rec.Name, Key: roomKey(rec),
+		DisplayName: d.DisplayName, Topic: d.Topic, AvatarURI: d.AvatarUri, Data: d.Data, Rules: rec.Rules,
+		CreateTimeMS: rec.CreateTimeMs, DeleteTimeMS: rec.DeleteTimeMs,
+		Members: rec.Members, FirstSeq: rec.FirstSeq, LastSeq: rec.LastSeq,
+		Parent: rec.Parent, RootSeq: rec.RootSeq,
+	}
+}
+
+func (v *View) roomView(id uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) Room {
+	r := newRoom(id, rec, v.details(id))
+	r.Role = roleOf(rec, account, m)
+	switch {
+	case r.Role >= RoleReader:
+		v.addMemberFields(&r, rec, account, m)
+	case r.Role == RoleInvited:
+		r.Inviter = v.accountName(m.Inviter)
+	}
+	if r.Kind == DirectRoom {
+		r.Peer = v.accountName(directPeer(rec, account))
+	}
+	return r
+}
+
+// addMemberFields sets the fields of a room that only members have.
+func (v *View) addMemberFields(r *Room, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
+	r.ReadSeq, r.Settings, r.Archived = readSeq(rec, m), m.Settings, m.Archived
+	r.Unread, r.UnreadMentions = v.countUnread(r.ID, rec, account, m)
+	r.LastMessage = v.lastMessage(r.ID, rec, account, m)
+}
+
+// Room returns a room that an account can read. For other rooms it returns
+// [chaterr.ErrNoSuchRoom] or [chaterr.ErrNotMember].
+func (v *View) Room(account, id uint64) (Room, error) {
+	r, err := v.VisibleRoom(account, id)
+	if err == nil && r.Role < RoleReader {
+		return Room{}, chaterr.ErrNotMember
+	}
+	return r, err
+}
+
+// LastSeq returns the number of the last message of a room, without the cost of
+// counting its unread messages. The errors are those of [View.Room].
+func (v *View) LastSeq(account, room uint64) (uint64, error) {
+	a, refusal := v.access(account, room)
+	if refusal != nil {
+		return 0, cmp.Or(v.err, Err(refusal))
+	}
+	return a.rec.LastSeq, v.err
+}
+
+// VisibleRoom returns a room that an account may know: a public room, one that
+// the account is a member of or invited to, or a thread that it can read. For
+// other rooms it returns [chaterr.ErrNoSuchRoom] or [chaterr.ErrNotMember].
+func (v *View) VisibleRoom(account, id uint64) (Room, error) {
+	rec, m := v.room(id), v.member(account, id)
+	if rec.GetKind() == Thread {
+		a, refusal := v.threadAccess(account, id, rec)
+		if refusal != nil {
+			return Room{}, cmp.Or(v.err, Err(refusal))
+		}
+		return v.threadView(&a), v.err
+	}
+	if v.err != nil {
+		return Room{}, v.err
+	} else if !isVisible(rec, m) {
+		return Room{}, chaterr.ErrNoSuchRoom
+	}
+	return v.roomView(id, rec, account, m), v.err
+}
+
+// DirectRoom returns the direct room of an account and the account with a
+// canonical name, or 0 if they have none. It returns [chaterr.ErrNoSuchUser] if
+// no account has the name.
+func (v *View) DirectRoom(account uint64, name string) (uint64, error) {
+	peer := v.accountID(name)
+	if peer == 0 && v.err == nil {
+		return 0, Err(newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER))
+	}
+	return v.readID(directKey(account, peer)), v.err
+}
+
+// RoomNames has the names by which the host program knows a room.
+type RoomNames struct {
+	ID   uint64
+	Name string // empty for a direct room
+	Key  string // empty unless the room belongs to the host program
+	Peer string // name of the other account in a direct room
+}
+
+// RoomNames returns the names of any room, as an account sees them. For a
+// thread, it returns those of the parent. It returns [chaterr.ErrNoSuchRoom] if
+// the room has never existed.
+func (v *View) RoomNames(account, room uint64) (RoomNames, error) {
+	rec := v.room(room)
+	if rec.GetParent() != 0 {
+		room, rec = rec.Parent, v.room(rec.Parent)
+	}
+	if rec == nil {
+		return RoomNames{}, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
+	}
+	names := RoomNames{ID: room, Name: rec.Name, Key: roomKey(rec)}
+	if slices.Contains(rec.Pair, account) {
+		names.Peer = v.accountName(directPeer(rec, account))
+	}
+	return names, v.err
+}
+
+// RoomByName returns the public room with a canonical name, or 0.
+func (v *View) RoomByName(name string) (uint64, error) {
+	return v.readID(nameKey(keyPublic, name)), v.err
+}
+
+// MaxRoomOrder is the maximum number of rooms that [View.RoomOrder] returns.
+const MaxRoomOrder = MaxInvitations + 3*MaxActiveRooms
+
+// RoomOrder returns the IDs for [View.Rooms]: the rooms to which an account is
+// invited, and then its active rooms, with the newest message first. It reads
+// all of them, because each message would have to update an index.
+func (v *View) RoomOrder(account uint64) ([]uint64, error) {
+	type activity struct {
+		timeMS int64
+		last   roomPosition
+	}
+	var rooms []activity
+	for _, room := range v.activeRoomIDs(account) {
+		if rec := v.room(room); rec != nil {
+			last := roomPosition{cursor.At(rec.LastIndex, rec.LastNumber), room}
+			rooms = append(rooms, activity{activityTime(rec), last})
+		}
+	}
+	slices.SortFunc(rooms, func(a, b activity) int {
+		return cmp.Or(cmp.Compare(b.timeMS, a.timeMS), compareRoomPositions(b.last, a.last))
+	})
+	ids := v.invitations(account)
+	for _, r := range rooms {
+		ids = append(ids, r.last.room)
+	}
+	return ids, v.err
+}
+
+// Rooms calls f for each of some rooms that is active for an account, or to
+// which the account is invited, until f returns false. It examines at most
+// limit IDs, and returns the others.
+func (v *View) Rooms(account uint64, ids []uint64, limit int, f func(Room) bool) (rest []uint64, err error) {
+	f = v.limitCounts(f)
+	for more := true; more && limit > 0 && len(ids) > 0; ids, limit = ids[1:], limit-1 {
+		rec, m := v.room(ids[0]), v.member(account, ids[0])
+		if isVisible(rec, m) && roleOf(rec, account, m) >= RoleInvited && !m.Archived {
+			more = f(v.roomView(ids[0], rec, account, m))
+		}
+	}
+	return ids, v.err
+}
+
+// PublicRooms calls f for each public room that matches and whose name comes
+// after afterName, sorted by name, until f returns false. It examines at most
+// limit names. next is the afterName for the following call, and empty at the
+// end.
+func (v *View) PublicRooms(
+	account uint64, afterName string, limit int, match func(name, displayName string) bool, f func(Room) bool,
+) (next string, err error) {
+	f = v.limitCounts(f)
+	return v.scanNames(keyPublic, afterName, limit, func(name string, id uint64) bool {
+		if !match(name, v.details(id).DisplayName) {
+			return true
+		}
+		rec := v.room(id)
+		return rec == nil || f(v.roomView(id, rec, account, v.member(account, id)))
+	})
+}

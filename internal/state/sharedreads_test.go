@@ -1,0 +1,119 @@
+package state
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/state/statetest"
+	"example.com/chat/internal/state/viewcache"
+)
+
+// TestSharedReads: while random commands are applied, views of any age read the
+// same records through the cache as their snapshots have. Some batches are
+// closed without a commit, and the smaller cache drops records all the time.
+func TestSharedReads(t *testing.T) {
+	for seed, cacheBytes := range []int{viewCacheBytes, 20_000} {
+		h, g := newHarness(t), statetest.NewGenerator(uint64(seed))
+		h.state.shared.records = viewcache.New(cacheBytes)
+		stopSharing := h.state.ShareSnapshots()
+		// The readers get all keys that have ever had a record, and those that
+		// the next batch creates.
+		known, work := map[string]bool{}, make(chan []string)
+		var readers sync.WaitGroup
+		for age := range 3 {
+			readers.Go(func() {
+				var views []*View
+				for keys := range work {
+					if views = append(views, h.newView()); len(views) > 1+2*age {
+						views = views[1:]
+					}
+					compareWithSnapshot(t, views[len(views)-1], keys)
+					compareWithSnapshot(t, views[0], keys)
+				}
+			})
+		}
+		for range 150 {
+			commands := h.randomCommands(g)
+			data, err := EncodeEntry(h.nowMS, commands)
+			b := h.state.NewBatch()
+			if err == nil {
+				_, err = b.Apply(h.index+1, 1, data)
+			}
+			for k := range h.state.cache.writes {
+				known[k] = true
+			}
+			if err != nil || b.Close() != nil {
+				t.Errorf("the batch that is not committed: %v", err)
+				break
+			}
+			work <- slices.Collect(maps.Keys(known))
+			if g.IntN(5) > 0 {
+				g.Learn(commands, h.applyEntry(commands...))
+			}
+			if v := h.newView(); v.Applied() != h.state.Applied() {
+				t.Errorf("a new view has entry %d, want %d", v.Applied(), h.state.Applied())
+			}
+		}
+		close(work)
+		readers.Wait()
+		if err := stopSharing(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// compareWithSnapshot reads keys from a view, with and without its cache.
+func compareWithSnapshot(t *testing.T, v *View, keys []string) {
+	if meta, err := readMeta(v.snapshot); err != nil || !proto.Equal(meta, v.meta) {
+		t.Errorf("the view has %v, and its snapshot %v, %v", v.meta, meta, err)
+	}
+	uncached := &reader{store: v.snapshot}
+	read := func(r *reader, k string) (value []byte) {
+		r.readValue([]byte(k), func(v []byte) error { value = append([]byte{}, v...); return nil })
+		return value
+	}
+	for _, k := range keys {
+		if got, want := read(&v.reader, k), read(uncached, k); !bytes.Equal(got, want) || (got == nil) != (want == nil) {
+			t.Errorf("record %q at index %d: got %x, want %x", k, v.Applied(), got, want)
+		}
+	}
+	if v.err != nil || uncached.err != nil {
+		t.Error(v.err, uncached.err)
+	}
+}
+
+// TestSharedReads_Store: a view does not read a record from the store that an
+// earlier view has read, also if other records have changed since.
+func TestSharedReads_Store(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	for i, wantReads := range []bool{true, false} {
+		v := h.newView()
+		reads := &readCounter{Reader: v.store}
+		v.store = reads
+		h.addUser(fmt.Sprint("user", i))
+		if active, err := v.SessionActive(alice); !active || err != nil || reads.n > 0 != wantReads {
+			t.Errorf("view %d: got %t, %v after %d reads", i, active, err, reads.n)
+		}
+	}
+}
+
+// TestSharedReads_NewCluster: the sessions that a restore ends are not cached.
+func TestSharedReads_NewCluster(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	for _, want := range []bool{true, false} {
+		if active, err := h.newView().SessionActive(alice); active != want || err != nil {
+			t.Errorf("the session is active: %t, %v, want %t", active, err, want)
+		}
+		if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS, EndSessions: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

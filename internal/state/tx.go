@@ -1,0 +1,157 @@
+package state
+
+import (
+	"encoding/binary"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// tx carries out one command. Its writes are collected in reader.changes, and
+// are added to the batch only if the command succeeds. Reads of single records
+// include these writes, scans do not. The next command reuses the memory.
+type tx struct {
+	reader
+	batch        *Batch
+	account      uint64 // the actor
+	session      uint64
+	byHost       bool // the host program acts as the actor
+	eventsBefore int  // number of events in the batch before the command
+	lastID       uint64
+	freeResults  []Result // memory for results, allocated once for each entry
+	buf          []byte   // memory for the keys and values of changes
+	operationID  operationID
+	intent       [intentSize]byte
+
+	requester      uint64 // on whose behalf the command runs, or 0; see requester.go
+	namesRequester bool   // the command itself sets the requester, perhaps to 0
+
+	ownerCandidates int               // see nextOwner
+	restored        int               // memberships, see extraBytes
+	revocations     []revocation      // that the command has caused
+	largeRooms      []largeRoomChange // see announceLargeRooms
+	charges         []charge          // of the command, at most one for each account
+	overQuota       bool              // see settleCharges
+
+	operation fsmpb.Operation // memory for a record
+	sent      fsmpb.Message   // the same
+}
+
+func (t *tx) reset(d decodedCommand) {
+	t.account, t.session, t.byHost = d.command.Account, d.command.Session, d.command.Exempt
+	t.requester, t.namesRequester = d.command.GetRequester(), d.command.Requester != nil
+	t.lastID, t.eventsBefore = t.batch.meta.LastId, len(t.batch.events)
+	t.changes, t.index, t.buf, t.ownerCandidates = t.changes[:0], changeIndex{}, t.buf[:0], 0
+	t.revocations, t.charges, t.overQuota = t.revocations[:0], t.charges[:0], false
+	t.largeRooms = t.largeRooms[:0]
+	t.restored, t.logTimeMS = 0, t.batch.meta.TimeMs
+	t.records.reset()
+}
+
+// run checks the session and the operation ID of a command and carries it out.
+// A retry gets the result of the first attempt.
+func (t *tx) run(d decodedCommand) *Result {
+	if d.payload == nil {
+		return newRefusal(fsmpb.Reason_REASON_INVALID)
+	}
+	c := d.command
+	switch {
+	case d.kind.noSession, (d.kind.admin || d.kind.hostOnly) && c.Account == 0:
+	case d.kind.hostOnly:
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	case !t.sessionActive(Actor{c.Account, c.Session}, t.batch.meta.TimeMs):
+		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+	case d.kind.admin && !t.activeAccount(c.Account).GetOperator():
+		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+	}
+	if len(c.OperationId) == 0 {
+		return t.applyPayload(d)
+	}
+	t.hashIntent(d)
+	if first := t.checkOperation(c); first != nil {
+		return first
+	}
+	r := t.applyPayload(d)
+	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
+		t.operation.Intent, t.operation.Result = t.storedIntent(c), storedResult(c, r)
+		t.put(t.newOperationKey(), &t.operation)
+	}
+	return r
+}
+
+// applyPayload carries out the command and adds the log entry to its result.
+func (t *tx) applyPayload(d decodedCommand) *Result {
+	r := d.kind.apply(t, d.payload)
+	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
+		t.startRevocations()
+		t.announceLargeRooms()
+		if refusal := t.trackFiles(); refusal != nil {
+			r = refusal
+		} else if refusal := t.settleCharges(d); refusal != nil {
+			r = refusal
+		}
+	}
+	r.Index, r.TimeMs = t.batch.meta.Index, t.batch.meta.TimeMs
+	return r
+}
+
+// put encodes and writes a record.
+func (t *tx) put(k []byte, m proto.Message) {
+	at := len(t.buf)
+	b, err := fsmpb.Append(t.buf, m)
+	if t.noError(k, err) {
+		t.buf = b
+		t.set(k, b[at:len(b):len(b)])
+	}
+}
+
+// set writes a value. nil is an empty value and does not delete the record.
+func (t *tx) set(k, v []byte) {
+	if v == nil {
+		v = []byte{}
+	}
+	t.changes = append(t.changes, change{key: k, value: v})
+}
+
+// newKey returns a key that is valid until the end of the command.
+func (t *tx) newKey(letter byte, numbers ...uint64) []byte {
+	at := len(t.buf)
+	t.buf = appendKey(t.buf, letter, numbers...)
+	return t.buf[at:len(t.buf):len(t.buf)]
+}
+
+// roomResult returns the result of a command that succeeded in a room, in
+// memory of freeResults.
+func (t *tx) roomResult(room, seq uint64) *Result {
+	r := &t.freeResults[0]
+	t.freeResults = t.freeResults[1:]
+	r.Room, r.Seq = room, seq
+	return r
+}
+
+func (t *tx) setID(k []byte, id uint64) { t.set(k, binary.BigEndian.AppendUint64(nil, id)) }
+
+func (t *tx) remove(k []byte) { t.changes = append(t.changes, change{key: k}) }
+
+// removeAll deletes the uncached records whose keys begin with prefix.
+func (t *tx) removeAll(prefix []byte) { t.removeRange(prefix, prefixEnd(prefix)) }
+
+// removeRange deletes the uncached records from key up to, but not including,
+// end.
+func (t *tx) removeRange(key, end []byte) { t.changes = append(t.changes, change{key: key, end: end}) }
+
+// newID returns the next ID for an account, a session, a room or a report.
+func (t *tx) newID() uint64 {
+	t.lastID++
+	return t.lastID
+}
+
+// emit adds an event to the batch and returns its position.
+func (t *tx) emit(e Event) Position {
+	e.Position = cursor.At(t.batch.meta.Index, t.batch.nextEventNumber+uint32(len(t.batch.events)-t.eventsBefore))
+	e.TimeMS = t.batch.meta.TimeMs
+	t.batch.events = append(t.batch.events, e)
+	return e.Position
+}

@@ -1,0 +1,114 @@
+// Package importer imports the messages of another chat from a file. It reads
+// lines of JSON and the ZIP export of Slack, as examples/README.md describes.
+//
+// A reader turns the file into records, a checker compares each message with
+// the earlier ones, and [Import] sends the messages in batches. The cluster
+// recognizes each message by its ID, so this package stores no progress.
+package importer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"example.com/chat/rpc/adminpb"
+)
+
+// place is a line of the file. In a ZIP archive, file is the name of the entry.
+type place struct {
+	file string
+	line int
+}
+
+func (p place) String() string {
+	if p.file == "" {
+		return fmt.Sprint("line ", p.line)
+	}
+	return fmt.Sprintf("%q line %d", p.file, p.line)
+}
+
+// room selects a room. Only one of id, name, key and direct is set.
+type room struct {
+	id, name, key string
+	direct        [2]string
+	sourceID      string // of a room with a name; may be empty
+}
+
+// canonicalForm returns the same value for the usual spellings of a room. It
+// keeps the case of users, because only the cluster knows whether that counts.
+func (r room) canonicalForm() room {
+	r.name = strings.ToLower(norm.NFKC.String(r.name))
+	if strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
+		r.direct = [2]string{r.direct[1], r.direct[0]}
+	}
+	return r
+}
+
+// folded returns the same value for all rooms that may be the same one.
+func (r room) folded() room {
+	r.direct = [2]string{strings.ToLower(r.direct[0]), strings.ToLower(r.direct[1])}
+	return r
+}
+
+// record is a message, the description of a room, or the display name of a
+// user. It can also have nothing but a note.
+type record struct {
+	place
+	done int64 // bytes of the input up to this record
+
+	room    room
+	message *adminpb.ImportedMessage
+	members []string
+	topic   string
+
+	user        string
+	sourceID    string // of the user; may be empty
+	displayName string // of the user if there is one, and otherwise of the room
+
+	// note says why the record was changed or skipped.
+	note string
+	kind adminpb.ImportNoteKind
+}
+
+// These are the kinds of notes.
+const (
+	cleaned = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
+	empty   = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
+	refused = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
+)
+
+// maxRecordBytes limits a line of JSON and a message of Slack.
+const maxRecordBytes = 1 << 20
+
+// reader passes the records of a file to a function, until that function
+// returns an error.
+type reader func(yield func(record) error) error
+
+// newReader recognizes the format of a file. total is the value that
+// record.done has at the end.
+func newReader(f *os.File) (read reader, total int64, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, 0, err
+	}
+	if !info.Mode().IsRegular() {
+		return nil, 0, errors.New("not a regular file; name a ZIP archive of Slack, or a file with lines of JSON")
+	}
+	magic := make([]byte, 2)
+	if _, err := f.ReadAt(magic, 0); err != nil && !errors.Is(err, io.EOF) {
+		return nil, 0, err
+	}
+	if bytes.Equal(magic, []byte("PK")) {
+		export, err := openSlack(f, info.Size())
+		if err != nil {
+			return nil, 0, err
+		}
+		return export.read, export.total, nil
+	}
+	return func(yield func(record) error) error { return readLines(f, yield) }, info.Size(), nil
+}

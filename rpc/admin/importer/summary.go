@@ -1,0 +1,80 @@
+package importer
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"example.com/chat/rpc/adminpb"
+)
+
+// Summary is the result of an import or of a dry run.
+type Summary struct {
+	Rooms int `json:"rooms"`
+	// Added counts the new messages, which a dry run would add.
+	Added int `json:"added"`
+	// Existing counts the messages that the cluster had already.
+	Existing int `json:"existing"`
+	// Cleaned counts the changes of messages that were added.
+	Cleaned int `json:"cleaned"`
+	// Empty counts the lines that were skipped because they have no content.
+	Empty int `json:"empty"`
+	// Errors counts the lines that were skipped although they have content.
+	Errors int `json:"errors"`
+	// Notes has the reasons for the last three counts, errors last.
+	Notes []*Note `json:"notes"`
+}
+
+// Note lists the lines that were changed or skipped for the same reason.
+type Note struct {
+	Kind  string `json:"kind"` // "cleaned", "empty" or "error"
+	Text  string `json:"text"`
+	Count int    `json:"count"`
+	// Lines has up to 10,000 of the lines, such as "line 7".
+	Lines []string `json:"lines"`
+
+	places []place
+}
+
+// These limits keep the summary of a file with only bad lines small.
+const maxNotes, maxNoteLines = 50, 10_000
+
+// addNote counts a line for a reason.
+func (s *Summary) addNote(at place, kind adminpb.ImportNoteKind, text string) {
+	name, count := "error", &s.Errors
+	switch kind {
+	case cleaned:
+		name, count = "cleaned", &s.Cleaned
+	case empty:
+		name, count = "empty", &s.Empty
+	}
+	*count++
+	find := func() int {
+		return slices.IndexFunc(s.Notes, func(n *Note) bool { return n.Kind == name && n.Text == text })
+	}
+	if find() < 0 && len(s.Notes) >= maxNotes {
+		text = "further reasons, which appear when the other lines are corrected"
+	}
+	if find() < 0 {
+		s.Notes = append(s.Notes, &Note{Kind: name, Text: text})
+	}
+	n := s.Notes[find()]
+	if n.Count++; len(n.places) < maxNoteLines {
+		n.places = append(n.places, at)
+	}
+}
+
+// finish sorts the notes and their lines, which several workers have added.
+func (s *Summary) finish() {
+	for _, n := range s.Notes {
+		slices.SortFunc(n.places, func(a, b place) int {
+			return cmp.Or(strings.Compare(a.file, b.file), a.line-b.line)
+		})
+		for _, p := range n.places {
+			n.Lines = append(n.Lines, p.String())
+		}
+	}
+	slices.SortFunc(s.Notes, func(a, b *Note) int {
+		return cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Text, b.Text))
+	})
+}
