@@ -130,13 +130,13 @@ baseline: $(BUF)
 client: $(BUF)
 	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund
 	cd rpc/web/js && $(BUF) generate
-	cd rpc/web/js && node ui/makeemoji.mjs
+	cd rpc/web/js && node ui/emoji/makeemoji.mjs
 	cd rpc/web/js && node_modules/.bin/tsc --noEmit
 	cd rpc/web/js && npm run --silent bundle
 
 # checkclient fails when the committed files are not what client makes.
 checkclient: client
-	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/js/gen rpc/web/js/ui/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
+	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/js/gen rpc/web/js/ui/emoji/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \

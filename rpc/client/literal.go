@@ -6,8 +6,8 @@ import (
 )
 
 // A literal is code or a link, in which @ mentions nobody.
-// rpc/web/js/literal.ts has the same rule, by which the web components also
-// format messages. testdata/mentions.json tests both.
+// rpc/web/js/client/base/literal.ts has the same rule, by which the web
+// components also format messages. testdata/mentions.json tests both.
 
 // An address ends before white space, a symbol, the punctuation of any script,
 // or a bracket without its partner. The exceptions occur in real addresses.

@@ -11,8 +11,8 @@ import (
 	"example.com/chat/internal/text/caseless"
 )
 
-// rpc/web/js/mention.ts has the same rule. testdata/mentions.json tests
-// both.
+// rpc/web/js/client/api/mention.ts has the same rule. testdata/mentions.json
+// tests both.
 
 const (
 	maxMentions         = 50  // the limit of the cluster

@@ -52,7 +52,7 @@ func TestTranslations(t *testing.T) {
 // readStrings returns the table of a language as an expression.
 func readStrings(t *testing.T, language string) string {
 	t.Helper()
-	source, err := os.ReadFile("../../../rpc/web/js/ui/strings/" + language + ".ts")
+	source, err := os.ReadFile("../../../rpc/web/js/ui/core/strings/" + language + ".ts")
 	must(t, err)
 	return string(regexp.MustCompile(`(?ms)\{$.*^\}`).Find(source))
 }

@@ -8,7 +8,7 @@
  * @module
  */
 import { createClient, type Client as Service } from "@connectrpc/connect";
-import type { Client } from "./client.ts";
+import type { Client } from "./client/api/client.ts";
 import { AdminService } from "./gen/raftchat/admin/v1/admin_pb.ts";
 import { ClusterService } from "./gen/raftchat/admin/v1/cluster_pb.ts";
 

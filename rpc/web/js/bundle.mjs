@@ -146,7 +146,7 @@ function compress(text, committed) {
 function listPackages(...builds) {
   const dirs = new Set(listInputs(builds).flatMap((name) => name.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []));
   // emojidata.ts is generated from this package.
-  if (listInputs(builds).includes("ui/emojidata.ts")) dirs.add("node_modules/emoji-picker-element-data");
+  if (listInputs(builds).includes("ui/emoji/emojidata.ts")) dirs.add("node_modules/emoji-picker-element-data");
   return [...dirs].sort().map((dir) => ({ ...JSON.parse(readFileSync(`${dir}/package.json`, "utf8")), dir }));
 }
 

@@ -13,20 +13,20 @@
  *
  * @module
  */
-export { Client, type EventOptions, type Options, type Subscription } from "./client.ts";
-export { reason, retryable } from "./errors.ts";
-export type { Files, ShowOptions, UploadOptions } from "./files.ts";
-export { findLiterals, type Literal } from "./literal.ts";
-export { findMentions, findRoomMentions, type Mentions } from "./mention.ts";
-export { Mirror, type MirrorOptions } from "./mirror.ts";
-export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
-export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./notifications.ts";
-export type { Draft, DraftMentions } from "./outbox.ts";
-export type { TokenFunction } from "./renewal.ts";
-export { toKey, toRoom, toThread, toUser } from "./target.ts";
-export { cleanText } from "./text.ts";
-export { isStoredFile, type TransferOptions } from "./transfer.ts";
-export type { MessageWriter, StreamDraft } from "./writer.ts";
+export { Client, type EventOptions, type Options, type Subscription } from "./client/api/client.ts";
+export { reason, retryable } from "./client/base/errors.ts";
+export type { Files, ShowOptions, UploadOptions } from "./client/api/files.ts";
+export { findLiterals, type Literal } from "./client/base/literal.ts";
+export { findMentions, findRoomMentions, type Mentions } from "./client/api/mention.ts";
+export { Mirror, type MirrorOptions } from "./client/store/mirror.ts";
+export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./client/store/mirroredroom.ts";
+export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./client/base/notifications.ts";
+export type { Draft, DraftMentions } from "./client/store/outbox.ts";
+export type { TokenFunction } from "./client/transport/renewal.ts";
+export { toKey, toRoom, toThread, toUser } from "./client/base/target.ts";
+export { cleanText } from "./client/base/text.ts";
+export { isStoredFile, type TransferOptions } from "./client/transport/transfer.ts";
+export type { MessageWriter, StreamDraft } from "./client/api/writer.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 export {

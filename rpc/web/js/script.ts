@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { Client as PackageClient, type Options } from "./client.ts";
+import { Client as PackageClient, type Options } from "./client/api/client.ts";
 
 export * from "./index.ts";
 

@@ -4,18 +4,18 @@
  *
  * @module
  */
-import type { TitleDetail } from "./chatapp.ts";
-import type { OpenDetail } from "./roomlist.ts";
+import type { TitleDetail } from "./elements/chatapp.ts";
+import type { OpenDetail } from "./rooms/roomlist.ts";
 
-export { registerCard, type Card, type CardRenderer } from "./cards.ts";
-export { ChatApp, type TitleDetail } from "./chatapp.ts";
-export { ChatRoom } from "./chatroom.ts";
-export { ChatRoomList } from "./chatroomlist.ts";
-export { ChatUnread } from "./chatunread.ts";
-export { addStrings, t, type Strings } from "./locale.ts";
-export type { MenuItem } from "./menu.ts";
-export type { OpenDetail } from "./roomlist.ts";
-export { configure, logout, session, type Configuration } from "./session.ts";
+export { registerCard, type Card, type CardRenderer } from "./message/cards.ts";
+export { ChatApp, type TitleDetail } from "./elements/chatapp.ts";
+export { ChatRoom } from "./elements/chatroom.ts";
+export { ChatRoomList } from "./elements/chatroomlist.ts";
+export { ChatUnread } from "./elements/chatunread.ts";
+export { addStrings, t, type Strings } from "./core/locale.ts";
+export type { MenuItem } from "./widgets/menu.ts";
+export type { OpenDetail } from "./rooms/roomlist.ts";
+export { configure, logout, session, type Configuration } from "./core/session.ts";
 
 declare global {
   // The events bubble, so any element and the document can listen for them.

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-RQTPUQMM.js";
-export * from "./ui/index-7JFRO4P5.js";
+import "./ui/chunk-KPEDUO3B.js";
+export * from "./ui/index-6ZKPJZGF.js";

@@ -1,0 +1,429 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
+import { anySignal } from "../base/abort.ts";
+import { isAfter } from "../base/cursor.ts";
+import { EndpointList } from "../transport/endpoints.ts";
+import { ChatError, reason } from "../base/errors.ts";
+import { exportRecords, exportZip } from "./export.ts";
+import { Files } from "./files.ts";
+import {
+  AccountService,
+  type Account,
+  type CreateGuestResponse,
+  type LoginResponse,
+} from "../../gen/raftchat/v1/account_pb.ts";
+import { ClusterService } from "../../gen/raftchat/v1/cluster_pb.ts";
+import { EventService, type Event, type Signal, type SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import { MessageService, type Message, type SearchMessagesRequestSchema } from "../../gen/raftchat/v1/message_pb.ts";
+import { RoomService } from "../../gen/raftchat/v1/room_pb.ts";
+import { createOperationId } from "../base/operation.ts";
+import { isExposed, tlsRequired } from "../base/plaintext.ts";
+import { TokenSource, type TokenFunction } from "../transport/renewal.ts";
+import { Session } from "../transport/session.ts";
+import { canShare, SharedStream, subscribeShared, type Subscribe } from "../transport/sharedstream.ts";
+import { maxPresenceUsers, SignalRequest } from "../base/signals.ts";
+import { subscribe, type SubscriptionOptions } from "../transport/subscription.ts";
+import { FailoverTransport } from "../transport/transport.ts";
+import { MessageWriter, type StreamDraft, type StreamTarget } from "./writer.ts";
+
+/** Options configures a {@link Client}. */
+export interface Options {
+  /**
+   * The URL of the HTTP handler on each node, such as
+   * "https://node1.example/chat". A URL can be relative to the page.
+   *
+   * The default is the node from which the page has loaded client.js. With the
+   * npm package, the default is "/chat" on the server of the page.
+   */
+  endpoints?: string[];
+
+  /**
+   * The token of an earlier login, or a token of the host program. Without a
+   * token, the cookies of the page authenticate the calls.
+   *
+   * For tokens that expire, pass a function. The client calls it for the first
+   * token, and again when a node, a middleware or a proxy answers
+   * UNAUTHENTICATED or 401: once for all waiting calls, and at most once a
+   * second. It must then return a new token, and not the refused one from a
+   * cache. Calls, subscriptions and mirrors continue with the new token, and
+   * fail only if it is refused, too. After a logout or a login, the client no
+   * longer calls the function.
+   *
+   * If the function returns no token, calls and subscriptions end with
+   * UNAUTHENTICATED. If it throws or has not returned after 10 seconds, the
+   * waiting calls fail with NO_TOKEN. Subscriptions and the unsent messages of
+   * a mirror then keep trying, and nothing is lost.
+   */
+  token?: string | TokenFunction;
+
+  /**
+   * The name of the user whom the cookies or the token function authenticate.
+   *
+   * All tabs share the cookies, so a login in another tab can change the user
+   * of this page. If the name is set, calls then fail with UNAUTHENTICATED. The
+   * name also lets the tabs of the user share one connection for events.
+   */
+  user?: string;
+
+  /**
+   * Whether the client may send passwords and tokens by plain HTTP to another
+   * machine. Set it only if something else encrypts the traffic, such as a VPN.
+   * Otherwise such calls fail with TLS_REQUIRED before anything is sent.
+   */
+  trustedNetwork?: boolean;
+
+  /**
+   * The function that makes all requests, for example to add headers. If it is
+   * set, the client opens no WebSocket. If its responses are not streamed, the
+   * client polls for events once a second.
+   */
+  fetch?: typeof fetch;
+}
+
+/** EventOptions configures {@link Client.events}. */
+export interface EventOptions {
+  /**
+   * The Event.cursor of the last event that the program has processed. The
+   * subscription begins after that event. Without a cursor, the subscription
+   * has only new events.
+   */
+  cursor?: string;
+
+  /** Aborting this signal ends the subscription without an error. */
+  signal?: AbortSignal;
+
+  /**
+   * onLive is called with true when a node has accepted the subscription, and
+   * with false when the connection is lost. No events arrive while the
+   * connection is lost. They follow after the next call with true.
+   */
+  onLive?: (live: boolean) => void;
+
+  /**
+   * onError receives the reason whenever the connection is lost or an attempt
+   * to connect fails, for example with NO_TOKEN. The subscription keeps trying.
+   * If tabs share a connection, only the tab that has it learns the reason.
+   */
+  onError?: (err: unknown) => void;
+
+  /**
+   * onSignal receives short-lived notices: the signals of other members, such
+   * as "typing", the read markers of other members, and the presence of the
+   * users in {@link Subscription.watchPresence}. Unlike events, signals are
+   * lost while there is no connection.
+   */
+  onSignal?: (signal: Signal) => void;
+
+  /**
+   * onStream is called whenever a node starts a new stream for the
+   * subscription. Signals may have been lost before that, so a program that
+   * shows the read markers of members has to read them again.
+   */
+  onStream?: () => void;
+}
+
+/**
+ * Subscription is a sequence of events. While a program reads the sequence, the
+ * presence of the user is online, or away if the page is hidden.
+ */
+export interface Subscription extends AsyncGenerator<Event, void, undefined> {
+  /**
+   * watchPresence replaces the set of users whose presence
+   * {@link EventOptions.onSignal} receives. For each user, onSignal first
+   * receives the current presence, and then each change. The same presence may
+   * arrive twice.
+   *
+   * The names are those of Account.name. More than 500 names cause a
+   * RangeError.
+   */
+  watchPresence(users: Iterable<string>): void;
+}
+
+/**
+ * Client calls a chat cluster.
+ *
+ * It sends each call to one node, and repeats the call at another node if the
+ * first node cannot serve it. Each call that changes data has an operation ID,
+ * so a repeated call takes effect only once. The client gives up after 30
+ * seconds, or after the call option timeoutMs.
+ *
+ * While the program reads {@link Client.events}, one WebSocket carries the
+ * events, the signals and the calls. Otherwise, and wherever a socket does not
+ * work, the client uses HTTP.
+ *
+ * The message of an error is meant for users. Programs use {@link reason} and
+ * {@link retryable}. A call that the program aborts rejects with the reason of
+ * its AbortSignal.
+ */
+export class Client {
+  /** The methods for accounts and sessions. */
+  readonly accounts: Service<typeof AccountService>;
+
+  /** The methods for rooms and their members. */
+  readonly rooms: Service<typeof RoomService>;
+
+  /** The methods for messages, reactions and read markers. */
+  readonly messages: Service<typeof MessageService>;
+
+  /** The methods for the status and the settings of the cluster. */
+  readonly cluster: Service<typeof ClusterService>;
+
+  /** The methods that upload, show and download files. */
+  readonly files: Files;
+
+  /**
+   * sendSignal sends a short-lived notice, such as "typing", to the other
+   * members of a room. They receive it in {@link EventOptions.onSignal}.
+   */
+  readonly sendSignal: Service<typeof EventService>["sendSignal"];
+
+  #session = new Session();
+  #transport: FailoverTransport;
+  #endpoints: string[];
+
+  /**
+   * The constructor opens no connection. It throws a TypeError if
+   * {@link Options.endpoints} is empty, or has an invalid URL. It throws a
+   * ChatError with the reason TLS_REQUIRED if others could read the token.
+   */
+  constructor(o: Options = {}) {
+    this.#endpoints = (o.endpoints ?? ["/chat"]).map(toAbsoluteURL);
+    if (!this.#endpoints.length) throw new TypeError("endpoints is empty; it needs the URL of at least one node");
+    if (typeof o.token === "function") this.#session.source = new TokenSource(o.token);
+    else this.#session.token = o.token ?? "";
+    this.#session.user = o.user ?? "";
+    const exposed = o.trustedNetwork ? undefined : this.#endpoints.find(isExposed);
+    if (exposed && o.token) throw tlsRequired(exposed);
+    this.#transport = new FailoverTransport(new EndpointList(this.#endpoints), this.#session, exposed, o.fetch);
+    this.accounts = createClient(AccountService, this.#transport);
+    this.rooms = createClient(RoomService, this.#transport);
+    this.messages = createClient(MessageService, this.#transport);
+    this.cluster = createClient(ClusterService, this.#transport);
+    this.files = new Files(this.#transport);
+    this.sendSignal = createClient(EventService, this.#transport).sendSignal;
+  }
+
+  /**
+   * The token of the session, or "" if there is none. Keep the token secret.
+   * accounts.changePassword replaces the token, so store it again afterwards.
+   */
+  get token(): string {
+    return this.#session.token;
+  }
+
+  /**
+   * The transport of all calls. It selects the node, and adds the token and the
+   * operation ID. createAdminClient builds its client on this transport.
+   */
+  get transport(): Transport {
+    return this.#transport;
+  }
+
+  /** login starts a session, which all later calls use. */
+  async login(name: string, password: string): Promise<Account> {
+    return this.#startSession(await this.accounts.login({ name, password }));
+  }
+
+  /**
+   * loginAsGuest creates an account with a random name, and starts the only
+   * session of that account. A guest has no password, so whoever loses the
+   * token loses the account.
+   *
+   * The call fails with the reason REGISTRATION_CLOSED unless
+   * Settings.guestsAllowed is true.
+   */
+  async loginAsGuest(displayName = ""): Promise<Account> {
+    return this.#startSession(await this.accounts.createGuest({ displayName }));
+  }
+
+  #startSession({ token, account, serverTime }: LoginResponse | CreateGuestResponse): Account {
+    this.#session.start(token);
+    this.#session.updateClock(serverTime);
+    return account!;
+  }
+
+  /**
+   * logout ends the session on all nodes, and in all tabs that use the session.
+   * The subscriptions and mirrors of this client end with UNAUTHENTICATED, even
+   * if the host program still accepts the token. logout also succeeds if the
+   * session has already ended.
+   */
+  async logout(): Promise<void> {
+    try {
+      await this.accounts.logout({});
+    } catch (err) {
+      // If an earlier attempt of this call has ended the session, the error is
+      // UNKNOWN_OUTCOME, and its cause is UNAUTHENTICATED.
+      const cause = err instanceof ChatError ? err.cause : undefined;
+      if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
+      this.#session.end();
+    }
+  }
+
+  /**
+   * stream returns a writer for a message that readers see while it grows, such
+   * as the answer of a language model. Only bots may stream. The draft has the
+   * other fields of the message, and its text is the beginning. Nothing is sent
+   * before the first write.
+   */
+  stream(target: StreamTarget, draft: StreamDraft = {}): MessageWriter {
+    return new MessageWriter(this.messages, target, draft);
+  }
+
+  /**
+   * search yields the results of MessageService.SearchMessages, newest first.
+   * It reads one page at a time while the program iterates. The call option
+   * timeoutMs applies to each page.
+   */
+  async *search(
+    query: MessageInitShape<typeof SearchMessagesRequestSchema>,
+    o?: CallOptions,
+  ): AsyncGenerator<Message, void> {
+    const request = { ...query };
+    do {
+      const page = await this.messages.searchMessages(request, o);
+      yield* page.messages;
+      request.pageToken = page.nextPageToken;
+    } while (request.pageToken);
+  }
+
+  /**
+   * export returns the data of the user as a file with one ExportRecord in JSON
+   * on each line. It reads the data in pages, and the call option timeoutMs
+   * applies to each page.
+   */
+  async export(o?: CallOptions): Promise<Blob> {
+    return (await exportRecords(this, o)).lines;
+  }
+
+  /**
+   * exportZip returns a ZIP archive with the result of export as account.jsonl,
+   * and with the avatar and the files of the user's messages as files/ID-NAME.
+   * missing.txt lists files that are damaged, or were deleted meanwhile.
+   */
+  exportZip(o?: CallOptions): Promise<Blob> {
+    return exportZip(this, o);
+  }
+
+  /**
+   * newOperationId returns an ID for one operation.
+   *
+   * The client gives each call a new ID, so a request that the program itself
+   * repeats would take effect twice. To prevent that, put an ID into the
+   * request and store the request. The program can then repeat the request for
+   * 24 hours, also after a reload of the page.
+   */
+  newOperationId(): string {
+    return createOperationId(this.#session.time);
+  }
+
+  /**
+   * events yields the events of the session in order, and each event once. If
+   * the connection or the node fails, the subscription continues on another
+   * node at the same position.
+   *
+   * The subscription keeps the session that the client has at the time of this
+   * call, even after a later login to another account. It throws an error when
+   * that session ends, unless this client has replaced the session, for example
+   * with accounts.changePassword.
+   */
+  events(o: EventOptions = {}): Subscription {
+    const request = new SignalRequest((signals, isNewStream) =>
+      // Other tabs may share the stream, so an exception in a callback of the
+      // program must not end it. The callbacks therefore run in a microtask.
+      queueMicrotask(() => {
+        if (isNewStream) o.onStream?.();
+        for (const signal of signals) if (request.includes(signal)) o.onSignal?.(signal);
+      }),
+    );
+    request.update({ roomSignals: !!o.onSignal });
+    const watchPresence = (users: Iterable<string>) => request.update({ presenceUsers: toPresenceUsers(users) });
+    const { source, loggedOut } = this.#session;
+    return Object.assign(this.#readEvents(o, source ?? this.token, loggedOut, request), { watchPresence });
+  }
+
+  async *#readEvents(
+    o: EventOptions,
+    token: string | TokenSource,
+    loggedOut: AbortSignal,
+    request: SignalRequest,
+  ): AsyncGenerator<Event, void, undefined> {
+    const updateAway = () => request.update({ away: !!globalThis.document?.hidden }); // Node.js has no document
+    updateAway();
+    let live = false;
+    const setLive = (now: boolean) => {
+      if (now !== live) o.onLive?.(now);
+      live = now;
+    };
+    let wasAccepted = false;
+    const open = (options: SubscriptionOptions) =>
+      subscribe(this.#transport, token, {
+        ...options,
+        wasAccepted,
+        onLost(cause) {
+          queueMicrotask(() => o.onError?.(cause)); // as the callbacks in events
+          options.onLost(cause);
+        },
+      });
+    const options = {
+      cursor: o.cursor,
+      signal: o.signal ? anySignal(o.signal, loggedOut) : loggedOut,
+      request,
+      onLost: () => setLive(false),
+    };
+    globalThis.document?.addEventListener("visibilitychange", updateAway);
+    try {
+      for (let cursor = o.cursor ?? ""; ; ) {
+        try {
+          for await (const frame of this.#readFrames(token, { ...options, cursor }, open)) {
+            wasAccepted = true;
+            setLive(true);
+            // A newer node may send kinds of events that this client does not
+            // know.
+            for (const event of frame.events) if (event.kind.case) yield event;
+            if (!cursor || isAfter(frame.cursor, cursor)) cursor = frame.cursor;
+          }
+          break;
+        } catch (err) {
+          if (typeof token !== "string" || !(token = await this.#session.successor(token, err))) throw err;
+        }
+      }
+      if (loggedOut.aborted && !o.signal?.aborted) throw new ChatError("UNAUTHENTICATED", "this client has logged out");
+    } finally {
+      globalThis.document?.removeEventListener("visibilitychange", updateAway);
+    }
+  }
+
+  #readFrames(
+    token: string | TokenSource,
+    options: SubscriptionOptions,
+    open: Subscribe,
+  ): AsyncGenerator<SubscribeResponse> {
+    // The tokens of a function differ between the tabs.
+    const owner = (typeof token === "string" && token) || this.#session.user;
+    if (!canShare() || !owner) return open(options);
+    // An open tab may run another version of this client. The number in the
+    // name keeps such tabs apart: raise it when the protocol between the tabs
+    // changes.
+    const name = JSON.stringify(["chat", 2, owner, ...this.#endpoints.toSorted()]);
+    const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
+    return subscribeShared(stream, open, options);
+  }
+}
+
+function toPresenceUsers(users: Iterable<string>): string[] {
+  // No account has a name of more than 64 characters.
+  const names = [...new Set(users)].filter((name) => name.length <= 64);
+  if (names.length > maxPresenceUsers)
+    throw new RangeError(`cannot watch ${names.length} users; the limit is ${maxPresenceUsers}`);
+  return names.sort();
+}
+
+function toAbsoluteURL(url: string): string {
+  const base = globalThis.location?.href; // Node.js has no location
+  try {
+    return new URL(url, base).href.replace(/\/$/, "");
+  } catch {
+    throw new TypeError(`endpoint "${url}" is not a URL such as "https://node1.example/chat"`);
+  }
+}

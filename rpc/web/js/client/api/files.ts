@@ -1,0 +1,174 @@
+import { anySignal } from "../base/abort.ts";
+import { ChatError } from "../base/errors.ts";
+import { URLCache } from "./fileurls.ts";
+import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
+import { repeat } from "../base/repeat.ts";
+import { sleep } from "../base/sleep.ts";
+import { download, upload, type TransferOptions } from "../transport/transfer.ts";
+import { stallTimeout, type FailoverTransport } from "../transport/transport.ts";
+
+/** UploadOptions configures {@link Files.upload}. */
+export interface UploadOptions extends TransferOptions {
+  /** The name that other users see. The default is the name of a File. */
+  name?: string;
+
+  /**
+   * The room for which the file is meant. With it, the cluster and the host
+   * program can refuse the file before it is transferred.
+   */
+  roomId?: string;
+}
+
+/** ShowOptions configures {@link Files.show}. */
+export interface ShowOptions {
+  /** Aborting this signal ends the attempts to load the file. */
+  signal?: AbortSignal;
+
+  /**
+   * onError is called if the element cannot show the file. The reason is
+   * NO_SUCH_FILE if the user has lost the access, and NOT_LOADED if the browser
+   * cannot load or decode the file. To try again, call show again.
+   */
+  onError?: (err: unknown) => void;
+}
+
+/**
+ * An element does not tell why it has failed. So show gives up after
+ * maxFailures failures that are less than failureTime milliseconds apart.
+ */
+const maxFailures = 3;
+const failureTime = 60_000;
+
+/**
+ * Files uploads, shows and downloads the files that the cluster stores, whose
+ * URIs have the form "chat-file:ID". A user can get the files of the messages
+ * and avatars that the user can see. For all other URIs, the methods fail with
+ * the reason NO_SUCH_FILE.
+ *
+ * A transfer may take any time. If its node fails, or nothing moves for 10
+ * seconds, it continues on another node. It gives up when its attempts have got
+ * no further for 30 seconds, or a few minutes if the nodes are silent.
+ * FileService in the schema lists the reasons of errors.
+ */
+export class Files {
+  #transport: FailoverTransport;
+  #urls: URLCache;
+  #shown = new WeakMap<Element, AbortController>();
+
+  /** Programs use Client.files, and not this constructor. */
+  constructor(t: FailoverTransport) {
+    this.#transport = t;
+    this.#urls = new URLCache(t);
+  }
+
+  /**
+   * upload stores a file, and returns when the file is durable. Put the result
+   * into the attachments of a message, or its uri into an avatarUri. Until then
+   * only the user can download the file, and it expires after a day. So after
+   * an error, simply upload the file again. A file can be used only once.
+   *
+   * In a browser, the result for an image has its width and height. With
+   * Options.fetch, a browser reports no progress before the end.
+   */
+  async upload(file: Blob, o: UploadOptions = {}): Promise<Attachment> {
+    const query = new URLSearchParams({ name: o.name ?? (file as File).name ?? "" });
+    if (o.roomId) query.set("room_id", o.roomId);
+    const attachment = await upload(this.#transport, file, String(query), o);
+    if (!attachment.mediaType.startsWith("image/")) return attachment;
+    // The size is optional, and the browser may not know the format.
+    const image = await globalThis.createImageBitmap?.(file).catch(() => {});
+    if (image) Object.assign(attachment, { width: image.width, height: image.height });
+    image?.close();
+    return attachment;
+  }
+
+  /**
+   * url returns an address that needs no header, for example for an <img>. It
+   * is valid for at least five minutes, so call url again for each later use.
+   * Everybody who has the address can download this one file.
+   *
+   * The calls of one task share a request, and the results are cached.
+   */
+  url(uri: string): Promise<string> {
+    return this.#urls.get(uri);
+  }
+
+  /**
+   * show sets the src of an <img>, <audio> or <video>. If the URL expires or
+   * its node fails, show sets a new URL, and a video continues at its position.
+   * It waits while the cluster is unavailable. A later call for the same
+   * element replaces this one, and a removed element needs no cleanup.
+   */
+  show(element: HTMLImageElement | HTMLMediaElement, uri: string, o: ShowOptions = {}) {
+    const replaced = new AbortController();
+    this.#shown.get(element)?.abort();
+    this.#shown.set(element, replaced);
+    const signal = o.signal ? anySignal(o.signal, replaced.signal) : replaced.signal;
+    let failures = 0;
+    let failureEnd = 0; // as in Date.now
+    const load = async (cause?: "error" | "silence") => {
+      if (cause === "error") {
+        failures = Date.now() < failureEnd ? failures + 1 : 1;
+        failureEnd = Date.now() + failureTime;
+        await sleep((failures - 1) * 1_000, signal);
+      }
+      const url = await repeat(signal, () => this.#urls.get(uri, !!cause));
+      if (failures >= maxFailures) throw new ChatError("NOT_LOADED", "the browser cannot load or show this file");
+      if (signal.aborted || (cause !== "error" && url === element.src)) return;
+      setSource(element, url, !!cause);
+      // A silent node causes no error event for minutes.
+      const isWaiting = () => ("complete" in element ? !element.naturalWidth : element.readyState < 1);
+      setTimeout(() => element.src === url && element.isConnected && isWaiting() && start("silence"), stallTimeout);
+    };
+    const start = (cause?: "error" | "silence") => load(cause).catch((err) => signal.aborted || o.onError?.(err));
+    element.addEventListener("error", () => start("error"), { signal });
+    void start();
+  }
+
+  /**
+   * save lets the browser save a file, as a click on a link does. It first
+   * checks the access and the node, so that the user sees no page of an error.
+   */
+  async save(uri: string): Promise<void> {
+    const href = `${await this.#urls.get(uri, true)}&download`;
+    Object.assign(document.createElement("a"), { href, download: "" }).click();
+  }
+
+  /**
+   * download returns the content of a file. It fails with FILE_DAMAGED if the
+   * content does not have the SHA-256 of the upload.
+   *
+   * The Blob has no type, because a URL of createObjectURL has the origin of
+   * the page, in which the HTML or SVG of another user must not run.
+   */
+  async download(uri: string, o: TransferOptions = {}): Promise<Blob> {
+    const parts: BlobPart[] = [];
+    await download(this.#transport, uri, (part) => parts.push(part as BlobPart), o);
+    return new Blob(parts, { type: "application/octet-stream" });
+  }
+
+  /**
+   * stream is like download, but does not keep the file in memory. Use the
+   * content only if the stream ends without an error.
+   */
+  stream(uri: string, o: TransferOptions = {}): ReadableStream<Uint8Array> {
+    const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
+    const writer = writable.getWriter();
+    const cancelled = new AbortController();
+    writer.closed.catch((err) => cancelled.abort(err));
+    const signal = o.signal ? anySignal(o.signal, cancelled.signal) : cancelled.signal;
+    download(this.#transport, uri, (part) => writer.write(part), { ...o, signal })
+      .then(() => writer.close())
+      .catch((err) => writer.abort(err));
+    return readable;
+  }
+}
+
+/** setSource sets a URL. With resume, audio and video continue to play. */
+function setSource(element: HTMLImageElement | HTMLMediaElement, url: string, resume: boolean) {
+  const { currentTime, paused } = element as HTMLMediaElement;
+  element.src = url;
+  if (!resume || !("play" in element)) return;
+  element.currentTime = currentTime;
+  if (!paused) element.play().catch(() => {}); // The user can start it again.
+}

@@ -1,0 +1,218 @@
+// rpc/client/mention.go has the same rule. rpc/client/testdata/mentions.json
+// tests both.
+import { timeoutSignal } from "../base/abort.ts";
+import type { Client } from "./client.ts";
+import { nextLiteralOrSign } from "../base/literal.ts";
+
+const maxMentions = 50; // the limit of the cluster
+const maxSigns = 200; // bounds the work for one text
+const maxNameLength = 256; // the longest display name
+const maxPatternLength = 32;
+const maxBatch = 100;
+const maxUniqueNameLength = 64;
+const searchTimeoutMs = 2000;
+const timeoutMs = 3000;
+
+type Named = { name: string; displayName?: string; nameIsId?: boolean };
+
+/** Mentions has what a text mentions. */
+export interface Mentions {
+  /** The values for the fields of a message with the same names. */
+  mentions: string[];
+  mentionsEveryone: boolean;
+
+  /**
+   * The position of each mention in the text, including its sign. The name is
+   * empty for a mention of everyone.
+   */
+  ranges: { name: string; start: number; end: number }[];
+}
+
+/**
+ * findMentions returns the members whom a text mentions. A mention is @ or ＠
+ * and the longest name or display name that follows, in any case, or
+ * "everyone". A name wins over an equal display name, and a display name that
+ * several members share mentions nobody. In scripts with spaces, a mention is
+ * not part of a word. Links mention nobody, nor does code in backticks or
+ * between lines of ~~~. Only the first 200 signs count, and the result has at
+ * most 50 names.
+ *
+ * A member with nameIsId is mentioned only by the display name, and the result
+ * has the ID. chosen has the members whom the user has selected in a
+ * completion. Their display names mention them, whoever else has these names.
+ */
+export function findMentions(text: string, members: readonly Named[], chosen: readonly Named[] = []): Mentions {
+  const owners = new Map<string, string>(); // "" for an ambiguous key
+  for (const { name, displayName = "" } of members) {
+    const key = toKey(displayName.trim());
+    owners.set(key, (owners.get(key) ?? name) === name ? name : "");
+  }
+  for (const { name, nameIsId } of members) if (!nameIsId) owners.set(toKey(name), name);
+  const chosenKeys = chosen.map(({ displayName = "" }) => toKey(displayName.trim()));
+  for (const key of [...chosenKeys, "everyone"]) owners.set(key, "");
+  // Pages also mark the mentions in the texts of others. To try each length
+  // after each sign would let such a text freeze the page.
+  const sizes = new Set([...owners.keys()].map(sizeOf));
+  const ranges: Mentions["ranges"] = [];
+  scan(text, (rest, start) => {
+    for (const n of prefixesWithSize(rest, sizes).reverse()) {
+      const typed = rest.slice(0, n).join("");
+      const key = toKey(typed);
+      const owner = owners.get(key);
+      if (owner === undefined) continue;
+      const named = owner ? [owner] : chosen.filter((_, i) => chosenKeys[i] === key).map(({ name }) => name);
+      for (const name of key === "everyone" ? [""] : named) ranges.push({ name, start, end: start + 1 + typed.length });
+      return typed.length;
+    }
+    return 0;
+  });
+  const names = new Set(ranges.map((r) => r.name));
+  const mentionsEveryone = names.delete("");
+  return { mentions: [...names].slice(0, maxMentions), mentionsEveryone, ranges };
+}
+
+/**
+ * findRoomMentions applies {@link findMentions} to the members of a room. It
+ * loads only members who match a word after an @, so a text without @ needs no
+ * call.
+ *
+ * A mention must not hold up its message. So the search among the members ends
+ * after 2 s, which can be too short for a room with tens of thousands. Names
+ * are then still found, but display names only among the members who were
+ * searched. If no node answers within 3 s, the word after each @ counts as a
+ * name. The cluster drops the names of those who cannot read the room.
+ */
+export async function findRoomMentions(
+  client: Client,
+  roomId: string,
+  text: string,
+  chosen: readonly Named[] = [],
+): Promise<Mentions> {
+  const patterns = new Set<string>();
+  const possible: string[] = [];
+  const guesses: Named[] = [];
+  scan(text, (rest) => {
+    let n = 1;
+    while (n < maxPatternLength && isWord(rest[0]) && isWord(rest[n]) && continuesWord(rest, n)) n++;
+    patterns.add(rest.slice(0, n).join(""));
+    while (continuesWord(rest, n) || (!isWord(rest[0]) && /\p{L}/u.test(rest[n] ?? ""))) n++;
+    guesses.push({ name: toKey(rest.slice(0, n).join("")) });
+    possible.push(...possibleNames(rest));
+    return 0;
+  });
+  const signal = timeoutSignal(timeoutMs);
+  const found = new Set<string>();
+  try {
+    for await (const name of matchingMembers(client, roomId, patterns)) found.add(name);
+  } catch {
+    for (const name of possible) found.add(name);
+  }
+  return findMentions(text, await readAccounts(client, [...found], signal).catch(() => guesses), chosen);
+}
+
+async function* matchingMembers(client: Client, roomId: string, patterns: Set<string>): AsyncGenerator<string> {
+  const options = { signal: timeoutSignal(searchTimeoutMs) };
+  for (const pattern of patterns) {
+    let pageToken = "";
+    do {
+      const page = await client.rooms.listMembers({ roomId, pattern, pageSize: 500, pageToken }, options);
+      for (const { name } of page.members) if (name) yield name;
+      pageToken = page.nextPageToken;
+    } while (pageToken);
+  }
+}
+
+async function readAccounts(client: Client, names: string[], signal: AbortSignal): Promise<Named[]> {
+  const all: Named[] = [];
+  for (let i = 0; i < names.length; i += maxBatch)
+    all.push(...(await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) }, { signal })).accounts);
+  return all;
+}
+
+/**
+ * possibleNames yields the names with which the text after a sign can begin.
+ */
+function* possibleNames(rest: string[]): Generator<string> {
+  for (let n = 1; n <= maxUniqueNameLength && rest[n - 1]?.trim(); n++)
+    if (!continuesWord(rest, n) && !/\p{P}/u.test(rest[n - 1])) yield toKey(rest.slice(0, n).join(""));
+}
+
+/**
+ * scan calls match with the characters after each sign that can begin a
+ * mention. match returns the length of the name in code units.
+ */
+function scan(text: string, match: (rest: string[], start: number) => number) {
+  for (let signs = 0, at = 0, found; signs < maxSigns && (found = nextLiteralOrSign(text, at)); ) {
+    const { kind, start } = found;
+    at = found.end;
+    if (kind !== "sign" || !mayPrecede(text.slice(Math.max(0, start - 5), start))) continue;
+    signs++;
+    const rest = [...text.slice(at, at + 2 * maxNameLength)].slice(0, maxNameLength);
+    if (rest[0]?.trim()) at += match(rest, start);
+  }
+}
+
+/**
+ * mayPrecede reports whether a sign after a text can begin a mention, and is
+ * not part of an e-mail address. Arabic and Hebrew attach "and" and
+ * prepositions to the front of a name, and Markdown attaches underscores.
+ */
+function mayPrecede(text: string): boolean {
+  const c = [...text.replace(/__?$/, "")].at(-1) ?? "";
+  return !isWord(c) || /[\p{sc=Arab}\p{sc=Hebr}]/u.test(c);
+}
+
+/**
+ * prefixesWithSize returns the lengths at which a name can end in text, and has
+ * one of the sizes of {@link sizeOf}.
+ */
+function prefixesWithSize(text: string[], sizes: Set<number>): number[] {
+  const lengths: number[] = [];
+  const largest = [...sizes].reduce((a, b) => Math.max(a, b));
+  for (let n = 1, size = 0; n <= text.length && size <= largest; n++) {
+    size += text[n - 1] < "\x80" ? 1 : sizeOf(text[n - 1]);
+    if (sizes.has(size) && !continuesWord(text, n)) lengths.push(n);
+  }
+  return lengths;
+}
+
+/**
+ * sizeOf returns a size that is equal for texts with the same key, and is the
+ * sum of the sizes of their characters.
+ */
+const sizeOf = (text: string) => toKey(text).normalize("NFD").replace(/\p{M}/gu, "").length;
+
+/**
+ * continuesWord reports whether a name cannot end before text[i]. A dot or an @
+ * between letters continues the word, as in an e-mail address. Underscores at
+ * its end do not.
+ */
+function continuesWord(text: string[], i: number): boolean {
+  if (text[i] === "_" && !isWord(text[text[i + 1] === "_" ? i + 2 : i + 1])) return false;
+  const joins = (j: number) => (text[j] === "." || text[j] === "@") && isWord(text[j - 1]) && isWord(text[j + 1]);
+  return /\p{M}/u.test(text[i] ?? "") || (isWord(text[i - 1]) && isWord(text[i])) || joins(i) || joins(i - 1);
+}
+
+const unspaced =
+  /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmr}\p{sc=Mymr}\p{sc=Tibt}ー\ufe0f]/u;
+
+/**
+ * isWord reports whether c is part of a word in a script with spaces. Korean
+ * has spaces, but attaches particles to names.
+ */
+const isWord = (c = "") => /[\p{L}\p{M}\p{Nd}_]/u.test(c) && !unspaced.test(c);
+
+/**
+ * toKey removes the case of a name in the same way as the cluster. It also
+ * restores the plain apostrophe, which the keyboards of phones replace.
+ */
+const toKey = (name: string) =>
+  name
+    .normalize("NFKD")
+    .replace(/(\p{sc=Greek})\p{Mn}+/gu, "$1")
+    .toUpperCase()
+    .toLowerCase()
+    .replaceAll("ß", "ss")
+    .replaceAll("i\u0307", "i")
+    .replaceAll("’", "'")
+    .normalize("NFC");

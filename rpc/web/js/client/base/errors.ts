@@ -1,0 +1,141 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { durationMs } from "@bufbuild/protobuf/wkt";
+import { ErrorInfoSchema, RetryInfoSchema } from "../../gen/google/rpc/error_details_pb.ts";
+
+/**
+ * ChatError is the error of a call. Its message is meant for users, and its
+ * reason for programs.
+ */
+export class ChatError extends Error {
+  override readonly name = "ChatError";
+  readonly reason: string;
+
+  constructor(reason: string, message: string, cause?: unknown) {
+    super(message, { cause });
+    this.reason = reason;
+  }
+}
+
+/**
+ * reason returns the stable name of an error's cause, such as "NO_SUCH_USER".
+ * The schema lists the reasons of each method.
+ *
+ * If the host program or a proxy has denied access, the result is the name of
+ * the status code, such as "PERMISSION_DENIED". The result is "" for an error
+ * that does not come from a call.
+ */
+export const reason = (err: unknown): string => (err instanceof ChatError ? err.reason : "");
+
+/**
+ * retryable reports whether a call has failed because the cluster could not
+ * complete it, or because the token function has failed. The program can then
+ * repeat the request with the same operation ID. Otherwise the cluster has
+ * refused the request, and would refuse it again.
+ */
+export const retryable = (err: unknown): boolean =>
+  err instanceof ChatError &&
+  ((reasonClasses[err.reason] ?? "refused") !== "refused" || transferReasons.includes(err.reason));
+
+/**
+ * isRefusedByHost reports whether the host program has refused a call with a
+ * status of its own, although it knows the user.
+ */
+export function isRefusedByHost(err: unknown): boolean {
+  if (!(err instanceof ChatError) || err.reason === "UNAUTHENTICATED") return false;
+  const { byChat, errorClass } = toFailure(err.cause);
+  return !byChat && errorClass === "refused";
+}
+
+/** The client does not keep repeating a transfer that has failed like this. */
+const transferReasons = ["BUCKET_UNAVAILABLE", "TRANSFER_STALLED"];
+
+/** ErrorClass says how the client proceeds after a failed attempt. */
+export type ErrorClass =
+  | "refused" // other nodes would refuse it, too
+  | "notDone" // no effect; try another node
+  | "outcomeUnknown" // may have taken effect; try another node
+  | "overloaded"; // no effect; retry after a pause
+
+const reasonClasses: Record<string, ErrorClass> = {
+  NO_LEADER: "notDone",
+  NO_TOKEN: "notDone",
+  DRAINING: "notDone",
+  NODE_REMOVED: "notDone",
+  CLOSED: "notDone",
+  FAULT: "notDone",
+  DIVERGED: "notDone",
+  UNKNOWN_OUTCOME: "outcomeUnknown",
+  OVERLOADED: "overloaded",
+};
+
+const delayedReasons = ["SLOW_DOWN", "RATE_LIMITED", "OVERLOADED"];
+
+/** Failure describes the error of one attempt. */
+export interface Failure {
+  error: ChatError;
+  errorClass: ErrorClass;
+
+  /**
+   * Whether the error comes from chat, and not from the host program, a proxy
+   * or the browser.
+   */
+  byChat: boolean;
+
+  /** Whether the caller lacks credentials or rights. */
+  denied: boolean;
+
+  /**
+   * The time in milliseconds that the cluster asks the client to wait, because
+   * the call came too early or the node is busy. It is 0 if the cluster names
+   * no time.
+   */
+  retryDelay: number;
+}
+
+/**
+ * toFailure converts an error of the library connect. An error without a reason
+ * comes from the browser or from a proxy, so it says nothing about what the
+ * cluster has done.
+ */
+export function toFailure(err: unknown): Failure {
+  const e = ConnectError.from(err);
+  const named = e.findDetails(ErrorInfoSchema).find((i) => i.domain === "chat")?.reason;
+  const delay = e.findDetails(RetryInfoSchema)[0]?.retryDelay;
+  const byHost = named === "HOST_REFUSED";
+  return {
+    error: new ChatError(named && !byHost ? named : codeName(e.code), e.rawMessage || codeName(e.code), err),
+    errorClass: named ? (reasonClasses[named] ?? "refused") : "outcomeUnknown",
+    byChat: !!named && !byHost,
+    denied: e.code === Code.Unauthenticated || e.code === Code.PermissionDenied,
+    retryDelay: named && delay && delayedReasons.includes(named) ? durationMs(delay) : 0,
+  };
+}
+
+/**
+ * The time in milliseconds for which a call is repeated while a proxy denies
+ * access. A proxy that reloads its rules denies access for a moment. If the
+ * denial lasts longer, only the user can help.
+ */
+export const maxDeniedTime = 2_000;
+
+/**
+ * Streak measures how long consecutive attempts have failed in the same way.
+ */
+export class Streak {
+  #since = 0;
+
+  /**
+   * update records whether the latest attempt continues the streak. It returns
+   * the milliseconds since the streak began, or 0 if the streak has ended.
+   */
+  update(continues: boolean): number {
+    this.#since = continues ? this.#since || Date.now() : 0;
+    return this.#since && Date.now() - this.#since;
+  }
+}
+
+/**
+ * codeName returns the name that a status code has in the schema, such as
+ * PERMISSION_DENIED.
+ */
+const codeName = (code: Code) => Code[code].replace(/(?<=.)[A-Z]/g, "_$&").toUpperCase();

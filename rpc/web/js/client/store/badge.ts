@@ -1,0 +1,96 @@
+import type { Client } from "../api/client.ts";
+import { maxUnread } from "./mirroredroom.ts";
+import { countNotifying, muteTimeLeft } from "../base/notifications.ts";
+import { repeat } from "../base/repeat.ts";
+import type { RoomStore } from "./roomstore.ts";
+
+/** The milliseconds for which changes are collected before one call. */
+const countDelay = 1000;
+
+/** A timer cannot wait for more than 24 days. */
+const maxDelay = 24 * 3600_000;
+
+/**
+ * Badge counts the unread messages of all active rooms of a Mirror.
+ *
+ * Asking a node after each message would be slow and expensive. So the badge
+ * adds up the rooms of the mirror, and asks only for the share of the rooms
+ * that are not loaded. That share changes seldom, because the mirror loads each
+ * room that has an event.
+ */
+export class Badge {
+  #client: Client;
+  #store: RoomStore;
+  #signal: AbortSignal;
+  #onChange: () => void;
+
+  /** The unread messages in the rooms that are not loaded. */
+  #rest = 0n;
+
+  /** The state of the mirror for which #rest was requested. */
+  #requested = "";
+  #isOutdated = false; // the answer of the running call
+  #countTimer?: ReturnType<typeof setTimeout>;
+  #muteTimer?: ReturnType<typeof setTimeout>;
+
+  constructor(client: Client, store: RoomStore, signal: AbortSignal, onChange: () => void) {
+    this.#client = client;
+    this.#store = store;
+    this.#signal = signal;
+    this.#onChange = onChange;
+    signal.addEventListener("abort", () => [this.#countTimer, this.#muteTimer].forEach(clearTimeout));
+  }
+
+  count(hasMoreRooms: boolean): number {
+    const loaded = this.#countLoaded();
+    if (!this.#signal.aborted) {
+      this.#watchMutes();
+      // While the loaded rooms alone fill the badge, a node's answer says
+      // nothing about the others.
+      const state = hasMoreRooms && loaded < maxUnread ? `${this.#store.rooms.length}` : "";
+      if (state && state !== this.#requested) this.#planCount(this.#requested ? countDelay : 0);
+      this.#requested = state;
+    }
+    return Math.min(Number(loaded + (hasMoreRooms ? this.#rest : 0n)), Number(maxUnread));
+  }
+
+  #countLoaded(): bigint {
+    const { rooms, threads } = this.#store;
+    const parentOf = (roomId = "") => this.#store.get(roomId)?.room;
+    return [...rooms, ...threads].reduce((n, { room }) => n + countNotifying(room, parentOf(room.threadRoot?.roomId)), 0n);
+  }
+
+  /** No event reports the end of a mute. */
+  #watchMutes() {
+    const next = this.#store.rooms.reduce((ms, { room }) => Math.min(ms, muteTimeLeft(room) || ms), Infinity);
+    clearTimeout(this.#muteTimer);
+    if (next < Infinity) this.#muteTimer = setTimeout(this.#onChange, Math.min(next, maxDelay));
+  }
+
+  #planCount(delay: number) {
+    this.#isOutdated = true;
+    this.#countTimer ??= setTimeout(async () => {
+      this.#isOutdated = this.#store.markers.size > 0;
+      const before = this.#countLoaded();
+      const response = await repeat(this.#signal, () => this.#client.rooms.getUnreadCount({})).catch(() => undefined);
+      this.#countTimer = undefined;
+      if (!response || this.#signal.aborted) return; // the loaded rooms still count
+      const total = BigInt(response.unread);
+      // The node may have counted another state than the mirror has.
+      if (this.#isOutdated || before !== this.#countLoaded()) return this.#planCount(countDelay);
+      // An answer at the limit is only a lower bound. It stays in effect, and
+      // is asked again after the user has read something.
+      const rest = total >= maxUnread ? maxUnread : total > before ? total - before : 0n;
+      // The events of messages that the node has counted may be on their way.
+      // So a new share is asked again until two answers agree.
+      if (rest !== this.#rest) this.#planCount(countDelay);
+      this.#rest = rest;
+      this.#onChange();
+    }, delay);
+  }
+
+  /** markerMoved tells the badge that the user has read messages. */
+  markerMoved() {
+    if (this.#rest) this.#planCount(countDelay);
+  }
+}

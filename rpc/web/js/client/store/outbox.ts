@@ -1,0 +1,222 @@
+import { create, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
+import { throwIfAborted } from "../base/abort.ts";
+import type { Client } from "../api/client.ts";
+import { ChatError, reason } from "../base/errors.ts";
+import {
+  MessageSchema,
+  SendRequestSchema,
+  type Message,
+  type Receipt,
+  type SendRequest,
+} from "../../gen/raftchat/v1/message_pb.ts";
+import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
+import { repeat } from "../base/repeat.ts";
+
+/**
+ * Draft is the content of a new message. SendRequest in the schema describes
+ * the fields.
+ */
+export type Draft = Omit<
+  MessageInitShape<typeof SendRequestSchema>,
+  "operationId" | "target" | "stream" | "$typeName" | "$unknown"
+>;
+
+/** DraftMentions has the fields of a Draft that say whom it mentions. */
+export type DraftMentions = Pick<SendRequest, "mentions" | "mentionsEveryone">;
+
+interface OutboxOptions {
+  user: string;
+  storage?: Pick<Storage, "getItem" | "setItem">;
+  signal: AbortSignal;
+
+  /**
+   * onChange is called after the outgoing messages of a room have changed. sent
+   * is set if the cluster has accepted a message.
+   */
+  onChange: (key: string, sent?: Message) => void;
+}
+
+/**
+ * Outbox holds and sends the messages of a Mirror until the cluster accepts
+ * them. It identifies a room by MirroredRoom.key.
+ */
+export class Outbox {
+  #client: Client;
+  #options: OutboxOptions;
+  #messages = new Map<string, readonly OutgoingMessage[]>();
+  #sending = new Map<string, SendRequest>(); // one request for each room
+  #lookups = new WeakMap<SendRequest, Promise<void>>(); // see send
+
+  /** The operation IDs of the stored messages for which this outbox answers. */
+  #stored = new Set<string>();
+  #isSaved = true; // whether the storage has accepted the last change
+
+  constructor(client: Client, o: OutboxOptions) {
+    this.#client = client;
+    this.#options = o;
+    if (o.storage) globalThis.addEventListener?.("storage", () => this.#removeSettled(), { signal: o.signal });
+  }
+
+  get(key: string): readonly OutgoingMessage[] {
+    return this.#messages.get(key) ?? [];
+  }
+
+  /** The message is shown and stored at once, and waits for its mentions. */
+  send(key: string, draft: Draft, lookup?: Promise<DraftMentions>) {
+    const operationId = this.#client.newOperationId();
+    const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
+    const complete = ({ mentions, mentionsEveryone }: DraftMentions) => {
+      stored.delete(Object.assign(request, { mentions, mentionsEveryone }));
+      this.#store();
+    };
+    if (lookup) this.#lookups.set(request, lookup.then(complete).catch(() => {}));
+    this.#add({ request, time: new Date() });
+  }
+
+  resend(m: OutgoingMessage) {
+    const request = { ...m.request, operationId: this.#client.newOperationId() };
+    const key = targetKey(request.target!);
+    this.#set(
+      key,
+      this.get(key).map((o) => (o === m ? { request, time: new Date() } : o)),
+    );
+    void this.#sendAll(key);
+  }
+
+  discard({ request }: OutgoingMessage) {
+    const key = targetKey(request.target!);
+    this.#set(key, this.#getOthers(key, request));
+  }
+
+  /**
+   * The event of a message can arrive before its receipt, and the mirror would
+   * then show the message twice. So removeArrived removes the message that is
+   * being sent if m has the same sender and text. The cluster changes a text
+   * with control characters, so for such a text the sender is enough.
+   */
+  removeArrived(key: string, m: Message) {
+    const request = this.#sending.get(key);
+    if (request && m.sender === this.#options.user && (m.text === request.text || /[^\P{Cc}\n\t]/u.test(request.text)))
+      this.#messages.set(key, this.#getOthers(key, request));
+  }
+
+  /**
+   * restore takes over the messages that an earlier visit or another tab has
+   * stored. That tab may be sending them, too, but under the same operation
+   * IDs. A refused message stays refused until the user decides.
+   */
+  restore() {
+    for (const { id, json, time, refusal } of this.#readStored()) {
+      if (this.#stored.has(id)) continue;
+      try {
+        const error = refusal && new ChatError(refusal.reason, refusal.message);
+        this.#add({ request: fromJsonString(SendRequestSchema, json), time: new Date(time), error });
+      } catch {
+        // The message is from another version of the client.
+      }
+    }
+  }
+
+  /**
+   * #removeSettled removes the refused messages that the user has discarded or
+   * sent again in another tab.
+   */
+  #removeSettled() {
+    if (!this.#isSaved) return;
+    const ids = new Set(this.#readStored().map((s) => s.id));
+    for (const m of [...this.#messages.values()].flat()) if (m.error && !ids.has(m.request.operationId)) this.discard(m);
+  }
+
+  #add(m: OutgoingMessage) {
+    const key = targetKey(m.request.target!);
+    this.#set(key, [...this.get(key), m]);
+    void this.#sendAll(key);
+  }
+
+  /**
+   * #sendAll sends the messages of a room one after the other, so that their
+   * order remains.
+   */
+  async #sendAll(key: string) {
+    const { signal, user } = this.#options;
+    for (let next; !signal.aborted && !this.#sending.has(key) && (next = this.get(key).find((o) => !o.error));) {
+      const { request, time } = next;
+      this.#sending.set(key, request);
+      try {
+        if (this.#lookups.has(request)) await this.#lookups.get(request);
+        throwIfAborted(signal);
+        const { receipt } = await repeat(signal, () => this.#client.messages.send(request));
+        this.#sending.delete(key);
+        this.#set(key, this.#getOthers(key, request), toMessage(request, receipt!, user));
+      } catch (error) {
+        this.#sending.delete(key);
+        if (!signal.aborted) this.#set(key, [...this.#getOthers(key, request), { request, time, error }]);
+      }
+    }
+  }
+
+  #getOthers(key: string, request: SendRequest) {
+    return this.get(key).filter((o) => o.request !== request);
+  }
+
+  #set(key: string, messages: readonly OutgoingMessage[], sent?: Message) {
+    this.#messages.set(key, messages);
+    this.#store();
+    this.#options.onChange(key, sent);
+  }
+
+  /** #store replaces the messages of this outbox, and keeps those of others. */
+  #store() {
+    const { storage, signal } = this.#options;
+    // After the end, a logout may have emptied the storage.
+    if (!storage || signal.aborted) return;
+    const sending = [...this.#sending.values()].map((request) => ({ request, time: new Date() }));
+    const own = new Map([...sending, ...[...this.#messages.values()].flat()].map((m) => [m.request.operationId, m]));
+    const others = this.#readStored().filter(({ id }) => !this.#stored.has(id) && !own.has(id));
+    this.#stored = new Set(own.keys());
+    this.#isSaved = false;
+    try {
+      const json = JSON.stringify([...others, ...[...own.values()].map(toStored)]);
+      storage.setItem(this.#storageKey, json);
+      this.#isSaved = storage.getItem(this.#storageKey) === json;
+    } catch {
+      // The storage is full. The messages are still sent, but a reload of the
+      // page loses them.
+    }
+  }
+
+  #readStored(): StoredMessage[] {
+    try {
+      return JSON.parse(this.#options.storage?.getItem(this.#storageKey) ?? "[]").filter((s: StoredMessage) => s.id);
+    } catch {
+      return []; // the text is not from this client
+    }
+  }
+
+  get #storageKey() {
+    return `chat outgoing ${this.#options.user}`;
+  }
+}
+
+function toMessage(request: SendRequest, { roomId, seq, createTime }: Receipt, sender: string): Message {
+  const { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type } = request;
+  const content = { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type };
+  return create(MessageSchema, { ...content, roomId, seq, createTime, sender });
+}
+
+/** StoredMessage is an OutgoingMessage in the storage. */
+interface StoredMessage {
+  id: string; // the operation ID
+  json: string; // the request
+  time: number;
+  refusal?: { reason: string; message: string };
+}
+
+/** Each change stores all unsent messages, so their JSON is cached. */
+const stored = new WeakMap<SendRequest, string>();
+function toStored({ request, time, error }: OutgoingMessage): StoredMessage {
+  let json = stored.get(request);
+  if (!json) stored.set(request, (json = toJsonString(SendRequestSchema, request)));
+  const refusal = error ? { reason: reason(error), message: (error as Error).message } : undefined;
+  return { id: request.operationId, json, time: time.getTime(), refusal };
+}

@@ -1,0 +1,70 @@
+import type { Client } from "../api/client.ts";
+import { retryable } from "../base/errors.ts";
+import { toRoom } from "../base/target.ts";
+
+// These times are in milliseconds. SendSignalRequest in the schema specifies
+// the first two of them.
+const sendInterval = 3_000;
+const showTime = 6_000;
+
+/**
+ * The pause after a refused signal, as in a room that is too large for signals.
+ */
+const refusalPause = 60_000;
+
+/**
+ * TypingTracker knows who is typing in each room, and sends the signal "typing"
+ * for the mirror's own user.
+ */
+export class TypingTracker {
+  #client: Client;
+  #onChange: (roomId: string, users: string[]) => void;
+  #timers = new Map<string, Map<string, ReturnType<typeof setTimeout>>>(); // by room and user
+  #lastSignal?: { roomId: string; nextTime: number; call: AbortController };
+
+  constructor(client: Client, onChange: (roomId: string, users: string[]) => void) {
+    this.#client = client;
+    this.#onChange = onChange;
+  }
+
+  addUser(roomId: string, user: string) {
+    const timers = this.#timers.get(roomId) ?? new Map();
+    const old = timers.get(user);
+    clearTimeout(old);
+    timers.set(
+      user,
+      setTimeout(() => this.removeUser(roomId, user), showTime),
+    );
+    this.#timers.set(roomId, timers);
+    if (!old) this.#onChange(roomId, [...timers.keys()]);
+  }
+
+  removeUser(roomId: string, user: string) {
+    const timers = this.#timers.get(roomId);
+    clearTimeout(timers?.get(user));
+    if (!timers?.delete(user)) return;
+    if (!timers.size) this.#timers.delete(roomId);
+    this.#onChange(roomId, [...timers.keys()]);
+  }
+
+  /**
+   * sendSignal sends the signal "typing", unless the last signal went to the
+   * same room a short time ago.
+   */
+  sendSignal(roomId: string) {
+    if (this.#lastSignal?.roomId === roomId && Date.now() < this.#lastSignal.nextTime) return;
+    const sent = (this.#lastSignal = { roomId, nextTime: Date.now() + sendInterval, call: new AbortController() });
+    this.#client
+      .sendSignal({ target: toRoom(roomId), name: "typing" }, { timeoutMs: sendInterval, signal: sent.call.signal })
+      .catch((err) => retryable(err) || (sent.nextTime += refusalPause));
+  }
+
+  /**
+   * cancelSignal ends the retries of the last signal. If the signal arrived
+   * after the message, the other members would see the user typing again.
+   */
+  cancelSignal() {
+    this.#lastSignal?.call.abort();
+    this.#lastSignal = undefined;
+  }
+}

@@ -1,0 +1,118 @@
+import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
+import { indexOf } from "../base/cursor.ts";
+import { reason } from "../base/errors.ts";
+import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import type { TokenSource } from "./renewal.ts";
+
+/** Session is the state that all calls of a client share. */
+export class Session {
+  /** The source of the tokens, while the client uses a token function. */
+  source?: TokenSource;
+
+  /** The name of the user whom the host program must identify, or "". */
+  user = "";
+
+  #token = "";
+  #login = new AbortController();
+
+  /** The results of trackReplacement, by the old token. */
+  #successors = new Map<string, Promise<string>>();
+
+  /** The log index of the newest state that this client has seen. */
+  #lastIndex = 0;
+
+  /** The time of the cluster minus the time of this device, in milliseconds. */
+  #clockOffset = 0;
+
+  /** The current token. Setting it ends the use of the token function. */
+  get token(): string {
+    return this.source?.token ?? this.#token;
+  }
+
+  set token(token: string) {
+    if (this.source) this.source.closed = true;
+    this.source = undefined;
+    this.#token = token;
+  }
+
+  /**
+   * This signal aborts when the client logs out. The host program may accept a
+   * token even after that, so the client must end its subscriptions itself.
+   */
+  get loggedOut(): AbortSignal {
+    return this.#login.signal;
+  }
+
+  /** start continues with the token of a login. */
+  start(token: string) {
+    // After a login to the same account, the transport has set the token.
+    if (token !== this.token) this.#login = new AbortController();
+    this.token = token;
+  }
+
+  /** end forgets the token, and aborts loggedOut. */
+  end() {
+    this.#login.abort();
+    this.#login = new AbortController();
+    this.token = "";
+  }
+
+  /**
+   * The time of the cluster in milliseconds. The cluster checks the time in
+   * operation IDs, and the clock of this device may be wrong.
+   */
+  get time(): number {
+    return Date.now() + this.#clockOffset;
+  }
+
+  /**
+   * trackReplacement announces a call that may replace the session of a token.
+   * The promise has the new token, or "" if the session was not replaced. The
+   * repetition of a finished call returns the same token, which replaces
+   * nothing.
+   */
+  trackReplacement(token: string, call: Promise<string>) {
+    const earlier = this.#successors.get(token);
+    const successor = call.catch(() => "").then(async (next) => (next !== token && next) || ((await earlier) ?? ""));
+    this.#successors.set(token, successor);
+  }
+
+  /**
+   * successor returns the token with which to repeat a call that has failed
+   * with err, or "" if err has another cause than the replacement of the
+   * session. A node can refuse the old token before the new one has arrived.
+   */
+  async successor(token: string, err: unknown): Promise<string> {
+    return (reason(err) === "UNAUTHENTICATED" && (await this.#successors.get(token))) || "";
+  }
+
+  /**
+   * headers returns the headers of a call, with the token and the expected
+   * user. It also adds the newest log index, so that a read includes everything
+   * that this client has seen, whichever node answers.
+   */
+  headers(token: string, init?: HeadersInit): Headers {
+    const h = new Headers(init);
+    if (token) h.set("Authorization", `Bearer ${token}`);
+    if (this.user && (!token || this.source)) h.set("Chat-User", encodeURIComponent(this.user));
+    if (this.#lastIndex && !h.has("Chat-Consistency")) h.set("Chat-Index", String(this.#lastIndex));
+    return h;
+  }
+
+  updateIndex(index: number) {
+    if (index > this.#lastIndex) this.#lastIndex = index;
+  }
+
+  updateClock(t: Timestamp | undefined) {
+    if (t) this.#clockOffset = timestampMs(t) - Date.now();
+  }
+
+  /**
+   * updateFromFrame must be called as soon as a frame arrives, because it
+   * compares the time in the frame with the clock of this device.
+   */
+  updateFromFrame(frame: SubscribeResponse) {
+    this.updateIndex(indexOf(frame.cursor));
+    this.updateClock(frame.serverTime);
+  }
+}

@@ -1,0 +1,284 @@
+// socket.proto in the schema describes the protocol.
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { Code, ConnectError, type UnaryResponse } from "@connectrpc/connect";
+import { throwIfAborted, untilAborted } from "../base/abort.ts";
+import { SubscribeRequestSchema, type SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import { SocketRequestSchema, SocketResponseSchema, type SocketResponse } from "../../gen/raftchat/v1/socket_pb.ts";
+import { ErrorInfoSchema, RetryInfoSchema } from "../../gen/google/rpc/error_details_pb.ts";
+import { sleep } from "../base/sleep.ts";
+import type { Attempt, Watchdog } from "./watchdog.ts";
+
+/** The milliseconds after which the client gives up a handshake. */
+export const handshakeTimeout = 10_000;
+
+/** A node takes 100 calls at a time. The rest is for the subscription. */
+const maxCalls = 90;
+
+/** A node takes messages of 256 KiB. The rest is for the token. */
+const maxRequestBytes = 200 << 10;
+
+/**
+ * A WebSocket cannot make the node wait for a slow program. If frames of this
+ * many bytes are unread, the client cancels the subscription, and continues it
+ * when the program has read them.
+ */
+const maxUnreadBytes = 1 << 20;
+
+/**
+ * If a call gets no answer, and the socket has also been silent for this many
+ * milliseconds, the socket counts as broken.
+ */
+const maxSilence = 1_500;
+
+/**
+ * The headers that a SocketRequest can express, with their valid values. A call
+ * with any other header uses HTTP.
+ */
+const socketHeaders: Record<string, RegExp> = {
+  authorization: /^Bearer [ -~]{1,16384}$/,
+  "chat-index": /^\d{1,19}$/,
+  "chat-consistency": /^\w{1,32}$/,
+  "chat-user": /^[ -~]{1,1024}$/,
+};
+
+/** SocketEnd says how a socket has ended. */
+export type SocketEnd =
+  | "notOpened" // the node is down, or something blocks sockets
+  | "broken" // cut off or silent
+  | "closed"; // by the client or the node
+
+/** Call is a call or a subscription that waits for its answer. */
+interface Call {
+  onAnswer: (answer: SocketResponse | ConnectError) => void;
+  onFrame?: (frame: SubscribeResponse, bytes: number) => void;
+  isCancelled?: boolean;
+}
+
+/**
+ * Socket is a WebSocket to one node. It makes single attempts of calls and
+ * subscriptions, and fails with the same errors as an attempt over HTTP.
+ */
+export class Socket {
+  /** The time, as in Date.now, at which the handshake began. */
+  readonly startTime = Date.now();
+
+  state: "opening" | "open" | "ended" = "opening";
+
+  /**
+   * Whether the node may accept further requests. A socket that a cookie has
+   * authenticated serves only its first subscription.
+   */
+  isReusable = true;
+
+  #ws?: WebSocket;
+  #onEnd: (end: SocketEnd) => void;
+  #calls = new Map<number, Call>(); // oldest first
+  #lastId = 0;
+  #token = ""; // that the node has
+  #lastMessageTime = 0;
+  #isReleased = false;
+  #handshakeTimer = setTimeout(() => this.#end("notOpened"), handshakeTimeout);
+  #endHandshake = () => {};
+  #handshake = new Promise<void>((resolve) => (this.#endHandshake = resolve));
+
+  /** onEnd is called once, and never by the constructor. */
+  constructor(baseUrl: string, onEnd: (end: SocketEnd) => void) {
+    this.#onEnd = onEnd;
+    const fail = () => this.#end(this.state === "open" ? "broken" : "notOpened");
+    try {
+      this.#ws = new WebSocket(`${baseUrl.replace(/^http/, "ws")}/socket`, "raftchat.v1");
+    } catch {
+      queueMicrotask(fail); // A policy of the page forbids the socket.
+      return;
+    }
+    this.#ws.binaryType = "arraybuffer";
+    this.#ws.onopen = () => {
+      if (this.state === "opening") this.state = "open";
+      clearTimeout(this.#handshakeTimer);
+      this.#endHandshake();
+    };
+    this.#ws.onmessage = ({ data }) => {
+      try {
+        this.#receive(fromBinary(SocketResponseSchema, new Uint8Array(data)), data.byteLength);
+      } catch {
+        fail();
+      }
+    };
+    this.#ws.onerror = fail;
+    this.#ws.onclose = ({ code }) => (code === 1000 || code === 1001 ? this.#end("closed", true) : fail());
+  }
+
+  /**
+   * waitUntilOpen reports whether the socket is open. It waits until the
+   * handshake has taken ms milliseconds.
+   */
+  async waitUntilOpen(ms: number, signal: AbortSignal): Promise<boolean> {
+    const rest = this.startTime + ms - Date.now();
+    if (this.state === "opening" && rest > 0) await Promise.race([this.#handshake, sleep(rest, signal)]);
+    return this.state === "open";
+  }
+
+  /** release closes the socket as soon as its calls have their answers. */
+  release() {
+    this.#isReleased = true;
+    this.isReusable = false;
+    if ([...this.#calls.values()].every((call) => call.isCancelled)) this.#end("closed");
+  }
+
+  /** accepts reports whether the socket can make a call now. */
+  accepts(method: DescMethodUnary, requestBytes: number, headers: Headers): boolean {
+    let fits = headers.has("Authorization") && requestBytes <= maxRequestBytes;
+    headers.forEach((value, name) => (fits &&= !!socketHeaders[name]?.test(value)));
+    const isReady = this.isReusable && this.#ws?.readyState === 1 /* OPEN */ && this.#calls.size < maxCalls;
+    return fits && isReady && method.parent.typeName.startsWith("raftchat.v1.");
+  }
+
+  /** call makes one attempt of a call that the socket accepts. */
+  async call<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    request: MessageShape<I>,
+    { headers, signal, watchdog }: Attempt,
+  ): Promise<UnaryResponse<I, O>> {
+    throwIfAborted(signal);
+    const path = `/${method.parent.typeName}/${method.name}`;
+    let id = 0;
+    const answered = new Promise<SocketResponse | ConnectError>((onAnswer) => {
+      id = this.#start(path, toBinary(method.input, request), headers, { onAnswer });
+    });
+    const answer = await untilAborted(answered, signal).finally(() => this.#cancel(id, watchdog));
+    if (answer instanceof ConnectError || answer.kind.case !== "response") throw toError(answer);
+    const header = new Headers({ "Chat-Index": String(answer.index) });
+    const message = fromBinary(method.output, answer.kind.value);
+    return { stream: false, service: method.parent, method, header, message, trailer: new Headers() };
+  }
+
+  /**
+   * subscribe works like readStream. It returns if the program reads too
+   * slowly, and the caller must then continue at the last cursor.
+   */
+  async *subscribe(
+    request: MessageInitShape<typeof SubscribeRequestSchema>,
+    { headers, signal, watchdog }: Attempt,
+  ): AsyncGenerator<SubscribeResponse> {
+    throwIfAborted(signal);
+    const unread: { frame: SubscribeResponse; bytes: number }[] = [];
+    let unreadBytes = 0;
+    let answer: SocketResponse | ConnectError | undefined;
+    let notify = () => {};
+    const call: Call = {
+      onAnswer: (a) => ((answer = a), notify()),
+      onFrame: (frame, bytes) => {
+        if (unreadBytes > maxUnreadBytes) return this.#cancel(id);
+        unread.push({ frame, bytes });
+        unreadBytes += bytes;
+        watchdog.markProgress();
+        notify();
+      },
+    };
+    const message = toBinary(SubscribeRequestSchema, create(SubscribeRequestSchema, request));
+    const id = this.#start("/raftchat.v1.EventService/Subscribe", message, headers, call);
+    // The program may abort without reading on, so that finally does not run.
+    const cancel = () => this.#cancel(id, watchdog);
+    signal.addEventListener("abort", cancel);
+    try {
+      for (;;) {
+        throwIfAborted(signal);
+        const next = unread.shift();
+        if (next) {
+          unreadBytes -= next.bytes;
+          yield next.frame;
+        } else if (call.isCancelled) return;
+        else if (answer) throw toError(answer);
+        else await untilAborted(new Promise<void>((resolve) => (notify = resolve)), signal);
+      }
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      cancel();
+    }
+  }
+
+  #start(method: string, request: Uint8Array, headers: Headers, call: Call): number {
+    const id = ++this.#lastId;
+    const token = headers.get("Authorization")?.slice("Bearer ".length) ?? "";
+    if (this.state !== "open") {
+      call.onAnswer(cutOff());
+      return id;
+    }
+    this.#calls.set(id, call);
+    this.#send({
+      id,
+      method,
+      request,
+      token: token === this.#token ? undefined : token,
+      index: BigInt(headers.get("Chat-Index") ?? 0),
+      consistency: headers.get("Chat-Consistency") ?? "",
+      user: headers.get("Chat-User") ?? "",
+    });
+    this.#token = token;
+    if (!token) this.isReusable = false;
+    return id;
+  }
+
+  /** #cancel does nothing if the call has its answer. */
+  #cancel(id: number, watchdog?: Watchdog) {
+    const call = this.#calls.get(id);
+    if (!call || call.isCancelled) return;
+    call.isCancelled = true;
+    if (watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxSilence) return this.#end("broken");
+    this.#send({ id, cancel: true });
+    if (this.#isReleased) this.release();
+  }
+
+  #send(request: MessageInitShape<typeof SocketRequestSchema>) {
+    // The event of a socket that is closing ends the call.
+    if (this.#ws?.readyState !== 1 /* OPEN */) return;
+    this.#ws.send(toBinary(SocketRequestSchema, create(SocketRequestSchema, request)));
+  }
+
+  #receive(response: SocketResponse, bytes: number) {
+    const { id, kind } = response;
+    this.#lastMessageTime = Date.now();
+    if (kind.case === "frame") {
+      const oldest = [...this.#calls.values()].find((call) => call.onFrame);
+      if (!oldest?.isCancelled) oldest?.onFrame?.(kind.value, bytes);
+    } else if (kind.case) {
+      if (kind.case === "failure" && kind.value.reason === "HTTP_REQUIRED") this.isReusable = false;
+      this.#calls.get(id)?.onAnswer(response);
+      this.#calls.delete(id);
+      if (this.#isReleased) this.release();
+    }
+  }
+
+  /**
+   * byNode says that the node has closed the socket in order. The calls without
+   * an answer have then had no effect.
+   */
+  #end(end: SocketEnd, byNode = false) {
+    if (this.state === "ended") return;
+    this.state = "ended";
+    this.isReusable = false;
+    clearTimeout(this.#handshakeTimer);
+    this.#endHandshake();
+    this.#ws?.close();
+    const error = byNode ? chatError(Code.Unavailable, "CLOSED", "the node has closed the connection") : cutOff();
+    for (const call of this.#calls.values()) call.onAnswer(error);
+    this.#calls.clear();
+    this.#onEnd(end);
+  }
+}
+
+const cutOff = () => new ConnectError("the connection was cut off", Code.Unavailable);
+
+/** toError returns the error that the same answer has over HTTP. */
+function toError(answer: SocketResponse | ConnectError): ConnectError {
+  if (answer instanceof ConnectError) return answer;
+  if (answer.kind.case !== "failure") return new ConnectError("the stream has ended");
+  const { code, reason, message, retryDelay } = answer.kind.value;
+  const error = chatError(code in Code ? code : Code.Unknown, reason, message);
+  if (retryDelay) error.details.push({ desc: RetryInfoSchema, value: { retryDelay } });
+  return error;
+}
+
+const chatError = (code: Code, reason: string, message: string) =>
+  new ConnectError(message, code, undefined, [{ desc: ErrorInfoSchema, value: { domain: "chat", reason } }]);

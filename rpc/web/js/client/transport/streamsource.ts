@@ -1,0 +1,165 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Endpoint } from "./endpoints.ts";
+import { Streak, toFailure } from "../base/errors.ts";
+import type { SubscribeRequestSchema, SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import { handshakeTimeout, Socket, type SocketEnd } from "./socket.ts";
+import { readStream } from "./stream.ts";
+import type { Attempt } from "./watchdog.ts";
+
+// All times are in milliseconds.
+
+/**
+ * Some proxies never answer the handshake of a socket. So after this time, the
+ * stream starts over HTTP while the handshake continues. If sockets have worked
+ * before, a slow handshake rather means that many clients are returning to the
+ * node, which a second connection would only burden. The stream then waits.
+ */
+const firstHandshakeTime = 1_000;
+
+/**
+ * The time for which the client avoids sockets after a fault. It doubles with
+ * each further fault, and is then stretched at random by up to a half.
+ */
+const minPause = 4_000;
+const maxPause = 300_000;
+
+/** The age at which a working socket proves that the faults are over. */
+const healthyAge = 15_000;
+
+/**
+ * A socket stays with its node, even behind a load balancer that has better
+ * nodes. So if nodes have refused the stream for this time, HTTP takes over.
+ */
+const maxRefusedTime = 2_000;
+
+type Request = MessageInitShape<typeof SubscribeRequestSchema>;
+
+/**
+ * StreamSource opens the streams of one subscription: over a WebSocket if
+ * possible, and otherwise over HTTP. It owns the sockets, and lends the working
+ * socket to the calls through Endpoint.sockets. So no call waits for a
+ * handshake, and no socket outlives the subscription.
+ *
+ * A browser does not tell why a handshake has failed. So the same attempt
+ * continues over HTTP. If that fails too, the node is down. If it works,
+ * something blocks sockets, and the source tries them again after a pause.
+ */
+export class StreamSource {
+  /** The sockets remain while nodes refuse the stream, as in an election. */
+  #sockets = new Map<Endpoint, Socket>();
+  #hasWorked = false; // a socket, since the last failed handshake
+  #hasBroken = false; // a socket, since the last healthy one
+  #pauses = 0; // since the last healthy socket
+  #pauseEnd = 0; // as in Date.now
+  #refused = new Streak();
+
+  constructor(readonly useSockets: boolean) {}
+
+  /** close releases the sockets. */
+  close() {
+    this.#releaseOthers();
+  }
+
+  /**
+   * read makes one attempt, and yields its frames. It throws the error with
+   * which the stream ends. It returns if the caller should start the next
+   * attempt at once, for example because a socket has become available.
+   */
+  async *read(endpoint: Endpoint, request: Request, attempt: Attempt): AsyncGenerator<SubscribeResponse> {
+    let socket = this.#connect(endpoint);
+    let needsHttp = false;
+    if (await socket?.waitUntilOpen(this.#hasWorked ? handshakeTimeout : firstHandshakeTime, attempt.signal)) {
+      attempt.watchdog.resume();
+      needsHttp = yield* this.#readSocket(socket!, endpoint, request, attempt);
+      if (!needsHttp) return;
+    }
+    attempt.watchdog.resume();
+    for await (const frame of readStream(endpoint.baseUrl, request, attempt)) {
+      this.#refused.update(false);
+      if (needsHttp || socket?.state === "ended") this.#pause();
+      needsHttp = false;
+      yield frame;
+      // Heartbeats bring the loop here every few seconds.
+      socket = this.#connect(endpoint);
+      if (socket?.state === "open") return;
+    }
+  }
+
+  /** #readSocket returns true if the stream may work only over HTTP. */
+  async *#readSocket(
+    socket: Socket,
+    endpoint: Endpoint,
+    request: Request,
+    attempt: Attempt,
+  ): AsyncGenerator<SubscribeResponse, boolean> {
+    const wasUsed = endpoint.sockets.has(socket);
+    let isAccepted = false;
+    try {
+      for await (const frame of socket.subscribe(request, attempt)) {
+        if (!isAccepted) this.#releaseOthers(socket);
+        isAccepted = this.#hasWorked = true;
+        this.#refused.update(false);
+        if (socket.state === "open") endpoint.sockets.add(socket);
+        if (Date.now() - socket.startTime > healthyAge) [this.#hasBroken, this.#pauses] = [false, 0];
+        yield frame;
+      }
+      return false;
+    } catch (err) {
+      if (isAccepted || attempt.signal.aborted) throw err;
+      const { reason } = toFailure(err).error;
+      // A cookie is good for one stream on each socket.
+      if (reason === "HTTP_REQUIRED") return !wasUsed;
+      // A middleware may check the token, and sees it only over HTTP.
+      if (reason === "UNAUTHENTICATED" && !wasUsed) return true;
+      // Without a token, each further attempt would need a handshake.
+      const isLasting = this.#refused.update(true) >= maxRefusedTime;
+      if (isLasting || !attempt.headers.has("Authorization")) this.#pause();
+      throw err;
+    }
+  }
+
+  /** #connect returns a socket, which may still be opening, or none. */
+  #connect(endpoint: Endpoint): Socket | undefined {
+    if (!this.useSockets || !globalThis.WebSocket || this.#isPaused) return undefined;
+    const old = this.#sockets.get(endpoint);
+    if (old?.isReusable) return old;
+    old?.release();
+    const socket = new Socket(endpoint.baseUrl, (end) => {
+      endpoint.sockets.delete(socket);
+      if (this.#sockets.get(endpoint) === socket) this.#recordEnd(end);
+    });
+    this.#sockets.set(endpoint, socket);
+    return socket;
+  }
+
+  /**
+   * One broken socket is a failed node or a change of the network. Several of
+   * them may be a proxy that drops messages, or a link that is too slow for a
+   * large frame, whose progress only HTTP shows.
+   */
+  #recordEnd(end: SocketEnd) {
+    if (end === "notOpened") this.#hasWorked = false;
+    if (end !== "broken") return;
+    if (this.#hasBroken) this.#pause();
+    this.#hasBroken = true;
+  }
+
+  #pause() {
+    if (this.#isPaused) return;
+    this.#pauseEnd = Date.now() + Math.min(minPause * 2 ** this.#pauses++, maxPause) * (1 + Math.random() / 2);
+    this.#releaseOthers();
+  }
+
+  get #isPaused(): boolean {
+    const rest = this.#pauseEnd - Date.now();
+    return rest > 0 && rest <= 2 * maxPause; // Somebody may set the clock back.
+  }
+
+  #releaseOthers(kept?: Socket) {
+    for (const [endpoint, socket] of this.#sockets) {
+      if (socket === kept) continue;
+      this.#sockets.delete(endpoint);
+      socket.release();
+    }
+  }
+}

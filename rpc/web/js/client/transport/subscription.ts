@@ -1,0 +1,189 @@
+import { anySignal, throwIfAborted } from "../base/abort.ts";
+import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import type { Endpoint } from "./endpoints.ts";
+import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "../base/errors.ts";
+import { AttemptTokens, type TokenSource } from "./renewal.ts";
+import type { SignalRequest } from "../base/signals.ts";
+import { onReturn } from "../base/sleep.ts";
+import { StreamSource } from "./streamsource.ts";
+import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
+import { Watchdog } from "./watchdog.ts";
+
+/**
+ * A node sends a heartbeat every 5 seconds. If a stream is silent for more than
+ * this many milliseconds, the subscription continues on another node.
+ */
+export const heartbeatTimeout = 7_000;
+
+/**
+ * Some proxies, and the fetch of React Native, hold a response back until it is
+ * complete, so the frames of an endless stream never arrive. After a stream
+ * without any frame, the client therefore asks the node to end the next stream
+ * over HTTP after this many milliseconds. The client continues to poll in this
+ * way as long as the frames arrive only at the end of a stream.
+ */
+const pollTime = 1_000;
+
+/**
+ * After a suspension of the page, the stream has most likely failed. When the
+ * page returns, a stream ends at once if it has been silent for this many
+ * milliseconds.
+ */
+const returnTimeout = 6_000;
+
+/**
+ * The milliseconds for which a subscription keeps trying while all nodes refuse
+ * it with LIMIT.
+ */
+const maxLimitedTime = 60_000;
+
+/**
+ * All clients of a failed node lose their streams in the same moment, and must
+ * not return together. So each client waits for a random part of this many
+ * milliseconds. Calls do not wait. Nobody watches a hidden page, so it waits
+ * longer, but continues as soon as it becomes visible.
+ */
+const reconnectSpread = 500;
+const hiddenReconnectSpread = 3_000;
+
+export interface SubscriptionOptions {
+  cursor?: string;
+  signal: AbortSignal;
+  request: SignalRequest;
+
+  /**
+   * Whether the program has received frames already, for example from another
+   * tab. The subscription then counts as accepted from the start.
+   */
+  wasAccepted?: boolean;
+
+  /** onLost is called when the connection is lost, or an attempt has failed. */
+  onLost: (cause?: unknown) => void;
+
+  /** onProgress is called when bytes arrive, also within a large frame. */
+  onProgress?: () => void;
+}
+
+/**
+ * subscribe yields the frames of a subscription without a gap or a repetition.
+ * If a node fails, it continues on another node. It ends when o.signal aborts.
+ *
+ * subscribe throws a ChatError only if a node refuses the subscription with a
+ * reason, if the user has logged out, or if access is denied from the start.
+ */
+export async function* subscribe(
+  t: FailoverTransport,
+  credentials: string | TokenSource,
+  o: SubscriptionOptions,
+): AsyncGenerator<SubscribeResponse> {
+  const source = new StreamSource(!t.fetch);
+  // The program may abort without reading on, so that finally does not run.
+  const close = () => source.close();
+  o.signal.addEventListener("abort", close);
+  try {
+    yield* readStreams(source, t, credentials, o);
+  } finally {
+    o.signal.removeEventListener("abort", close);
+    close();
+  }
+}
+
+async function* readStreams(
+  source: StreamSource,
+  t: FailoverTransport,
+  credentials: string | TokenSource,
+  o: SubscriptionOptions,
+): AsyncGenerator<SubscribeResponse> {
+  let cursor = o.cursor ?? "";
+  let accepted = !!o.wasAccepted; // by any node
+  // This is the time that the next stream has for its first frame.
+  let timeout = answerTimeout;
+  let polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime
+  // This is the node that has ended the last working stream with NO_LEADER,
+  // until the client tries that node again.
+  let leaderless: Endpoint | undefined;
+  const limited = new Streak();
+  const denied = new Streak();
+  const tokens = typeof credentials === "string" ? undefined : new AttemptTokens(credentials);
+  while (!o.signal.aborted) {
+    let token: string;
+    try {
+      token = tokens ? await tokens.next(o.signal) : (credentials as string);
+    } catch (err) {
+      if (o.signal.aborted) return;
+      if (!retryable(err)) throw err;
+      o.onLost(err);
+      continue; // TokenSource pauses between the calls of its function.
+    }
+    const endpoint = t.endpoints.pick();
+    if (endpoint === leaderless) leaderless = undefined;
+    const watchdog = new Watchdog(timeout + (polls ? pollTime : 0), t.fetch, o.onProgress);
+    onReturn(() => watchdog.cancelAfter(returnTimeout), watchdog.signal);
+    endpoint.watchdogs.add(watchdog);
+    const { fields, changed } = o.request;
+    const headers = t.session.headers(token, polls ? { "Connect-Timeout-Ms": String(pollTime) } : undefined);
+    const startTime = Date.now();
+    let firstFrameTime = 0;
+    let cause: unknown;
+    try {
+      const attempt = { headers, signal: anySignal(o.signal, watchdog.signal, changed), watchdog };
+      for await (const frame of source.read(endpoint, { cursor, ...fields }, attempt)) {
+        t.endpoints.markWorking(endpoint);
+        t.session.updateFromFrame(frame);
+        accepted = true;
+        leaderless = undefined;
+        timeout = answerTimeout;
+        limited.update(false);
+        tokens?.markAccepted();
+        cursor = frame.cursor;
+        if (!firstFrameTime || frame.signals.length) o.request.deliver(frame.signals, !firstFrameTime);
+        firstFrameTime ||= Date.now();
+        watchdog.timeout = heartbeatTimeout;
+        watchdog.pause();
+        yield frame;
+        watchdog.resume();
+        throwIfAborted(attempt.signal); // More frames may have arrived already.
+      }
+      continue;
+    } catch (err) {
+      if (o.signal.aborted) return;
+      if (changed.aborted) continue;
+      const failure = toFailure(err);
+      const { error, errorClass } = failure;
+      cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not answered`) : error;
+      if (tokens?.markFailed(failure)) continue;
+      // A node that cannot flush its response ends the stream by itself.
+      if ((polls || firstFrameTime) && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
+        // Polling continues if the frames have arrived only at the end. It also
+        // stops if no frame has arrived, because the node needs more time.
+        polls = firstFrameTime - startTime > 0.9 * pollTime;
+        if (firstFrameTime) continue;
+      }
+      // After a failure, a node may count the former streams of the session
+      // until it notices their broken connections. So LIMIT can be temporary.
+      const isLimited = error.reason === "LIMIT";
+      const limitIsTemporary = limited.update(isLimited) < maxLimitedTime && isLimited && accepted;
+      // Other errors do not end the streak, because one node that is down would
+      // then hide the denials of all other nodes.
+      const isDenied = !accepted && failure.denied && denied.update(true) >= maxDeniedTime;
+      if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
+      if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
+      if (!firstFrameTime && watchdog.timedOut) {
+        timeout = Math.min(2 * timeout, maxAnswerTimeout);
+        polls = true;
+      }
+      t.endpoints.markFailed(endpoint, errorClass === "notDone");
+    } finally {
+      endpoint.watchdogs.delete(watchdog);
+      watchdog.stop();
+    }
+    // A node without a leader still answers, so the subscription remains live
+    // while it tries each other node once.
+    if (!leaderless) o.onLost(cause);
+    // The failed node may be due again after the pause below.
+    if (leaderless || firstFrameTime) t.endpoints.moveToBack(endpoint);
+    const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
+    const delay = 20 + (firstFrameTime ? Math.random() * spread : 0);
+    await t.endpoints.waitForRetry(o.signal, delay).catch(() => {}); // aborted
+  }
+}

@@ -1,0 +1,179 @@
+// Browsers cannot send the streams of FileService, so this module uses the
+// routes of HTTP that the schema describes beside that service.
+import { fromJsonString } from "@bufbuild/protobuf";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
+import { untilAborted } from "../base/abort.ts";
+import { ChatError } from "../base/errors.ts";
+import { AttachmentSchema, type Attachment } from "../../gen/raftchat/v1/message_pb.ts";
+import { statusError, toError } from "./stream.ts";
+import { stallTimeout, type FailoverTransport } from "./transport.ts";
+import type { Attempt } from "./watchdog.ts";
+
+/** TransferOptions configures an upload or a download. */
+export interface TransferOptions {
+  /** Aborting this signal ends the transfer with the reason of the signal. */
+  signal?: AbortSignal;
+
+  /**
+   * onProgress receives the transferred bytes and the size of the file. An
+   * upload starts again at 0 if it moves to another node.
+   */
+  onProgress?: (bytes: number, size: number) => void;
+}
+
+const storedFilePrefix = "chat-file:";
+
+/**
+ * isStoredFile reports whether a URI has the form "chat-file:ID" of a file that
+ * the cluster stores. Other URIs are claims of their sender.
+ */
+export const isStoredFile = (uri: string): boolean => uri.startsWith(storedFilePrefix);
+
+export const noSuchFile = () => new ChatError("NO_SUCH_FILE", "no such file");
+
+/**
+ * The client cannot see bytes move that wait in buffers, of which there are up
+ * to maxBufferedBytes. So the answer to an upload gets the additional time that
+ * they need on a link with slowBytesPerMs.
+ */
+const maxBufferedBytes = 2 << 20;
+const slowBytesPerMs = 32;
+
+const partBytes = 64 << 10;
+
+/** upload sends a file to one node after another, until one has stored it. */
+export function upload(t: FailoverTransport, file: Blob, query: string, o: TransferOptions): Promise<Attachment> {
+  const transfer = { position: 0 };
+  return t.tryNodes({ signal: o.signal, timeout: stallTimeout, transfer }, async ({ baseUrl }, attempt) => {
+    await checkReadable(file);
+    const { watchdog } = attempt;
+    const { timeout } = watchdog;
+    const onSent = (bytes: number) => {
+      watchdog.timeout = timeout + (bytes < file.size ? 0 : Math.min(bytes, maxBufferedBytes) / slowBytesPerMs);
+      watchdog.markProgress();
+      reportProgress(o, (transfer.position = bytes), file.size);
+    };
+    onSent(0);
+    const post = globalThis.XMLHttpRequest && !t.fetch ? postWithXHR : postWithFetch;
+    const { status, index, text } = await post(`${baseUrl}/files?${query}`, file, attempt, onSent);
+    if (status >= 300) throw responseError(status, text);
+    if (transfer.position < file.size) onSent(file.size);
+    t.session.updateIndex(Number(index));
+    return fromJsonString(AttachmentSchema, text, { ignoreUnknownFields: true });
+  });
+}
+
+/**
+ * checkReadable fails for a directory, and for a file that has changed since
+ * the user has selected it. A request would report that as a lost connection.
+ */
+async function checkReadable(file: Blob) {
+  // React Native lacks arrayBuffer.
+  await file.slice(0, 1).arrayBuffer?.().catch((err) => {
+    throw new ChatError("INVALID", "the file cannot be read; select it again", err);
+  });
+}
+
+type Answer = { status: number; index: string | null; text: string };
+
+/** In a browser, only XMLHttpRequest reports the progress of a request. */
+function postWithXHR(url: string, file: Blob, { headers, signal }: Attempt, onSent: (bytes: number) => void) {
+  const xhr = new XMLHttpRequest();
+  const answer = new Promise<Answer>((resolve, reject) => {
+    xhr.onload = () => resolve({ status: xhr.status, index: xhr.getResponseHeader("Chat-Index"), text: xhr.response });
+    xhr.onerror = xhr.onabort = () => reject(new Error("the connection is lost"));
+  });
+  xhr.upload.onprogress = ({ loaded }) => onSent(loaded);
+  xhr.open("POST", url);
+  headers.forEach((value, name) => xhr.setRequestHeader(name, value));
+  xhr.send(file);
+  return untilAborted(answer, signal).finally(() => xhr.abort());
+}
+
+/**
+ * Node.js reads a body through its method stream, which thus sees the progress.
+ * Any other fetch gets the time that the whole file needs on a slow link.
+ */
+async function postWithFetch(url: string, file: Blob, attempt: Attempt, onSent: (bytes: number) => void) {
+  const { headers, signal, watchdog } = attempt;
+  watchdog.timeout += file.size / slowBytesPerMs;
+  const stream = (position = 0) =>
+    new ReadableStream({
+      async pull(controller) {
+        if (position >= file.size) return controller.close();
+        controller.enqueue(new Uint8Array(await file.slice(position, (position += partBytes)).arrayBuffer()));
+        if (!signal.aborted) onSent(Math.min(position, file.size));
+      },
+    });
+  const body = Object.assign(file.slice(0, file.size, file.type), { stream });
+  // Without redirect and window, Node.js would keep a copy of the whole body.
+  const init = { method: "POST", redirect: "error", window: null, headers, signal, body } as const;
+  const response = await watchdog.request(url, init);
+  const text = await readText(response, attempt);
+  return { status: response.status, index: response.headers.get("Chat-Index"), text };
+}
+
+/**
+ * download passes the content of a file to write, and waits for each call. If a
+ * node fails, it continues on another node at the same position. At the end, it
+ * compares the SHA-256 of the content with the ETag.
+ */
+export async function download(
+  t: FailoverTransport,
+  uri: string,
+  write: (part: Uint8Array) => unknown,
+  o: TransferOptions,
+): Promise<void> {
+  if (!isStoredFile(uri)) throw noSuchFile();
+  const path = `files/${encodeURIComponent(uri.slice(storedFilePrefix.length))}`;
+  const transfer = { position: 0 };
+  const hash = sha256.create(); // crypto.subtle cannot hash a stream
+  return t.tryNodes({ signal: o.signal, timeout: stallTimeout, transfer }, async ({ baseUrl }, attempt) => {
+    const { headers, signal, watchdog } = attempt;
+    // The range has one byte that has arrived already, so it is never empty.
+    if (transfer.position) headers.set("Range", `bytes=${transfer.position - 1}-`);
+    const init = { redirect: "error", cache: "no-store", headers, signal } as const;
+    const response = await watchdog.request(`${baseUrl}/${path}`, init);
+    if (response.status >= 300) throw responseError(response.status, await readText(response, attempt));
+    const wantHash = response.headers.get("ETag")?.match(/[0-9a-f]{64}/)?.[0];
+    if (!wantHash) throw new Error("the response lacks the ETag of a node"); // such as the page of a proxy
+    // A proxy may ignore the range, and send the whole file.
+    let end = response.status === 206 ? transfer.position - 1 : 0;
+    const size = end + Number(response.headers.get("Content-Length"));
+    for await (const part of watchdog.read(response, signal)) {
+      end += part.length;
+      if (end <= transfer.position) continue;
+      const fresh = part.subarray(transfer.position - end);
+      hash.update(fresh);
+      watchdog.pause();
+      await untilAborted(Promise.resolve(write(fresh)), signal);
+      watchdog.resume();
+      reportProgress(o, (transfer.position = end), Math.max(size, end));
+    }
+    if (bytesToHex(hash.digest()) !== wantHash)
+      throw new ChatError("FILE_DAMAGED", "the content of the file differs from its upload; tell an operator");
+  });
+}
+
+async function readText(response: Response, { signal }: Attempt): Promise<string> {
+  return new TextDecoder().decode(await untilAborted(response.arrayBuffer(), signal));
+}
+
+/** responseError returns the error of a node, or that of a proxy. */
+function responseError(status: number, text: string): Error {
+  try {
+    const json = JSON.parse(text);
+    if (json.details.length) return toError(json);
+  } catch {
+    // The response is not from a node.
+  }
+  // Each node is behind such a proxy, so another attempt would be in vain.
+  if (status === 413) return new ChatError("FILE_TOO_LARGE", "the file is too large for a proxy before the cluster");
+  return statusError(status);
+}
+
+/** An exception in the callback must not look like the failure of a node. */
+function reportProgress({ onProgress }: TransferOptions, bytes: number, size: number) {
+  if (onProgress) queueMicrotask(() => onProgress(bytes, size));
+}

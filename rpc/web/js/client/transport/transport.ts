@@ -1,0 +1,299 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type { StreamResponse, Transport, UnaryResponse } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-web";
+import { anySignal, throwIfAborted, timeoutSignal } from "../base/abort.ts";
+import type { Endpoint, EndpointList } from "./endpoints.ts";
+import { ChatError, maxDeniedTime, retryable, Streak, toFailure, type Failure } from "../base/errors.ts";
+import { createOperationId } from "../base/operation.ts";
+import { hasCredentials, tlsRequired } from "../base/plaintext.ts";
+import { AttemptTokens } from "./renewal.ts";
+import type { Session } from "./session.ts";
+import { sleep } from "../base/sleep.ts";
+import { Watchdog, type Attempt } from "./watchdog.ts";
+
+/** The milliseconds after which a call without the option timeoutMs fails. */
+const callTimeout = 30_000;
+
+/**
+ * The milliseconds that a node has to answer a call before the client tries
+ * another node. The time doubles after each node that does not answer, up to
+ * maxAnswerTimeout.
+ */
+export const answerTimeout = 2_000;
+export const maxAnswerTimeout = 10_000;
+const minOverloadDelay = 200;
+
+/**
+ * A transfer may take any time, so it has a timeout only for the milliseconds
+ * in which nothing moves. This timeout doubles in the same way. Its maximum is
+ * above the timeouts of the nodes, whose errors name the cause.
+ */
+export const stallTimeout = 10_000;
+const maxStallTimeout = 80_000;
+
+/** This size is far above that of any request within the documented limits. */
+const maxRequestBytes = 1 << 20;
+
+/** Call describes a call for FailoverTransport.tryNodes. */
+export interface Call {
+  signal?: AbortSignal;
+  timeoutMs?: number;
+  header?: HeadersInit;
+
+  /** The milliseconds for which the first node may be silent. */
+  timeout: number;
+  changesState?: boolean;
+  replacesSession?: boolean;
+
+  /**
+   * The attempts of an upload or a download update this position, in bytes. The
+   * time limit of the call then ends no attempt, and begins anew with progress.
+   */
+  transfer?: { position: number };
+}
+
+/**
+ * FailoverTransport sends each call to one node, and repeats the call at
+ * another node if the first node cannot serve it. All attempts have the same
+ * operation ID, so the call takes effect only once. An attempt uses the socket
+ * of a subscription if the node has one, and otherwise HTTP.
+ */
+export class FailoverTransport implements Transport {
+  constructor(
+    readonly endpoints: EndpointList,
+    readonly session: Session,
+    /** The URL of an endpoint that must get no password and issue no token. */
+    readonly exposed?: string,
+    /** The replacement for the global function fetch, and for all sockets. */
+    readonly fetch?: typeof globalThis.fetch,
+  ) {}
+
+  async unary<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    signal: AbortSignal | undefined,
+    timeoutMs: number | undefined,
+    header: HeadersInit | undefined,
+    init: MessageInitShape<I>,
+  ): Promise<UnaryResponse<I, O>> {
+    const call = this.#call(method, signal, timeoutMs, header, init);
+    if (endsSession(method, init)) return call.then((response) => (this.session.end(), response));
+    if (!replacesSession(method)) return call;
+    const old = this.session.token;
+    const replacement = call.then(({ message }) => {
+      const { token = "", replacedSession = true } = message as { token?: string; replacedSession?: boolean };
+      if (replacedSession && this.session.token === old) this.session.token = token;
+      return replacedSession ? token : "";
+    });
+    this.session.trackReplacement(old, replacement);
+    await replacement;
+    return call;
+  }
+
+  async #call<I extends DescMessage, O extends DescMessage>(
+    method: DescMethodUnary<I, O>,
+    signal: AbortSignal | undefined,
+    timeoutMs: number | undefined,
+    header: HeadersInit | undefined,
+    init: MessageInitShape<I>,
+  ): Promise<UnaryResponse<I, O>> {
+    const changesState = "operationId" in method.input.field;
+    const { request, size } = this.#createRequest(method.input, init, changesState);
+    if (this.exposed && hasCredentials(method, request)) throw tlsRequired(this.exposed);
+    // For this method, the node waits for servers that do not answer.
+    const timeout = method.name === "Diagnose" ? maxAnswerTimeout : answerTimeout;
+    const call = { signal, timeoutMs, header, timeout, changesState, replacesSession: replacesSession(method) };
+    return this.tryNodes(call, async (endpoint, attempt) => {
+      // A large answer on a slow link shows its progress only over HTTP. So a
+      // call that has had a timeout uses no socket.
+      const sockets = attempt.watchdog.timeout === answerTimeout ? [...endpoint.sockets] : [];
+      const socket = sockets.find((s) => s.accepts(method, size, attempt.headers));
+      const answer = await socket?.call(method, request, attempt).catch((err) => {
+        if (toFailure(err).error.reason !== "HTTP_REQUIRED") throw err; // This socket accepts no more calls.
+      });
+      const response = answer ?? (await post(endpoint, method, request, attempt));
+      this.session.updateIndex(Number(response.header.get("Chat-Index")));
+      return response;
+    });
+  }
+
+  /**
+   * tryNodes calls run for one node after another, until a node serves or
+   * refuses the call, or the time is up. If run throws a ChatError, the call
+   * ends with that error.
+   */
+  async tryNodes<T>(call: Call, run: (endpoint: Endpoint, attempt: Attempt) => Promise<T>): Promise<T> {
+    const { signal, transfer } = call;
+    // All attempts use this token or its successor, even after a login to
+    // another account during the call.
+    let token = this.session.token;
+    const tokens = this.session.source && new AttemptTokens(this.session.source);
+    let { deadline, ended } = startTimeLimit(call);
+    // maybeDone says that an attempt without an answer may have taken effect.
+    let maybeDone = false;
+    // triedOther says that the call has already moved away from a busy node.
+    let triedOther = false;
+    // lastError is from the last attempt that the time limit has not cut short.
+    let lastError: ChatError | undefined;
+    let furthest = 0; // position of the transfer
+    const denied = new Streak();
+    const maxTimeout = transfer ? maxStallTimeout : maxAnswerTimeout;
+    for (let timeout = call.timeout, isFirst = true; ; isFirst = false) {
+      try {
+        if (tokens) token = await tokens.next(ended);
+      } catch (err) {
+        throwIfAborted(signal);
+        throw maybeDone ? unknownOutcome(err as ChatError) : err;
+      }
+      const endpoint = this.endpoints.pick(isFirst);
+      const headers = this.session.headers(token, call.header);
+      const watchdog = new Watchdog(timeout, this.fetch);
+      const limit = transfer ? signal : ended;
+      let failure: Failure;
+      try {
+        const attempt = { headers, signal: limit ? anySignal(limit, watchdog.signal) : watchdog.signal, watchdog };
+        const result = await run(endpoint, attempt);
+        this.endpoints.markWorking(endpoint);
+        return result;
+      } catch (err) {
+        throwIfAborted(signal);
+        if (err instanceof ChatError) throw err;
+        failure = toFailure(err);
+      } finally {
+        watchdog.stop();
+      }
+      // A transfer gets more time if it has got further than before, or if its
+      // next attempt will be more patient.
+      if (transfer && (transfer.position > furthest || (watchdog.timedOut && timeout < maxTimeout / 2))) {
+        furthest = Math.max(furthest, transfer.position);
+        ({ deadline, ended } = startTimeLimit(call));
+      }
+      if (!lastError || !ended.aborted) lastError = failure.error;
+      maybeDone ||= !!call.changesState && failure.errorClass === "outcomeUnknown";
+      if (tokens?.markFailed(failure)) continue;
+      let pause: Promise<unknown>;
+      if (failure.errorClass === "refused") {
+        this.endpoints.markWorking(endpoint);
+        // Perhaps only this node cannot reach the bucket.
+        if (failure.error.reason === "BUCKET_UNAVAILABLE" && !triedOther && this.endpoints.preferOther(endpoint)) {
+          triedOther = true;
+          continue;
+        }
+        // A call that replaces the session would wait for itself.
+        const successor = !call.replacesSession && (await this.session.successor(token, failure.error));
+        if (successor) {
+          token = successor;
+          continue;
+        }
+        if (!failure.retryDelay || Date.now() + failure.retryDelay > deadline) throw refusalError(failure, maybeDone);
+        pause = sleep(failure.retryDelay, ended);
+      } else if (failure.errorClass === "overloaded") {
+        this.endpoints.markWorking(endpoint);
+        if (!triedOther && this.endpoints.preferOther(endpoint)) {
+          triedOther = true;
+          continue;
+        }
+        const delay = Math.max(failure.retryDelay, minOverloadDelay);
+        // A busy node refuses many clients at the same time. The pause is
+        // random, so that they do not return together.
+        pause = sleep(delay * (1 + Math.random() / 2), ended);
+      } else {
+        if (denied.update(failure.denied) >= maxDeniedTime) throw refusalError(failure, maybeDone);
+        this.endpoints.markFailed(endpoint, failure.errorClass === "notDone");
+        if (watchdog.timedOut) {
+          timeout = Math.min(2 * timeout, maxTimeout);
+          this.endpoints.checkStreams(endpoint, answerTimeout);
+        }
+        pause = this.endpoints.waitForRetry(ended);
+      }
+      try {
+        await pause;
+      } catch {
+        throwIfAborted(signal);
+        throw giveUpError(lastError, maybeDone);
+      }
+    }
+  }
+
+  /**
+   * #createRequest returns a valid request and its size in bytes. The request
+   * has an operation ID if the method changes the state.
+   */
+  #createRequest<I extends DescMessage>(schema: I, init: MessageInitShape<I>, changesState: boolean) {
+    let request = create(schema, init);
+    if (changesState && !(request as { operationId?: string }).operationId) {
+      // The request is copied, because the caller may use its object again.
+      request = { ...request, operationId: createOperationId(this.session.time) };
+    }
+    let size: number;
+    try {
+      size = toBinary(schema, request).length;
+    } catch (err) {
+      throw new ChatError("INVALID", (err as Error).message, err);
+    }
+    if (size > maxRequestBytes)
+      throw new ChatError("INVALID", `the request has ${size} bytes, more than any documented limit`);
+    return { request, size };
+  }
+
+  /**
+   * stream always fails. Client.events and Client.files have the streams of the
+   * schema in a form that works in browsers.
+   */
+  stream<I extends DescMessage, O extends DescMessage>(): Promise<StreamResponse<I, O>> {
+    return Promise.reject(new ChatError("UNIMPLEMENTED", "for a stream, use Client.events or Client.files"));
+  }
+}
+
+/** startTimeLimit returns the time and the signal at which a call gives up. */
+function startTimeLimit({ signal, timeoutMs }: Call) {
+  const time = timeoutMs || callTimeout;
+  const timeLimit = timeoutSignal(time);
+  return { deadline: Date.now() + time, ended: signal ? anySignal(signal, timeLimit) : timeLimit };
+}
+
+/** post makes one attempt of a call over HTTP. */
+function post<I extends DescMessage, O extends DescMessage>(
+  { baseUrl }: Endpoint,
+  method: DescMethodUnary<I, O>,
+  request: MessageShape<I>,
+  { headers, signal, watchdog }: Attempt,
+): Promise<UnaryResponse<I, O>> {
+  const transport = createConnectTransport({ baseUrl, useBinaryFormat: true, fetch: watchdog.fetch });
+  return transport.unary(method, signal, undefined, headers, request);
+}
+
+/**
+ * replacesSession reports whether a method can end the session of the caller,
+ * and return the token of a new one.
+ */
+const replacesSession = ({ name }: { name: string }) => name === "ChangePassword" || name === "Login";
+
+/** endsSession reports whether a request ends the session of the caller. */
+const endsSession = ({ name, parent }: DescMethodUnary, { sessionId }: Record<string, unknown>) =>
+  parent.name === "AccountService" && (name === "DeleteAccount" || (name === "Logout" && !sessionId));
+
+/**
+ * refusalError returns the error of a refused call. maybeDone says that an
+ * earlier attempt may have taken effect.
+ *
+ * The cluster checks the operation ID before the rules, so most refusals prove
+ * that the earlier attempt had no effect. But if the call was refused before it
+ * reached the log, the outcome remains unknown.
+ */
+function refusalError({ error: err, byChat }: Failure, maybeDone: boolean): ChatError {
+  if (!maybeDone || (byChat && !["UNAUTHENTICATED", "RATE_LIMITED", "NO_SPACE"].includes(err.reason))) return err;
+  const hasEnded = byChat && err.reason === "UNAUTHENTICATED";
+  return unknownOutcome(err, hasEnded ? "the session has ended since the first attempt" : err.message);
+}
+
+const unknownOutcome = (err: ChatError, cause = err.message) =>
+  new ChatError("UNKNOWN_OUTCOME", `the outcome is unknown: ${cause}`, err);
+
+/**
+ * giveUpError returns the error of a call that no node has completed in time.
+ */
+function giveUpError(err: ChatError, maybeDone: boolean): ChatError {
+  if (maybeDone) return unknownOutcome(err);
+  return retryable(err) ? err : new ChatError("NO_LEADER", `no node answers: ${err.message}`, err);
+}

@@ -1,0 +1,136 @@
+import { untilAborted } from "../base/abort.ts";
+
+/** Attempt has what one attempt of a call or a stream needs at any node. */
+export interface Attempt {
+  headers: Headers;
+
+  /** The signal also aborts when the watchdog does. */
+  signal: AbortSignal;
+  watchdog: Watchdog;
+}
+
+/**
+ * Watchdog aborts a call or a stream that makes no progress.
+ *
+ * A large response can take long on a slow link, so each byte of the response
+ * counts as progress. Other clocks may stop while the device is suspended, so
+ * the watchdog uses the time of day. All times are in milliseconds.
+ */
+export class Watchdog {
+  /** Whether the watchdog has aborted the call because of its silence. */
+  timedOut = false;
+
+  #fetch?: typeof fetch;
+  #call = new AbortController();
+  #lastProgress = Date.now();
+  #paused = false;
+  #timer: ReturnType<typeof setInterval>;
+
+  /**
+   * timeout is the longest allowed silence, and can be changed later.
+   * fetch replaces the global function. onProgress is called when bytes arrive.
+   */
+  constructor(
+    public timeout: number,
+    fetch?: typeof globalThis.fetch,
+    readonly onProgress?: () => void,
+  ) {
+    this.#fetch = fetch;
+    this.#timer = setInterval(() => this.cancelAfter(this.timeout), 250);
+  }
+
+  get signal(): AbortSignal {
+    return this.#call.signal;
+  }
+
+  /** request works like fetch, and counts the header as progress. */
+  async request(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
+    const fetch = this.#fetch ?? globalThis.fetch; // In a browser, it fails as a method of another object.
+    const response = await untilAborted(fetch(input, init), init?.signal);
+    this.#lastProgress = Date.now();
+    return response;
+  }
+
+  /**
+   * read yields the body of a response, and counts each part as progress.
+   * Without streamed responses, the body has only one part.
+   */
+  async *read(response: Response, signal?: AbortSignal | null): AsyncGenerator<Uint8Array> {
+    const reader = response.body?.getReader?.();
+    if (!reader) return yield new Uint8Array(await untilAborted(response.arrayBuffer(), signal));
+    try {
+      for (let part; !(part = await untilAborted(reader.read(), signal)).done; ) {
+        this.markProgress();
+        yield part.value;
+      }
+    } finally {
+      reader.cancel().catch(() => {}); // The fetch of a program may ignore the signal.
+    }
+  }
+
+  /**
+   * fetch is for the unary calls of the library connect. React Native cannot
+   * create a Response from a stream, so the result has only what connect uses.
+   *
+   * connect and stop abort each call at its end, and a browser would then show
+   * the request as failed. So no abort reaches a request that is complete.
+   */
+  readonly fetch: typeof fetch = async (input, init) => {
+    const request = new AbortController();
+    const abort = () => request.abort(init?.signal?.reason);
+    if (init?.signal?.aborted) abort();
+    init?.signal?.addEventListener("abort", abort);
+    const response = await this.request(input, { ...init, signal: request.signal });
+    const arrayBuffer = async () => {
+      const parts: Uint8Array[] = [];
+      for await (const part of this.read(response, request.signal)) parts.push(part);
+      init?.signal?.removeEventListener("abort", abort);
+      return concat(parts).buffer;
+    };
+    const json = async () => JSON.parse(new TextDecoder().decode(await arrayBuffer()));
+    return { status: response.status, headers: response.headers, arrayBuffer, json } as Response;
+  };
+
+  /** markProgress records that bytes have arrived. */
+  markProgress() {
+    this.#lastProgress = Date.now();
+    this.onProgress?.();
+  }
+
+  /**
+   * cancelAfter aborts the call now if it has been silent for the given time.
+   */
+  cancelAfter(silence: number) {
+    if (this.#paused || Date.now() - this.#lastProgress < silence) return;
+    this.timedOut = true;
+    this.#call.abort(new Error("the node has not answered"));
+  }
+
+  /** pause stops the timeout while the program processes a frame. */
+  pause() {
+    this.#paused = true;
+  }
+
+  /** resume starts the timeout again. */
+  resume() {
+    this.#paused = false;
+    this.#lastProgress = Date.now();
+  }
+
+  /** stop ends the watchdog, and aborts the call if it still runs. */
+  stop() {
+    clearInterval(this.#timer);
+    this.#call.abort();
+  }
+}
+
+/** concat returns a copy of the parts, in a buffer of exactly their size. */
+export function concat(parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const all = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    all.set(part, offset);
+    offset += part.length;
+  }
+  return all;
+}

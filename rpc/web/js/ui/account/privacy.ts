@@ -1,0 +1,164 @@
+import { reason, type Message, type Privacy } from "chat-client";
+import { css, html, nothing } from "lit";
+import { repeat } from "lit/directives/repeat.js";
+import { ask, showError, type Field } from "../widgets/dialog.ts";
+import { ChatElement, define } from "../core/element.ts";
+import { explain } from "../core/errors.ts";
+import { t, type Strings } from "../core/locale.ts";
+import type { MenuItem } from "../widgets/menu.ts";
+import { listStyles, renderEmpty, renderUser } from "../widgets/pages.ts";
+import { openPanel } from "../widgets/panel.ts";
+import { isolate, nameText, renderAvatar, shortName } from "../core/person.ts";
+import { uploadAvatar } from "../media/photo.ts";
+import { session } from "../core/session.ts";
+
+/** The browser may ask the user before a download, so its URL lasts a while. */
+const downloadLifeMs = 60_000;
+
+/** editProfile lets the user change the profile and the privacy settings. */
+export async function editProfile(from: Element) {
+  const root = from.getRootNode();
+  const { accounts } = session.client;
+  const account = session.mirror.profile(session.user) ?? (await accounts.getOwnAccount({})).account!;
+  const checkbox = (name: keyof Privacy, key: keyof Strings, hint: keyof Strings) => ({
+    name,
+    label: t(key),
+    hint: t(hint),
+    type: "checkbox",
+    value: !!account.privacy?.[name],
+  });
+  const fields: Field[] = [
+    {
+      name: "displayName",
+      label: t("profileName"),
+      value: account.displayName,
+      readOnly: account.displayNameFromHost,
+      hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
+    },
+    checkbox("hidePresence", "profilePresence", "profilePresenceHint"),
+    checkbox("hideReadMarkers", "profileMarkers", "profileMarkersHint"),
+    checkbox("refuseNewContacts", "profileContacts", "profileContactsHint"),
+  ];
+  const text = account.avatarFromHost || !session.limits?.storesFiles ? "" : html`<chat-own-avatar></chat-own-avatar>`;
+  ask(root, { title: t("profileTitle"), text, fields, action: t("save") }, (values) => {
+    // Another session may have changed the other fields in the meantime.
+    const changed = fields.filter(({ name, value }) => values[name] !== value);
+    return accounts.updateAccount(Object.fromEntries(changed.map(({ name }) => [name, values[name]])));
+  });
+}
+
+/** OwnAvatar shows the picture of the user, and changes it at once. */
+class OwnAvatar extends ChatElement {
+  static styles = css`
+    chat-own-avatar { --size: 56px; display: flex; flex-wrap: wrap; align-items: center; gap: 8px; color: var(--ink); }
+    chat-own-avatar .avatar { margin-inline-end: 6px; }
+    chat-own-avatar .avatar[data-presence]::after { display: none; }
+    chat-own-avatar .button { padding: 5px 11px; font-size: 0.9em; }
+    chat-own-avatar p { width: 100%; font-size: 0.9em; }
+    chat-own-avatar p:empty { position: absolute; }
+  `;
+
+  #status: unknown = nothing;
+
+  async #change(file?: File) {
+    this.#setStatus(file ? t("profileUploading") : nothing);
+    try {
+      await session.client.accounts.updateAccount({ avatarUri: file ? (await uploadAvatar(file)).uri : "" });
+      this.#setStatus(nothing);
+    } catch (err) {
+      this.#setStatus(html`<span class="error">${explain(err)}</span>`);
+    }
+  }
+
+  #setStatus(status: unknown) {
+    this.#status = status;
+    this.requestUpdate();
+  }
+
+  #choose(e: Event) {
+    const input = e.target as HTMLInputElement;
+    if (input.files?.length) void this.#change(input.files[0]);
+    input.value = ""; // the same file can be chosen again after an error
+  }
+
+  protected render() {
+    const pick = () => this.querySelector("input")!.click();
+    const remove = () => (this.querySelector("button")!.focus(), this.#change());
+    return html`${renderAvatar(session.user)}
+      <input type="file" accept="image/*" hidden @change=${this.#choose} />
+      <button type="button" class="button" @click=${pick}>${t("profilePicture")}</button>
+      ${session.mirror.profile(session.user)?.avatarUri
+        ? html`<button type="button" class="button" @click=${remove}>${t("profileNoPicture")}</button>`
+        : nothing}
+      <p role="status">${this.#status}</p>`;
+  }
+}
+define("chat-own-avatar", OwnAvatar);
+
+/** downloadData saves the data of the user in a file. */
+export function downloadData(from: Element) {
+  ask(from, { title: t("exportTitle"), text: t("exportText"), action: t("exportAction") }, async () => {
+    const href = URL.createObjectURL(await session.client.exportZip());
+    Object.assign(document.createElement("a"), { href, download: `chat-${shortName(session.user)}.zip` }).click();
+    setTimeout(() => URL.revokeObjectURL(href), downloadLifeMs);
+  });
+}
+
+/** reportMessage asks for a complaint about a message, and sends it. */
+export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
+  const root = from.getRootNode();
+  const { accounts, messages } = session.client;
+  const fields: Field[] = [{ name: "complaint", type: "textarea", label: t("reportReason") }];
+  if (sender && !session.mirror.blocked.includes(sender))
+    fields.push({ name: "block", type: "checkbox", label: t("reportBlock", { name: nameText(sender) }) });
+  const question = { title: t("reportTitle"), text: t("reportText"), fields, action: t("reportAction"), danger: true };
+  ask(root, question, async ({ complaint, block }) => {
+    // The block comes first. If it came second and failed, the next attempt
+    // would report the message twice.
+    if (block) await accounts.blockAccount({ user: sender });
+    await messages.reportMessage({ roomId, seq, reason: complaint }).catch((err) => {
+      throw reason(err) === "LIMIT" ? new Error(t("reportLimit")) : err;
+    });
+    // The next dialog opens after this dialog has closed.
+    setTimeout(() => ask(root, { title: t("reportSent") }));
+  });
+}
+
+/** toggleBlock blocks a user after a question, or ends the block at once. */
+function toggleBlock(from: Element, user: string) {
+  const root = from.getRootNode();
+  const { accounts } = session.client;
+  if (session.mirror.blocked.includes(user))
+    return void accounts.blockAccount({ user, remove: true }).catch((err) => showError(root, err));
+  const name = nameText(user);
+  const text = t("blockText", { name });
+  const question = { title: t("blockTitle", { name }), text, action: t("blockAction"), danger: true };
+  ask(root, question, () => accounts.blockAccount({ user }));
+}
+
+/** blockItem returns the item that blocks or unblocks another user. */
+export function blockItem(from: Element, user: string): MenuItem | undefined {
+  if (!user || user === session.user) return undefined;
+  const isBlocked = session.mirror.blocked.includes(user);
+  const label = t(isBlocked ? "unblockItem" : "blockItem", { name: nameText(user) });
+  return { label, danger: !isBlocked, run: () => toggleBlock(from, user) };
+}
+
+/** showBlocked lists the blocked users in the panel. */
+export function showBlocked(from: Element) {
+  openPanel(from, { title: t("blockedTitle"), body: html`<chat-blocked></chat-blocked>` });
+}
+
+class Blocked extends ChatElement {
+  static styles = [listStyles, css`chat-blocked { display: block; padding-block: 8px; }`];
+
+  protected render() {
+    const { blocked } = session.mirror;
+    const renderButton = (user: string) =>
+      html`<button type="button" class="button" aria-label=${t("unblockItem", { name: shortName(user) })}
+        @click=${() => toggleBlock(this, user)}>${t("unblockAction")}</button>`;
+    return html`<ul class="users">${repeat(blocked, String, (user) => renderUser(user, "", renderButton(user)))}</ul>
+      <div class="list-end" role="status">${blocked.length ? nothing : renderEmpty("block", t("blockedEmpty"))}</div>`;
+  }
+}
+define("chat-blocked", Blocked);

@@ -1,0 +1,420 @@
+import { cleanText, type Message, type OutgoingMessage } from "chat-client";
+import { html, nothing } from "lit";
+import { live } from "lit/directives/live.js";
+import { mayEdit, type ComposerElement } from "../message/actions.ts";
+import { composerStyles } from "./composerstyles.ts";
+import { ask } from "../widgets/dialog.ts";
+import { draftOf, type Content, type Draft, type Typed } from "./drafts.ts";
+import { ChatElement, define, isComposing, isTouch } from "../core/element.ts";
+import { pickEmoji } from "../emoji/emoji.ts";
+import { explain } from "../core/errors.ts";
+import { icon, iconButton, type Icon } from "../core/icons.ts";
+import { loadExtras } from "../core/lazy.ts";
+import { t } from "../core/locale.ts";
+import { plainText } from "../message/markdown.ts";
+import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
+import { isDirect, maySend, parentRoom, title } from "../core/room.ts";
+import { excess, pause, saveEdit, send, trim } from "./sending.ts";
+import { session } from "../core/session.ts";
+import type { Suggestion, Suggestions } from "./suggestions.ts";
+import { renderUploads, toUploaded, Upload } from "../media/uploads.ts";
+
+/** This many characters fill the field at its largest height. */
+const maxMeasured = 4000;
+
+let composers = 0;
+
+/**
+ * Composer is the field for the messages of a room or a thread. It also holds
+ * replies, edits and files, and shows who is typing. It fires the event "sent"
+ * when the user sends a message.
+ */
+export class Composer extends ChatElement implements ComposerElement {
+  static properties = { key: {} };
+  static styles = composerStyles;
+
+  /** The key of the room or the thread in the mirror. */
+  declare key: string;
+
+  #opened?: Draft;
+  #redraw = () => this.requestUpdate();
+  #id = `composer-${++composers}`;
+  #suggestions?: Suggestions; // loaded for the first sign
+  #error = ""; // until the next input
+  #quoted?: Message; // the mirror may drop the message before the user replies
+  #asText = new WeakMap<Upload, Typed>(); // returns if its file is removed
+  #isSaving = false;
+  #chooser?: HTMLInputElement; // iOS may free it while the user chooses
+  #timer?: ReturnType<typeof setTimeout>; // of the countdown in a slow mode
+
+  /** reply lets the next message quote a message. */
+  reply(message: Message) {
+    this.#quoted = message;
+    this.#afterEdit(() => this.#draft.change({ replyTo: Number(message.seq) }));
+  }
+
+  /** edit shows the text of a message in place of the draft. */
+  edit({ seq, revision, text, mentions }: Message) {
+    if (this.#draft.edit?.seq === Number(seq)) return this.focus();
+    const edit = { seq: Number(seq), revision, original: text, text, chosen: toChosen(mentions) };
+    this.#afterEdit(() => this.#draft.change({ edit }));
+  }
+
+  /** takeBack moves a message that the cluster has refused into the draft. */
+  takeBack(outgoing: OutgoingMessage) {
+    const { text, mentions, replyTo, attachments } = outgoing.request;
+    this.#afterEdit(() => {
+      const uploads = attachments.map((a) => new Upload(toUploaded(a)));
+      this.#draft.putBack({ typed: { text, chosen: toChosen(mentions) }, replyTo: Number(replyTo), uploads });
+      session.mirror.discard(outgoing);
+    });
+  }
+
+  /** addFiles starts to upload files for the next message. */
+  addFiles(files: Iterable<File>) {
+    const all = [...files];
+    if (!all.length || !maySend(this.key)) return;
+    this.#afterEdit(() => {
+      const free = Math.max(0, maxFiles() - this.#draft.uploads.length);
+      for (const file of all.slice(0, free)) this.#draft.addFile(file);
+      if (all.length > free) this.#fail(t("tooManyFiles", { count: maxFiles() }));
+    });
+  }
+
+  focus() {
+    void this.updateComplete.then(() => this.#field?.focus({ preventScroll: true }));
+  }
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.requestUpdate();
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#close();
+  }
+
+  get #draft(): Draft {
+    if (this.#opened?.key !== this.key || this.#opened.mirror !== session.mirror) {
+      this.#close();
+      (this.#opened = draftOf(this.key)).listeners.add(this.#redraw);
+    }
+    return this.#opened;
+  }
+
+  #close() {
+    this.#opened?.listeners.delete(this.#redraw);
+    this.#opened?.flush();
+    this.#opened = undefined;
+    this.#error = "";
+    this.#suggestions?.reset();
+    clearTimeout(this.#timer);
+  }
+
+  get #field() {
+    return this.querySelector("textarea")!;
+  }
+
+  get #typed(): Typed {
+    return this.#draft.edit ?? this.#draft.typed;
+  }
+
+  get #pause(): number {
+    const room = parentRoom(this.key);
+    return room && !this.#draft.edit ? pause(room, this.key) : 0;
+  }
+
+  get #canSubmit(): boolean {
+    const { edit, uploads } = this.#draft;
+    const text = trim(this.#typed.text);
+    const hasFiles = edit ? !edit.original || this.#find(edit.seq)?.attachments.length : uploads.length;
+    return !!(text || hasFiles) && maySend(this.key) && !excess(text) && !this.#pause && !(edit && this.#isSaving);
+  }
+
+  #find(seq: number): Message | undefined {
+    const mirrored = session.mirror.get(this.key);
+    const isIt = (m?: Message) => Number(m?.seq) === seq && m?.roomId === mirrored?.room.id;
+    return mirrored?.messages.find(isIt) ?? [this.#quoted].find(isIt);
+  }
+
+  // What the user sees
+
+  protected shouldUpdate() {
+    return this.isConnected && session.state === "open" && !!this.key;
+  }
+
+  protected render() {
+    const draft = this.#draft;
+    const { text } = this.#typed;
+    const refusal = this.#describeRefusal();
+    const label = draft.edit ? t("editMessage") : refusal || this.#describeTarget();
+    const { index, selected } = this.#suggestions ?? {};
+    const id = this.#id;
+    const mayAttach = !refusal && !draft.edit && storesFiles();
+    const waiting = draft.waiting.filter((c) => c.uploads.length);
+    return html`
+      ${this.#suggestions?.render((s) => this.#complete(s))}
+      <div class="queue">${waiting.map((c) => this.#renderWaiting(c))}</div>
+      <div class="notice" role="alert">${this.#renderNotice(refusal)}</div>
+      <form part="composer" @submit=${(e: Event) => (e.preventDefault(), this.#submit())}>
+        ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
+        <div class="line">
+          ${mayAttach ? iconButton("attach", t("attachFiles"), () => this.#chooseFiles()) : nothing}
+          <div class="grow">
+            <div class="copy" aria-hidden="true" data-text=${text.slice(0, maxMeasured)}></div>
+            <textarea part="input" name="text" rows="1" dir=${text ? "auto" : nothing} .value=${live(text)}
+              placeholder=${label} aria-label=${label} ?disabled=${!!refusal} aria-autocomplete="list"
+              aria-controls=${selected ? id : nothing} aria-activedescendant=${selected ? `${id}-${index}` : nothing}
+              aria-describedby="${id}-pause"
+              @input=${this.#onInput} @keydown=${this.#onKey} @paste=${this.#onPaste} @blur=${this.#onBlur}
+              @keyup=${this.#followCursor} @click=${this.#followCursor}></textarea>
+          </div>
+          ${refusal ? nothing : this.#renderButtons()}
+        </div>
+      </form>
+      ${this.#renderStatus()}`;
+  }
+
+  #describeTarget(): string {
+    const room = parentRoom(this.key);
+    if (!room) return t("loading");
+    return room.id === this.key ? t("sendTo", { name: isolate(title(room)) }) : t("sendToThread");
+  }
+
+  /** #describeRefusal says why the user cannot write here, or returns "". */
+  #describeRefusal(): string {
+    const room = parentRoom(this.key);
+    if (!room || maySend(this.key)) return "";
+    if (!isDirect(room)) return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
+    return room.peer ? t("peerBlocked", { name: nameText(room.peer) }) : t("peerDeleted");
+  }
+
+  #renderNotice(refusal: string) {
+    const { text } = this.#typed;
+    const count = excess(trim(text));
+    // A text hides the placeholder, which has the refusal.
+    const error = (text && refusal) || this.#error;
+    if (error || !count) return error ? html`<p class="error">${error}</p>` : nothing;
+    const asFile = html`<button type="button" class="link" @click=${this.#attachText}>${t("attachAsFile")}</button>`;
+    const mayAttach = !this.#draft.edit && storesFiles();
+    return html`<p class="error">${t("textTooLong", { count })} ${mayAttach ? asFile : nothing}</p>`;
+  }
+
+  #renderWaiting(c: Content) {
+    const putBack = () => (this.#draft.putBack(c), this.focus());
+    const title = t(c.uploads.some((u) => u.error) ? "waitsForRetry" : "waitsForUpload");
+    // Without one of its files, the message may no longer make sense.
+    return html`<div class="waiting">${renderBar("send", title, c.typed.text, t("doNotSendYet"), putBack)}
+      ${renderUploads(c.uploads, (u) => (putBack(), this.#remove(u)))}</div>`;
+  }
+
+  #renderSubject() {
+    const { edit, replyTo } = this.#draft;
+    const cancel = () => (this.#cancel(), this.focus());
+    if (edit) return renderBar("pencil", t("editMessage"), "", t("cancel"), cancel);
+    if (!replyTo) return nothing;
+    const m = this.#find(replyTo);
+    const title = m ? t("replyingTo", { name: senderName(m) }) : t("replyingToEarlier");
+    return renderBar("reply", title, m ? plainText(m) : "", t("cancel"), cancel);
+  }
+
+  #renderButtons() {
+    const label = t(this.#draft.edit ? "save" : "send");
+    const pick = (button: HTMLElement) => pickEmoji(button).then((emoji) => emoji && this.#insert(emoji));
+    // The field keeps the focus, and thus a phone its keyboard.
+    return html`${iconButton("smile", t("insertEmoji"), pick)}
+      <button class="icon send" part="send" title=${label} aria-label=${label} ?disabled=${!this.#canSubmit}
+        @mousedown=${(e: Event) => e.preventDefault()}>${icon(this.#draft.edit ? "check" : "send")}</button>`;
+  }
+
+  /** Screen readers must not read the countdown, so the line is not live. */
+  #renderStatus() {
+    const typing = session.mirror.get(this.key)?.typing ?? [];
+    const count = this.#pause;
+    clearTimeout(this.#timer);
+    if (count) this.#timer = setTimeout(this.#redraw, 1000);
+    const who = typing.length ? t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) }) : "";
+    return html`<div class="status"><span class="typing ellipsis" part="typing">${who}</span>
+      <span class="pause ellipsis" id="${this.#id}-pause">${count ? describePause(count) : ""}</span></div>`;
+  }
+
+  // What the user does
+
+  #onInput() {
+    const field = this.#field;
+    const text = cleanText(field.value);
+    if (text !== field.value) {
+      const cursor = cleanText(field.value.slice(0, field.selectionEnd)).length;
+      field.value = text;
+      field.setSelectionRange(cursor, cursor);
+    }
+    // A choice ends with its mention, so that the user can correct it.
+    this.#setTyped({ text, chosen: this.#typed.chosen.filter((c) => text.includes(c.displayName)) });
+    if (text.trim() && !this.#draft.edit) session.mirror.sendTyping(this.key);
+    if (this.#suggestions) this.#suggest();
+    else if (/[@＠:]/.test(text)) void this.#loadSuggestions();
+  }
+
+  /** If the module does not arrive, the user can still type a whole name. */
+  async #loadSuggestions() {
+    const module = await loadExtras().catch(() => {});
+    if (!module || !this.#field.matches(":focus")) return;
+    this.#suggestions ??= new module.Suggestions(this, this.#id);
+    this.#suggest();
+  }
+
+  #suggest() {
+    this.#suggestions?.update(this.key, this.#field.value, this.#field.selectionEnd);
+  }
+
+  #setTyped(typed: Typed) {
+    const { edit } = this.#draft;
+    this.#error = "";
+    this.#draft.change(edit ? { edit: { ...edit, ...typed } } : { typed });
+  }
+
+  #followCursor() {
+    if (this.#suggestions?.selected) this.#suggest();
+  }
+
+  #onBlur() {
+    this.#suggestions?.reset();
+    this.#opened?.flush();
+  }
+
+  #onKey(e: KeyboardEvent) {
+    if (isComposing(e)) return;
+    const { edit, replyTo, typed, uploads } = this.#draft;
+    this.#followCursor();
+    const { selected, isTypedOut } = this.#suggestions ?? {};
+    const key = e.shiftKey || e.altKey ? "" : e.key;
+    if (selected && (key === "ArrowDown" || key === "ArrowUp")) this.#suggestions?.move(key === "ArrowUp" ? -1 : 1);
+    else if (selected && (key === "Tab" || (key === "Enter" && !isTypedOut))) this.#complete(selected);
+    else if (selected && key === "Escape") this.#suggestions?.close();
+    else if (key === "Enter" && (!isTouch() || e.ctrlKey || e.metaKey)) this.#submit();
+    else if (key === "Escape" && (edit || replyTo)) this.#cancel();
+    else if (key === "ArrowUp" && !(typed.text || edit || replyTo || uploads.length)) this.#editLast();
+    else return;
+    e.preventDefault();
+    e.stopPropagation(); // Escape would also close the thread.
+  }
+
+  /** An office program copies a text together with a picture of that text. */
+  #onPaste(e: ClipboardEvent) {
+    const data = e.clipboardData;
+    if (!data?.files.length || (data.types.includes("text/html") && data.getData("text/plain").trim())) return;
+    e.preventDefault();
+    this.addFiles(data.files);
+  }
+
+  #submit() {
+    if (!this.#canSubmit) return;
+    const draft = this.#draft;
+    this.#suggestions?.reset();
+    this.#error = "";
+    if (draft.edit) return void this.#save(draft);
+    if (draft.uploads.some((u) => u.error)) return this.#fail(t("uploadFailed"));
+    if (draft.uploads.length > maxFiles()) return this.#fail(t("tooManyFiles", { count: maxFiles() }));
+    send(draft);
+    this.dispatchEvent(new Event("sent", { bubbles: true }));
+  }
+
+  async #save(draft: Draft) {
+    const edit = draft.edit!;
+    if (edit.text === edit.original) return this.#cancel();
+    this.#isSaving = true;
+    this.requestUpdate();
+    await saveEdit(draft, edit).catch((err) => this.#opened?.edit?.seq === edit.seq && this.#fail(explain(err)));
+    this.#isSaving = false;
+    this.requestUpdate();
+  }
+
+  #fail(error: string) {
+    this.#error = error;
+    this.requestUpdate();
+  }
+
+  #cancel() {
+    this.#error = "";
+    this.#draft.change(this.#draft.edit ? { edit: undefined } : { replyTo: 0 });
+  }
+
+  /** #afterEdit asks before another action discards the changes of an edit. */
+  #afterEdit(action: () => void) {
+    const { edit } = this.#draft;
+    const run = () => {
+      if (edit) this.#cancel();
+      action();
+      this.focus();
+    };
+    if (!edit || edit.text === edit.original) return run();
+    ask(this, { title: t("discardEdit"), action: t("discardChanges"), danger: true }, run);
+  }
+
+  #editLast() {
+    const mirrored = session.mirror.get(this.key);
+    const m = mirrored?.current && mirrored.messages.findLast((m) => m.sender === session.user && !m.deleteTime);
+    if (m && mayEdit(m, this.key)) this.edit(m);
+  }
+
+  #complete({ text, chosen }: Suggestion) {
+    const field = this.#field;
+    const end = field.selectionEnd + (field.value[field.selectionEnd] === " " ? 1 : 0);
+    field.setSelectionRange(this.#suggestions!.start, end);
+    this.#insert(`${text} `);
+    if (chosen) this.#setTyped({ text: field.value, chosen: [...this.#typed.chosen, chosen] });
+  }
+
+  /** Only execCommand lets the user undo an insertion. */
+  #insert(text: string) {
+    const field = this.#field;
+    field.focus();
+    if (!document.execCommand("insertText", false, text))
+      field.setRangeText(text, field.selectionStart, field.selectionEnd, "end");
+    this.#onInput();
+  }
+
+  #chooseFiles() {
+    this.#chooser = Object.assign(document.createElement("input"), { type: "file", multiple: true });
+    this.#chooser.onchange = (e) => this.addFiles((e.target as HTMLInputElement).files!);
+    this.#chooser.click();
+  }
+
+  /** #attachText leaves the field free for a caption. */
+  #attachText() {
+    const draft = this.#draft;
+    const { typed } = draft;
+    draft.change({ typed: { text: "", chosen: [] } });
+    draft.addFile(new File([typed.text], t("textFileName"), { type: "text/plain; charset=utf-8" }));
+    this.#asText.set(draft.uploads.at(-1)!, typed);
+    this.focus();
+  }
+
+  #remove(upload: Upload) {
+    const typed = this.#asText.get(upload);
+    upload.cancel();
+    this.#error = "";
+    this.#draft.change({ uploads: this.#draft.uploads.filter((u) => u !== upload) });
+    if (typed) this.#draft.putBack({ typed, replyTo: 0, uploads: [] });
+    this.focus();
+  }
+}
+define("chat-composer", Composer);
+
+const maxFiles = () => session.limits?.maxAttachments || Infinity;
+
+const storesFiles = () => session.limits?.storesFiles ?? true;
+
+/** toChosen keeps the mentions of users who are known by display names. */
+const toChosen = (mentions: string[]) =>
+  mentions.filter(hasID).map((name) => ({ name, displayName: displayName(session.mirror.profile(name)) }));
+
+const describePause = (seconds: number) =>
+  seconds > 99 ? t("slowModeMinutes", { count: Math.ceil(seconds / 60) }) : t("slowModeSeconds", { count: seconds });
+
+/** renderBar shows what the next message depends on, and a way to end that. */
+const renderBar = (sign: Icon, title: string, text: string, endLabel: string, end: () => void) =>
+  html`<div class="subject">${icon(sign)}
+    <p><b class="ellipsis">${title}</b> <bdi class="ellipsis">${text.slice(0, 200)}</bdi></p>
+    ${iconButton("close", endLabel, end)}</div>`;

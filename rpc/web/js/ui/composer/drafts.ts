@@ -1,0 +1,254 @@
+import type { Mirror } from "chat-client";
+import { session } from "../core/session.ts";
+import type { Store } from "../core/storage.ts";
+import { Upload, type Uploaded } from "../media/uploads.ts";
+
+const prefix = "draft ";
+const saveDelayMs = 500;
+
+// The storage belongs to the page of the host program, and also holds unsent
+// messages. So it keeps only the newest drafts within these limits.
+const maxDrafts = 100;
+const maxCharacters = 500_000;
+const maxAgeMs = 30 * 86_400_000;
+
+/** Typed is the content of the field. */
+export interface Typed {
+  text: string;
+
+  /**
+   * The users with IDs whom the text mentions. It has only their display names,
+   * which other members may have, too.
+   */
+  chosen: { name: string; displayName: string }[];
+}
+
+/** Edit is the new text of a message that was sent before. */
+export interface Edit extends Typed {
+  seq: number;
+  revision: number;
+  original: string;
+}
+
+/** Content is everything that a new message consists of. */
+export interface Content {
+  typed: Typed;
+
+  /** The sequence number of the message that is quoted, or 0. */
+  replyTo: number;
+  uploads: Upload[];
+}
+
+/** Stored is the JSON of a draft in the storage. */
+interface Stored {
+  time: number;
+  typed: Typed;
+  replyTo: number;
+  edit?: Edit;
+  files: Uploaded[];
+}
+
+const empty: Typed = { text: "", chosen: [] };
+const notStored: Stored = { time: 0, typed: empty, replyTo: 0, files: [] };
+
+/**
+ * Draft holds what the user has prepared in a room or a thread. It outlives the
+ * composer, so uploads go on in a room that is not shown.
+ *
+ * All tabs share the stored draft. A tab writes only after a change of its own,
+ * and first takes over what other tabs have changed. So a draft that one tab
+ * has sent does not come back from another.
+ */
+export class Draft implements Content {
+  typed = empty;
+  replyTo = 0;
+  uploads: Upload[] = [];
+
+  /** An edit takes the place of the other content until it ends. */
+  edit?: Edit;
+
+  /** The messages that the user has sent, and that wait for their uploads. */
+  waiting: Content[] = [];
+
+  /** The listeners are called after each change. */
+  readonly listeners = new Set<() => void>();
+  readonly key: string;
+  readonly mirror: Mirror = session.mirror;
+
+  #store: Store = session.storage;
+  #stored = notStored; // as this tab has last read or written it
+  #timer?: ReturnType<typeof setTimeout>;
+  #isSaved = true;
+
+  constructor(key: string) {
+    this.key = key;
+    this.load();
+  }
+
+  /** The ID of the room, also for a thread. */
+  get roomId() {
+    return this.key.split("/")[0];
+  }
+
+  /** Whether the session of the draft goes on. */
+  get isActive() {
+    return session.state === "open" && session.mirror === this.mirror;
+  }
+
+  /** Whether the end of the page would lose something. */
+  get isAtRisk() {
+    // A storage that is full or forbidden also lacks the unsent messages.
+    const isStored = (id: string) => this.#store.keys().some((key) => this.#store.getItem(key)?.includes(id));
+    const isUnsent = this.mirror.get(this.key)?.outgoing.some((o) => !isStored(o.request.operationId));
+    return isUnsent || !this.#isSaved || this.waiting.length > 0 || this.uploads.some((u) => u.isRunning);
+  }
+
+  /** notify calls the listeners, for a change that is not stored. */
+  notify() {
+    for (const listener of [...this.listeners]) listener();
+  }
+
+  /** change saves a little later, so that no key waits for the storage. */
+  change(fields: Partial<Content & { edit: Edit }>) {
+    Object.assign(this, fields);
+    this.#timer ??= setTimeout(() => this.flush(), saveDelayMs);
+    this.notify();
+  }
+
+  /** addFile starts an upload. */
+  addFile(file: File) {
+    const onChange = (u: Upload) => (u.uploaded ? this.change({}) : this.notify());
+    this.change({ uploads: [...this.uploads, new Upload(file, this.roomId, onChange)] });
+  }
+
+  /** take removes the content from the draft, at once and in all tabs. */
+  take(): Content {
+    const { typed, replyTo, uploads } = this;
+    this.change({ typed: empty, replyTo: 0, uploads: [] });
+    this.flush();
+    return { typed, replyTo, uploads };
+  }
+
+  /** putBack adds a message that was not sent before the newer content. */
+  putBack(c: Content) {
+    const text = [c.typed.text, this.typed.text].filter(Boolean).join("\n");
+    this.waiting = this.waiting.filter((w) => w !== c);
+    this.change({
+      typed: { text, chosen: [...c.typed.chosen, ...this.typed.chosen] },
+      replyTo: c.replyTo || this.replyTo,
+      uploads: [...c.uploads, ...this.uploads],
+    });
+    this.flush();
+  }
+
+  /** load takes over the fields that another tab has changed. */
+  load() {
+    const [old, now] = [this.#stored, parse(this.#store.getItem(prefix + this.key))];
+    const differs = (field: keyof Stored) => JSON.stringify(old[field]) !== JSON.stringify(now[field]);
+    this.#stored = now;
+    if (differs("typed")) this.typed = now.typed;
+    if (differs("replyTo")) this.replyTo = now.replyTo;
+    if (differs("edit")) this.edit = now.edit;
+    const has = (s: Stored, file?: Uploaded) => s.files.some((f) => f.uri === file?.uri);
+    this.uploads = [
+      ...this.uploads.filter((u) => has(now, u.uploaded) || !has(old, u.uploaded)),
+      ...now.files.filter((f) => !has(old, f)).map((f) => new Upload(f)),
+    ];
+  }
+
+  /** flush saves the changes now. */
+  flush() {
+    if (!this.#timer) return;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.load();
+    const { typed, replyTo, edit } = this;
+    const files = this.uploads.flatMap((u) => u.uploaded ?? []);
+    const json =
+      typed.text || replyTo || edit || files.length
+        ? JSON.stringify({ time: Date.now(), typed, replyTo, edit, files } satisfies Stored)
+        : null;
+    const key = prefix + this.key;
+    if (json && !this.#stored.time) removeOldest(this.#store, json.length);
+    if (!json) this.#store.removeItem(key);
+    else if (json.length <= maxCharacters) this.#store.setItem(key, json);
+    // A storage that is full or forbidden reports no error.
+    const saved = this.#store.getItem(key);
+    this.#isSaved = saved === json;
+    this.#stored = parse(saved);
+  }
+}
+
+/** parse returns an empty draft for a text that is not a draft. */
+function parse(json: string | null): Stored {
+  try {
+    const stored: Stored = JSON.parse(json!);
+    const isValid = (t: Typed) => typeof t.text === "string" && Array.isArray(t.chosen);
+    return isValid(stored.typed) && isValid(stored.edit ?? empty) && Array.isArray(stored.files) ? stored : notStored;
+  } catch {
+    return notStored;
+  }
+}
+
+/** removeOldest applies the limits, and leaves room for a new draft. */
+function removeOldest(store: Store, characters = 0) {
+  const all = store
+    .keys()
+    .filter((key) => key.startsWith(prefix))
+    .map((key) => ({ key, json: store.getItem(key) ?? "" }))
+    .map(({ key, json }) => ({ key, size: json.length, time: parse(json).time }))
+    .sort((a, b) => b.time - a.time);
+  if (characters > maxCharacters) return; // The new draft is not stored.
+  let count = characters ? 1 : 0;
+  for (const { key, size, time } of all)
+    if (++count > maxDrafts || (characters += size) > maxCharacters || Date.now() - time > maxAgeMs)
+      store.removeItem(key);
+}
+
+/** The drafts of the open session, by the keys of the mirror. */
+const drafts = new Map<string, Draft>();
+
+/** draftOf returns the draft for a key of the mirror. */
+export function draftOf(key: string): Draft {
+  if (!drafts.size) {
+    watchPage();
+    removeOldest(session.storage);
+  }
+  if (!drafts.has(key)) drafts.set(key, new Draft(key));
+  return drafts.get(key)!;
+}
+
+/** watchPage may be repeated, because a listener is added only once. */
+function watchPage() {
+  session.beforeClose.add(closeAll);
+  addEventListener("storage", synchronize);
+  // A page that the browser has frozen has missed the events of the storage.
+  document.addEventListener("visibilitychange", synchronize);
+  addEventListener("beforeunload", warn);
+  addEventListener("pagehide", saveWaiting);
+}
+
+function synchronize() {
+  for (const draft of drafts.values()) {
+    draft.flush();
+    draft.load();
+    draft.notify();
+  }
+}
+
+function warn(e: Event) {
+  synchronize();
+  if ([...drafts.values()].some((d) => d.isAtRisk)) e.preventDefault();
+}
+
+/** Uploads end with the page or the session, but their captions need not. */
+function saveWaiting() {
+  for (const draft of drafts.values()) while (draft.waiting.length) draft.putBack(draft.waiting.at(-1)!);
+  synchronize();
+}
+
+function closeAll() {
+  saveWaiting();
+  for (const { uploads } of drafts.values()) for (const upload of uploads) upload.cancel();
+  drafts.clear();
+}

@@ -1,0 +1,39 @@
+import { timestampDate, type MirroredRoom } from "chat-client";
+import { session } from "../core/session.ts";
+
+/** The milliseconds after a reconnection in which missed messages arrive. */
+const arrivalTime = 3000;
+
+/** A younger message, in milliseconds, is part of the running conversation. */
+const minAge = 10_000;
+
+/**
+ * Backlog recognizes the messages that a page has missed, such as those of a
+ * night. They arrive like new messages, but faster than anybody can read. A
+ * list that followed them to its end would mark them all as read.
+ *
+ * The age of a message is not enough to tell, because the clock of the device
+ * may be wrong.
+ */
+export class Backlog {
+  #deadline = 0; // Infinity while there is no connection
+  #first = 0n;
+
+  /**
+   * update takes the state after each change of the session. While a backlog
+   * arrives, it returns the sequence number of its first message, and else 0.
+   */
+  update(r?: MirroredRoom): bigint {
+    if (session.mirror.state === "lost") this.#deadline = Infinity;
+    else if (this.#deadline === Infinity) this.#deadline = Date.now() + arrivalTime;
+    if (!r || Date.now() > this.#deadline) return (this.#first = 0n);
+    const unread = r.messages.find((m) => m.seq > r.room.readSeq);
+    if (unread && Date.now() - timestampDate(unread.createTime!).getTime() > minAge) this.#first ||= unread.seq;
+    return this.#first;
+  }
+
+  /** end lets the list follow all further messages. */
+  end() {
+    this.#deadline = 0;
+  }
+}

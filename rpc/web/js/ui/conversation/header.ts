@@ -1,0 +1,71 @@
+import { isFollowed, isMuted, NotificationLevel, type MirroredRoom, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { onDemand, showError } from "../widgets/dialog.ts";
+import { navigate } from "../core/element.ts";
+import { icon, iconButton } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { openMenu } from "../widgets/menu.ts";
+import { notificationItems } from "../account/notifications.ts";
+import { isolate, presenceText, renderName } from "../core/person.ts";
+import { isDirect, renderSign, title, uniqueName } from "../core/room.ts";
+import { session } from "../core/session.ts";
+
+export const headerStyles = css`
+  .pane > header {
+    display: flex; align-items: center; gap: 2px; flex: none; height: 52px; padding: 0 10px;
+    border-bottom: 1px solid var(--line);
+  }
+  .pane > header h2 { flex: 1; min-width: 0; }
+  .pane > header .title {
+    display: flex; align-items: center; gap: 8px; max-width: 100%; padding: 3px 6px; border-radius: var(--radius);
+  }
+  .pane > header button.title:hover { background: var(--hover); }
+  .pane > header .avatar { --size: 32px; }
+  .pane > header .sign { border-radius: var(--radius); background: var(--tint); color: var(--accent); }
+  .pane > header .lines { display: grid; justify-items: start; min-width: 0; line-height: 1.3; }
+  .pane > header .lines > * { max-width: 100%; }
+  .pane > header .name { font-weight: 650; }
+  .pane > header .topic { color: var(--soft); font-size: 0.83em; font-weight: 400; }
+  .pane > header .title > svg { width: 16px; height: 16px; color: var(--soft); }
+  .pane > header .follow { flex: none; margin: 0 4px; padding: 4px 10px; font-size: 0.87em; }
+`;
+
+/** renderBack shows the button that leaves a room. */
+export const renderBack = () => iconButton("back", t("back"), (b) => navigate(b, { key: "" }));
+
+/** renderRoomHeader shows the name and the buttons above a room. */
+export function renderRoomHeader(room: Room, hasBack: boolean) {
+  const details = ({ currentTarget }: Event) => {
+    const b = currentTarget as Element;
+    void onDemand(b, (m) => m.showDetails(b, room.id));
+  };
+  const search = (b: Element) => onDemand(b, (m) => m.showSearch(b, room.id));
+  const topic = isDirect(room) ? presenceText(room.peer) : room.topic || t("memberCount", { count: room.members });
+  const about = [room.archived && t("archived"), uniqueName(room), topic].filter((text) => !!text) as string[];
+  const name = isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`;
+  return html`<header part="header">
+    ${hasBack ? renderBack() : nothing}
+    <h2><button type="button" class="title" title=${t("showDetails")} @click=${details}>${renderSign(room)}<span
+      class="lines"><span class="name ellipsis">${name}</span>
+      <span class="topic ellipsis">${about.map(isolate).join(" · ")}</span></span>${icon("down")}</button></h2>
+    ${iconButton("search", t("searchMessages"), search)}
+    ${iconButton(isMuted(room) ? "muted" : "bell", t("notifications"), (b) => openMenu(b, notificationItems(b, room)))}
+  </header>`;
+}
+
+/** renderThreadHeader shows the buttons above a thread of a room. */
+export function renderThreadHeader({ key, room: thread }: MirroredRoom, room: Room) {
+  const follow = (e: Event) => {
+    const root = (e.target as Element).getRootNode();
+    const level = isFollowed(thread) ? NotificationLevel.NONE : NotificationLevel.UNSPECIFIED;
+    session.mirror.updateSettings(key, { level }).catch((err) => showError(root, err));
+  };
+  // A thread cannot be followed before the first reply has created it.
+  return html`<header part="header">
+    <h2><span class="title"><span class="lines"><span class="name">${t("thread")}</span>
+      <bdi class="topic ellipsis">${title(room)}</bdi></span></span></h2>
+    <button type="button" class="follow button" ?hidden=${!thread.id} @click=${follow}
+      >${t(isFollowed(thread) ? "unfollow" : "follow")}</button>
+    ${iconButton("close", t("closeThread"), (b) => navigate(b, { key: room.id }))}
+  </header>`;
+}

@@ -1,0 +1,406 @@
+import { isFollowed, type MirroredRoom } from "chat-client";
+import { css, html, nothing } from "lit";
+import { repeat } from "lit/directives/repeat.js";
+import { actionStyles, composerOf } from "../message/actions.ts";
+import { announce } from "../message/announcer.ts";
+import { answerStyles, isOpen } from "../message/answer.ts";
+import { Backlog } from "./backlog.ts";
+import { showError } from "../widgets/dialog.ts";
+import { ChatElement, define, isComposing } from "../core/element.ts";
+import { explain } from "../core/errors.ts";
+import { icon } from "../core/icons.ts";
+import { formatUnread, t } from "../core/locale.ts";
+import { messageStyles, renderRow } from "../message/message.ts";
+import { listNames, nameText } from "../core/person.ts";
+import { isDirect, maySend, renderSign, title } from "../core/room.ts";
+import { lateTime, listRows } from "../message/rows.ts";
+import { Scroller } from "./scroller.ts";
+import { session } from "../core/session.ts";
+import { Sight } from "./sight.ts";
+
+/** Further messages are loaded this many pixels before an end of the list. */
+const loadDistance = 800;
+
+/**
+ * No event reports that the page has uncovered the list. While messages are
+ * unread, the timeline looks again after these milliseconds.
+ */
+const lookInterval = 500;
+
+/** Above this number of messages, a load drops the far end of the window. */
+const fullWindow = 150;
+
+/**
+ * The timelines of one room share its window in the mirror, and would pull it
+ * back and forth without end. So only the one that the user has turned to last
+ * moves a full window.
+ */
+const leaders = new Map<string, Timeline>();
+
+const styles = css`
+  chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
+  chat-timeline > .scroll {
+    position: absolute; inset: 0; overflow: hidden auto; overflow-anchor: none; overscroll-behavior-y: contain;
+    contain: strict; scrollbar-gutter: stable; outline-offset: -2px;
+  }
+  chat-timeline > .scroll > div { display: flex; flex-direction: column; justify-content: flex-end; min-height: 100%; }
+  .thread > chat-timeline > .scroll > div { justify-content: flex-start; }
+  chat-timeline > .scroll > .strut { position: absolute; top: 0; width: 1px; }
+  chat-timeline > .scroll.opening .rows { visibility: hidden; }
+  chat-timeline .edge {
+    display: flex; align-items: center; justify-content: center; gap: 12px; height: 64px; padding: 0 var(--gutter);
+    color: var(--soft); font-size: 0.9em;
+  }
+  chat-timeline .edge .button { flex: none; color: var(--ink); }
+  chat-timeline .beginning { padding: 32px var(--gutter) 8px; overflow: clip; overflow-wrap: anywhere; }
+  chat-timeline .beginning .avatar { --size: 52px; margin-bottom: 10px; }
+  chat-timeline .beginning .sign { background: var(--tint); color: var(--accent); }
+  chat-timeline .beginning .avatar svg { width: 26px; height: 26px; }
+  chat-timeline .beginning b { font-size: 1.3em; }
+  chat-timeline .beginning p { color: var(--soft); }
+  chat-timeline .receipt {
+    height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.77em; text-align: end;
+  }
+  chat-timeline > .newest {
+    position: absolute; inset: auto 0 10px; z-index: 2; display: flex; align-items: center; gap: 4px;
+    width: fit-content; margin: auto; padding: 5px 14px; padding-inline-start: 9px; border-radius: 20px;
+    box-shadow: 0 1px 6px #0003; font-size: 0.87em;
+  }
+  chat-timeline > .newest:not(.primary, :hover) { background: var(--raised); }
+`;
+
+/**
+ * Timeline shows the messages of a room or a thread, loads further ones while
+ * the reader scrolls, and moves the read marker. Its key never changes, and the
+ * mirror has that key when the element is created.
+ */
+export class Timeline extends ChatElement {
+  static properties = { key: {} };
+  declare key: string;
+
+  static styles = [styles, messageStyles, actionStyles, answerStyles];
+
+  #scroller!: Scroller;
+  #sight = new Sight(this);
+  #backlog = new Backlog();
+
+  /** The sequence number at which the line for new messages is, or 0. */
+  #firstUnread = 0n;
+
+  /** The room as it was at the previous update. */
+  #before?: MirroredRoom;
+
+  /** Later messages are news for a screen reader. It is unset until loaded. */
+  #announced?: bigint;
+
+  /** The move to another place that waits for its messages. */
+  #move?: object;
+
+  /** Whether a jump has left out unread messages. */
+  #hasSkipped = false;
+  #isOpening = true;
+  #distance: "none" | "short" | "long" = "none"; // from the end
+  #hadFocus = false; // before the update
+  #isLoading = false;
+  #failure?: { error: unknown; retry: () => void };
+  #hovered?: string; // Row.id
+  #focused?: string;
+  #lateTimer = 0;
+  #lookTimer = 0;
+  #wasLost = false; // the connection, at the previous update
+
+  /** The message at which the reader was when the element left the page. */
+  #leftAt?: bigint;
+
+  constructor() {
+    super();
+    for (const type of ["pointerover", "focusin"]) this.addEventListener(type, () => leaders.set(this.key, this));
+  }
+
+  get #room() {
+    return session.mirror.get(this.key);
+  }
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.#sight.start();
+    // An element that returns has lost its position, and maybe its messages.
+    if (this.#leftAt) void this.#moveTo(this.#leftAt);
+    else this.#before = undefined;
+    this.requestUpdate();
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#sight.stop();
+    this.#scroller?.stop();
+    if (leaders.get(this.key) === this) leaders.delete(this.key);
+    if (this.#move) return;
+    const row = this.#scroller?.isAtEnd ? undefined : this.#scroller?.visible.find(isMessage);
+    this.#leftAt = row && seqOf(row);
+  }
+
+  /** jump shows a message, and gives it the focus. */
+  async jump(seq: bigint) {
+    await this.updateComplete;
+    leaders.set(this.key, this);
+    this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
+    const row = await this.#moveTo(seq, true);
+    if (row?.dataset.id !== `${seq}`) return;
+    row.focus({ preventScroll: true });
+    await this.updateComplete;
+    row.classList.add("found");
+    row.onanimationend = () => row.classList.remove("found");
+  }
+
+  /** showNewest goes to the end. hasSent removes the line for new messages. */
+  showNewest(hasSent = false) {
+    if (hasSent) this.#firstUnread = 0n;
+    this.#backlog.end();
+    void this.#moveTo();
+  }
+
+  /**
+   * #moveTo goes to the first message from a sequence number on, or to the end
+   * without one. It returns the row of the message.
+   */
+  async #moveTo(seq?: bigint, isCentered = false): Promise<HTMLElement | undefined> {
+    const move = (this.#move = {});
+    const { mirror } = session;
+    const { messages = [], complete, current } = this.#room ?? {};
+    const hasLater = current || (!!seq && messages.some((m) => m.seq >= seq));
+    const isLoaded = hasLater && (!seq || complete || messages[0]?.seq <= seq);
+    this.#clearFailure();
+    try {
+      // A call that has nothing to load still undoes an earlier move that is
+      // under way, and makes the mirror keep the reader's messages.
+      const call = seq ? mirror.loadAround(this.key, seq) : mirror.loadNewest(this.key);
+      await (isLoaded ? void call.catch(() => {}) : call);
+    } catch (error) {
+      if (move !== this.#move) return;
+      // A room that has not found its place must not be marked as read.
+      if (this.#isOpening) this.#failure = { error, retry: () => this.#moveTo(seq, isCentered) };
+      else this.#move = void (this.isConnected && showError(this, error));
+      return void this.requestUpdate();
+    }
+    if (move !== this.#move) return;
+    this.#isOpening = false;
+    this.requestUpdate();
+    await this.updateComplete;
+    if (move !== this.#move) return;
+    this.#move = undefined;
+    const found = seq && this.#room?.messages.find((m) => m.seq >= seq);
+    const row = found ? (this.querySelector<HTMLElement>(`.row[data-id="${found.seq}"]`) ?? undefined) : undefined;
+    this.#scroller.moveTo(row, isCentered);
+    return row;
+  }
+
+  protected willUpdate() {
+    this.#hadFocus = this.matches(":focus-within");
+    const isLost = session.mirror.state === "lost";
+    if (this.#wasLost && !isLost) this.#failure?.retry();
+    this.#wasLost = isLost;
+    const r = this.#room;
+    const before = this.#before?.room;
+    const missed = this.#backlog.update(r);
+    if (!r || r === this.#before) return;
+    this.#before = r;
+    this.#announceNews(r);
+    const { unread, readSeq, lastSeq } = r.room;
+    if (before && (lastSeq === before.lastSeq || !unread)) return;
+    // A reader who is at the end and watches it needs no line.
+    const isAtEnd = !before || this.#scroller?.isAtEnd;
+    if (before && isAtEnd && !missed && this.#sight.sees()) return void (r.current || this.#moveTo());
+    const first = missed || (unread && readSeq < lastSeq ? readSeq + 1n : 0n);
+    if (!before?.unread || readSeq >= before.lastSeq) this.#firstUnread = first;
+    // The list follows messages that nobody watches only until the first of
+    // them reaches the top. The reader continues there.
+    if (!before || (isAtEnd && !this.#move)) void this.#moveTo(first);
+  }
+
+  /** #announceNews tells a screen reader of messages that have just arrived. */
+  #announceNews({ room, messages, last, complete }: MirroredRoom) {
+    if (!complete && !last) return;
+    // A reader who arrives during an answer hears it, too.
+    if (this.#announced === undefined && isOpen(last)) announce(this, last!);
+    const known = (this.#announced ??= last?.seq ?? 0n);
+    if (!last || last.seq <= known) return;
+    this.#announced = last.seq;
+    // Imported messages are read from the start.
+    const read = isFollowed(room) ? room.readSeq : 0n;
+    for (const m of new Set([...messages, last])) if (m.seq > known && m.seq > read) announce(this, m);
+  }
+
+  protected render() {
+    const r = this.#room;
+    if (!r) return nothing;
+    const { threadRoot, unread } = r.room;
+    const isActive = (id: string) => id === this.#hovered || id === this.#focused;
+    const hasNews = unread > 0n && this.#distance !== "none";
+    return html`<div class="scroll ${this.#isOpening ? "opening" : ""}" part="messages"
+        tabindex="0" role="group" aria-label=${t(threadRoot ? "replies" : "messages")} @keydown=${this.#handleKey}>
+        <div>
+          ${r.complete ? renderBeginning(r) : this.#renderEdge()}
+          <ol class="rows" @pointerover=${this.#activate} @pointerleave=${this.#activate} @focusin=${this.#activate}
+            >${repeat(
+              listRows(r, this.#firstUnread),
+              (row) => row.id,
+              (row) => renderRow(row, this.key, isActive(`${row.id}`)),
+            )}</ol>
+          ${r.current && !this.#isOpening ? renderReceipt(r) : this.#renderEdge()}
+        </div>
+      </div>
+      <button type="button" class="newest button ${hasNews ? "primary" : ""}" part="newest"
+        ?hidden=${!hasNews && this.#distance !== "long"} @click=${this.#goToEnd}>${icon("down")}${
+          hasNews ? t("unreadCount", { count: unread, number: formatUnread(unread) }) : t("newestMessages")
+        }</button>`;
+  }
+
+  /** #renderEdge stands for the messages that are not loaded. */
+  #renderEdge() {
+    const failure = this.#failure;
+    if (!failure) return html`<p class="edge">${t("loading")}</p>`;
+    return html`<p class="edge">${explain(failure.error)}
+      <button type="button" class="button" @click=${failure.retry}>${t("retry")}</button></p>`;
+  }
+
+  protected updated() {
+    const r = this.#room;
+    const view = this.querySelector<HTMLElement>(".scroll");
+    if (!r || !view || !this.isConnected) return;
+    this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, () => this.#look());
+    removeStrayMarkers(view.querySelector(".rows")!);
+    this.#scroller.hasEnd = r.current;
+    this.#scroller.check();
+    // A row or a button that disappears must not take the focus with it.
+    if (this.#hadFocus && !this.matches(":focus-within")) view.focus({ preventScroll: true });
+    clearTimeout(this.#lateTimer);
+    if (r.outgoing.some((o) => !o.error)) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
+  }
+
+  /** #look acts on what is in view. */
+  #look() {
+    const r = this.#room;
+    const view = this.querySelector(".scroll");
+    if (!r || !view || this.#move || !this.isConnected) return;
+    const below = view.scrollHeight - view.clientHeight - view.scrollTop;
+    const distance = this.#scroller.isAtEnd ? "none" : r.current && below < view.clientHeight ? "short" : "long";
+    // An update within the callback of an observer would be reported as a loop.
+    if (distance !== this.#distance) session.notify();
+    this.#distance = distance;
+    this.#markRead(r);
+    const isFull = r.messages.length > fullWindow;
+    const needsEarlier = !r.complete && view.scrollTop < loadDistance;
+    if (this.#failure || (isFull && !this.#leads) || !(needsEarlier || (!r.current && below < loadDistance))) return;
+    if (isFull) leaders.set(this.key, this);
+    void this.#load(needsEarlier ? "loadEarlier" : "loadLater");
+  }
+
+  get #leads(): boolean {
+    return (leaders.get(this.key) ?? this) === this;
+  }
+
+  /** #markRead moves the marker to the last message whose end the user sees. */
+  #markRead({ room }: MirroredRoom) {
+    clearTimeout(this.#lookTimer);
+    if (!room.unread && room.readSeq >= room.lastSeq) return;
+    this.#lookTimer = setTimeout(() => this.#scroller.check(), lookInterval);
+    const { visible, isAtEnd } = this.#scroller;
+    const rows = visible.filter(isMessage);
+    const last = rows.findLast((row) => this.#sight.sees(row));
+    if (!last) return;
+    if (seqOf(rows[0]) <= room.readSeq + 1n) this.#hasSkipped = false;
+    // The jump of another timeline skips messages in this one, too.
+    if (!this.#leads && seqOf(rows[0]) > room.readSeq + 1n) this.#hasSkipped = true;
+    if ((isAtEnd && last === rows.at(-1)) || !this.#hasSkipped) session.mirror.markRead(this.key, seqOf(last));
+  }
+
+  async #load(method: "loadEarlier" | "loadLater") {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    this.#clearFailure();
+    try {
+      await session.mirror[method](this.key);
+    } catch (error) {
+      this.#failure = { error, retry: () => this.#load(method) };
+    }
+    this.#isLoading = false;
+    session.notify();
+  }
+
+  #clearFailure() {
+    if (this.#failure) session.notify();
+    this.#failure = undefined;
+  }
+
+  /** #activate gives the buttons to the row with the pointer or the focus. */
+  #activate(e: PointerEvent) {
+    // A card is not a descendant of its row.
+    const path = e.composedPath() as HTMLElement[];
+    const id = path[path.indexOf(e.currentTarget as HTMLElement) - 1]?.dataset.id;
+    const old = [this.#hovered, this.#focused].join();
+    if (e.type === "focusin") this.#focused = id;
+    else if (e.pointerType === "mouse") this.#hovered = id;
+    if (old !== [this.#hovered, this.#focused].join()) this.requestUpdate();
+  }
+
+  /** #handleKey moves the focus between the messages. */
+  #handleKey(e: KeyboardEvent) {
+    if (isComposing(e) || e.defaultPrevented) return;
+    const target = e.target as HTMLElement;
+    // Players and cards have their own use for keys.
+    if (!target.matches(".scroll, .row, a, button")) return;
+    const row = target.closest(".rows > .row");
+    const { visible } = this.#scroller;
+    const next = {
+      ArrowUp: row ? row.previousElementSibling : visible.at(-1),
+      ArrowDown: row ? row.nextElementSibling : visible[0],
+      Escape: maySend(this.key) && composerOf(this),
+    }[e.key];
+    if (next) (next as HTMLElement).focus();
+    else if (e.key === "End") this.#goToEnd();
+    else if (e.key === "Enter" && target === row) row.querySelector<HTMLElement>(".actions > :last-child")?.click();
+    else return;
+    e.preventDefault();
+  }
+
+  #goToEnd() {
+    this.querySelector<HTMLElement>(".scroll")!.focus({ preventScroll: true });
+    this.showNewest();
+  }
+}
+define("chat-timeline", Timeline);
+
+/**
+ * The directive repeat of lit-html 3.3 leaves a comment behind for each row
+ * that it removes, and thousands of them slow the list down. The comments that
+ * Lit needs are the first node, and the two neighbors of each row.
+ */
+function removeStrayMarkers(list: Element) {
+  const isRow = (node: Node | null) => node instanceof Element;
+  const isStray = (n: Node) => !isRow(n) && !isRow(n.previousSibling) && !isRow(n.nextSibling);
+  for (const node of [...list.childNodes].slice(1).filter(isStray)) node.remove();
+}
+
+const isMessage = (row: HTMLElement) => !row.matches(".root, .pending");
+const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
+
+/** renderBeginning describes a room above its first message. */
+function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) {
+  if (room.threadRoot) return root ? nothing : html`<p class="edge">${t("noThreadRoot")}</p>`;
+  const isEmpty = !messages.length && !outgoing.length;
+  return html`<div class="beginning" part="beginning">${renderSign(room)}<b><bdi>${title(room)}</bdi></b>
+    <p>${t(!isEmpty ? "beginning" : maySend(key) ? "sendFirst" : "noMessages")}</p></div>`;
+}
+
+/**
+ * renderReceipt says who has read the last message, if the user has sent it.
+ * The line always has the same height, so that the list does not move.
+ */
+function renderReceipt({ room, last, outgoing, readMarkers }: MirroredRoom) {
+  const isOwn = last?.sender === session.user && !last.deleteTime && !outgoing.length;
+  const readers = isOwn ? [...readMarkers].filter(([, seq]) => seq >= last.seq).map(([user]) => user) : [];
+  const text = !readers.length ? "" : isDirect(room) ? t("read") : t("readBy", { names: listNames(readers) });
+  const all = readers.map(nameText).join("\n");
+  return html`<p class="receipt ellipsis" part="read-marker" title=${all}>${text}</p>`;
+}

@@ -1,0 +1,88 @@
+import { AccountKind } from "chat-client";
+import type { ChatApp } from "./chatapp.ts";
+import { showSaved } from "../rooms/collection.ts";
+import { ask, type Field } from "../widgets/dialog.ts";
+import { t } from "../core/locale.ts";
+import { openMenu, separator } from "../widgets/menu.ts";
+import { downloadData, editProfile, showBlocked } from "../account/privacy.ts";
+import { session } from "../core/session.ts";
+import { showSessions } from "../account/sessions.ts";
+
+/** The milliseconds for which a logout waits for ChatApp.beforeLogout. */
+const hookTimeout = 3000;
+
+/**
+ * openAccountMenu shows the menu of the user. The host program manages the
+ * login and the account of its own users, so their menu has fewer items.
+ */
+export function openAccountMenu(from: HTMLElement, app: ChatApp) {
+  const { hasOwnLogin } = session;
+  const hasPassword = hasOwnLogin && !mayBeGuest();
+  openMenu(from, [
+    { label: t("menuSaved"), run: () => showSaved(from) },
+    { label: t("menuProfile"), run: () => editProfile(from) },
+    { label: t("menuBlocked"), run: () => showBlocked(from) },
+    { label: t("menuDownload"), run: () => downloadData(from) },
+    ...(app.menuItems?.() ?? []),
+    hasOwnLogin && separator,
+    hasPassword && { label: t("sessions"), run: () => showSessions(from) },
+    hasPassword && { label: t("changePasswordItem"), run: () => changePassword(from) },
+    hasOwnLogin && { label: t("deleteAccountItem"), run: () => deleteAccount(from, app, hasPassword), danger: true },
+    hasOwnLogin && { label: t(needsWarning() ? "logOutItem" : "logOut"), run: () => confirmLogout(from, app) },
+  ]);
+}
+
+const passwordField = (name: string, label: string, autocomplete = "current-password"): Field => ({
+  name,
+  label,
+  autocomplete,
+  type: "password",
+  required: true,
+});
+
+function changePassword(from: Element) {
+  const fields = [
+    passwordField("oldPassword", t("currentPassword")),
+    { ...passwordField("newPassword", t("newPassword"), "new-password"), hint: t("passwordHint") },
+  ];
+  const question = { title: t("changePassword"), text: t("changePasswordAbout"), fields, action: t("changePassword") };
+  ask(from, question, (values) => session.replaceToken(() => session.client.accounts.changePassword(values)));
+}
+
+function deleteAccount(from: Element, app: ChatApp, hasPassword: boolean) {
+  const fields = [
+    ...(hasPassword ? [passwordField("password", t("password"))] : []),
+    { name: "erase", type: "checkbox", label: t("eraseMessages") },
+  ];
+  const title = t("deleteAccount");
+  ask(from, { title, text: t("deleteAccountAbout"), fields, action: title, danger: true }, async (values) => {
+    await session.client.accounts.deleteAccount(values);
+    void session.logOut();
+    app.requestUpdate();
+    await app.updateComplete; // which removes all dialogs
+    ask(app.renderRoot, { title: t("accountDeleted") });
+  });
+}
+
+/** The kind of the account is unknown while the cluster cannot be reached. */
+const mayBeGuest = () => {
+  const account = session.mirror.profile(session.user);
+  return account ? account.kind === AccountKind.GUEST : session.user.startsWith("guest-");
+};
+
+const hasUnsent = ({ mirror } = session) =>
+  [...mirror.rooms, ...mirror.threads].some((r) => r.outgoing.length) || mirror.listStranded().length > 0;
+
+const needsWarning = () => mayBeGuest() || hasUnsent();
+
+function confirmLogout(from: Element, app: ChatApp) {
+  if (!needsWarning()) return logOut(app);
+  const text = t(mayBeGuest() ? "guestLogoutAbout" : "unsentLogoutAbout");
+  ask(from, { title: t("logOutQuestion"), text, action: t("logOut"), danger: true }, () => logOut(app));
+}
+
+async function logOut(app: ChatApp) {
+  const hook = (async () => app.beforeLogout?.())().catch(console.error);
+  await Promise.race([hook, new Promise((resolve) => setTimeout(resolve, hookTimeout))]);
+  await session.logOut();
+}

@@ -1,0 +1,242 @@
+import { MemberRole, type Event as ChatEvent, type Message } from "chat-client";
+import { css, html, type PropertyValues } from "lit";
+import { announce } from "../message/announcer.ts";
+import { roomOf, type Conversation } from "../conversation/conversation.ts";
+import { onDemand } from "../widgets/dialog.ts";
+import { define, isComposing, PublicElement, type Place } from "../core/element.ts";
+import { icon } from "../core/icons.ts";
+import { retry } from "../core/lazy.ts";
+import { t } from "../core/locale.ts";
+import type { MenuItems } from "../widgets/menu.ts";
+import { noticeStyles, renderClosed, renderNotice, renderWaiting } from "../widgets/notice.ts";
+import { notifies } from "../account/notifications.ts";
+import { panelOf } from "../widgets/panel.ts";
+import { renderAvatar, renderName } from "../core/person.ts";
+import { parentRoom, title } from "../core/room.ts";
+import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
+import { session } from "../core/session.ts";
+import { showStranded } from "../composer/stranded.ts";
+import { theme } from "../core/theme.ts";
+
+/** Below this width in pixels, the list and the conversation take turns. */
+const minWideWidth = 640;
+
+/** TitleDetail is the detail of the event "chat-title". */
+export interface TitleDetail {
+  /** The title of the open room, or "". */
+  title: string;
+
+  /** The count of <chat-unread>, from 0 to 100. */
+  unread: number;
+}
+
+/**
+ * ChatApp is the element <chat-app>: the list of conversations beside the open
+ * one, the menu of the account, and the form to log in.
+ *
+ * It changes neither the address nor the title of the page. It fires
+ * "chat-open" and "chat-title", so that the page can do that.
+ */
+export class ChatApp extends PublicElement {
+  static properties = { room: {} };
+
+  /**
+   * The open conversation; see OpenDetail.room. If none is set at the start, a
+   * wide element opens the room with the newest message.
+   */
+  declare room?: string;
+
+  /** menuItems returns further items whenever the user opens the menu. */
+  declare menuItems?: () => MenuItems;
+
+  /**
+   * beforeLogout runs when the user logs out in the menu, while the session is
+   * still open. The logout waits up to 3 seconds for it, and ignores an error.
+   */
+  declare beforeLogout?: () => unknown;
+
+  static styles = [
+    theme,
+    noticeStyles,
+    css`
+      :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
+      .frame { display: flex; overflow: clip; background: var(--paper); }
+      .app { display: grid; grid-template: 100% / clamp(250px, 27%, 320px) minmax(0, 1fr); flex: 1; min-width: 0; }
+      .app > .side {
+        display: flex; flex-direction: column; border-inline-end: 1px solid var(--line); background: var(--side);
+      }
+      .app chat-rooms { flex: 1; }
+      .account {
+        --size: 32px; --behind: var(--side); display: flex; align-items: center; gap: 10px; flex: none;
+        margin: 6px 8px; padding: 4px 8px; border-radius: var(--radius); line-height: 1.25;
+      }
+      .account:hover { background: var(--hover); }
+      .account > .who { display: grid; flex: 1; min-width: 0; font-weight: 600; }
+      .account > svg { color: var(--soft); }
+      .account .connection { color: var(--soft); font-size: 0.8em; font-weight: 400; }
+      .account .connection.lost { color: var(--warn); }
+      .app.narrow { grid-template-columns: 100%; }
+      .app.narrow > * { grid-area: 1 / 1; border: 0; }
+      .app.narrow.reading > .side, .app.narrow:not(.reading) > chat-conversation { display: none; }
+    `,
+  ];
+
+  #seq?: bigint;
+  #placed?: string; // the value of room to which #seq belongs
+  #user = ""; // who has opened room
+  #hasStarted = false; // whether the rooms of this user have been loaded
+  #isNarrow = false;
+  #isFinding = false; // whether Ctrl+K has put the list above the conversation
+  #title = JSON.stringify({ title: "", unread: 0 });
+  #takesFocus = false; // whether the conversation gets the focus once it is loaded
+  #unannounced?: Message;
+  #unsubscribe?: () => void;
+  #login?: "loading" | "failed" | "ready";
+
+  #sizes = new ResizeObserver(() => {
+    if (this.#isNarrow === this.clientWidth < minWideWidth) return;
+    this.#isNarrow = !this.#isNarrow;
+    this.requestUpdate();
+  });
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.#sizes.observe(this);
+    document.addEventListener("keydown", this.#handleKey);
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#sizes.disconnect();
+    this.#unsubscribe?.();
+    document.removeEventListener("keydown", this.#handleKey);
+  }
+
+  /** Ctrl+K belongs to the host's page while the focus is elsewhere in it. */
+  #handleKey = async (e: KeyboardEvent) => {
+    if (isComposing(e) || e.defaultPrevented || !(e.ctrlKey || e.metaKey) || e.altKey || e.shiftKey) return;
+    // A keyboard for another script has no k, but it has the key.
+    if (e.key > "~" ? e.code !== "KeyK" : e.key.toLowerCase() !== "k") return;
+    const list = this.renderRoot.querySelector<RoomList>("chat-rooms");
+    if (!list || !this.clientWidth || (e.target !== document.body && !e.composedPath().includes(this))) return;
+    e.preventDefault();
+    [this.#isFinding, this.#takesFocus] = [true, false];
+    this.requestUpdate();
+    await this.updateComplete;
+    list.focus();
+  };
+
+  /** #follow opens what the user has chosen, and takes the focus along. */
+  async #follow({ detail: place, target }: CustomEvent<Place>) {
+    const previous = this.room ?? "";
+    this.#open(place);
+    this.#takesFocus = !!place.key && !!(target as Element).closest(".side");
+    if (place.key) return;
+    await this.updateComplete;
+    this.renderRoot.querySelector<RoomList>("chat-rooms")?.focusEntry(previous);
+  }
+
+  /**
+   * The conversation announces its own messages, and the app all others. The
+   * first message of a room has to wait until the mirror has loaded the room.
+   */
+  #announce = (event?: ChatEvent) => {
+    const m = event?.kind.case === "message" ? event.kind.value : this.#unannounced;
+    const r = m && session.mirror.get(m.roomId);
+    this.#unannounced = r ? undefined : m;
+    const from = r && this.renderRoot.querySelector(".app");
+    if (!from || [this.room, roomOf(this.room ?? "")].includes(r.key) || !notifies(r.room, m)) return;
+    announce(from, m, title(parentRoom(r.key) ?? r.room));
+  };
+
+  #open(place: Place, replace = false) {
+    this.#isFinding = false;
+    this.#seq = place.seq;
+    this.room = this.#placed = fireOpen(this, place, replace);
+    this.requestUpdate();
+  }
+
+  protected willUpdate(changed: PropertyValues) {
+    if (changed.has("room") && this.room !== this.#placed)
+      [this.#seq, this.#placed, this.#isFinding, this.#takesFocus] = [undefined, undefined, false, false];
+    const { state, user, mirror, error } = session;
+    // After an expired session, the same user continues in the same room.
+    if (this.#user && (state === "open" ? user !== this.#user : state === "loggedOut" && !error)) {
+      [this.#user, this.#hasStarted] = ["", false];
+      this.#open({ key: "" }, true);
+    }
+    if (state !== "open") return;
+    this.#user = user;
+    if (this.#hasStarted || mirror.state !== "live") return;
+    this.#hasStarted = true;
+    const first = mirror.rooms.find((r) => r.last && !r.room.notificationSettings?.markedUnread);
+    if (first && !this.room && this.clientWidth >= minWideWidth) this.#open({ key: first.key }, true);
+  }
+
+  protected updated() {
+    showStranded(this);
+    const isOpen = session.state === "open";
+    this.#unsubscribe?.();
+    this.#unsubscribe = isOpen && this.isConnected ? session.mirror.subscribe(this.#announce) : undefined;
+    const room = isOpen && parentRoom(this.room ?? "");
+    if (this.#takesFocus && room && room.role >= MemberRole.READER) {
+      this.#takesFocus = false;
+      void this.renderRoot.querySelector<Conversation>("chat-conversation")!.focus();
+    }
+    const detail: TitleDetail = { title: room ? title(room) : "", unread: isOpen ? session.mirror.unread : 0 };
+    if (JSON.stringify(detail) === this.#title) return;
+    this.#title = JSON.stringify(detail);
+    this.dispatchEvent(new CustomEvent("chat-title", { detail, bubbles: true, composed: true }));
+  }
+
+  protected content() {
+    if (session.needsLogin) return this.#renderLogin();
+    if (session.state !== "open") return renderClosed();
+    const key = this.room ?? "";
+    const hasPanel = this.hasUpdated && !!panelOf(this.renderRoot)?.content;
+    const isReading = !this.#isFinding && (key || hasPanel);
+    return html`<div class="app ${this.#isNarrow ? "narrow" : ""} ${isReading ? "reading" : ""}"
+      @navigate=${this.#follow}
+      @panel=${() => ((this.#isFinding = false), this.requestUpdate())}>
+      <div class="side" part="side">${this.#renderAccount()}<chat-rooms .key=${key}></chat-rooms></div>
+      <chat-conversation .key=${key} .seq=${this.#seq} ?back=${this.#isNarrow}></chat-conversation>
+    </div>`;
+  }
+
+  #renderAccount() {
+    const { state } = session.mirror;
+    const open = ({ currentTarget }: Event) =>
+      onDemand(this.renderRoot, (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
+    return html`<button type="button" class="account" part="account" aria-haspopup="menu" @click=${open}>
+      ${renderAvatar(session.user)}
+      <span class="who">${renderName(session.user)}
+        <span class="connection ${state}">${t(
+          state === "live" ? "connected" : state === "loading" ? "connecting" : "reconnectingNotice",
+        )}</span>
+      </span>${icon("down")}
+    </button>`;
+  }
+
+  #renderLogin() {
+    if (this.#login === "ready") return html`<chat-login></chat-login>`;
+    if (!this.#login) void this.#loadLogin();
+    if (this.#login === "loading") return renderWaiting();
+    return renderNotice("lock", t("notLoaded"), () => this.#loadLogin());
+  }
+
+  async #loadLogin() {
+    this.#login = "loading";
+    this.#login = await retry(import("../account/login.ts")).then(
+      () => "ready" as const,
+      () => "failed" as const,
+    );
+    this.requestUpdate();
+  }
+}
+define("chat-app", ChatApp);
+
+declare global {
+  interface HTMLElementTagNameMap {
+    "chat-app": ChatApp;
+  }
+}

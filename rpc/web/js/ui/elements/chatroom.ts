@@ -1,0 +1,94 @@
+import type { Mirror } from "chat-client";
+import { css, html, type PropertyValues } from "lit";
+import { roomOf } from "../conversation/conversation.ts";
+import { define, PublicElement, type Place } from "../core/element.ts";
+import { t } from "../core/locale.ts";
+import { noticeStyles, renderClosed, renderNotice, renderRefusal, renderWaiting } from "../widgets/notice.ts";
+import { session } from "../core/session.ts";
+import { showStranded } from "../composer/stranded.ts";
+import { theme } from "../core/theme.ts";
+
+const styles = css`
+  :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
+  .frame { display: flex; overflow: clip; background: var(--paper); }
+  chat-conversation { flex: 1; }
+`;
+
+/**
+ * ChatRoom is the element chat-room, which shows one complete conversation:
+ *
+ *     <chat-room key="order:4711"></chat-room>
+ *
+ * It is 560 pixels high, unless the page gives it another height.
+ */
+export class ChatRoom extends PublicElement {
+  static properties = { key: {}, room: {} };
+
+  /** The key that the host program has given the room, such as "order:4711". */
+  declare key?: string;
+
+  /**
+   * The ID of the room, or "ROOM/SEQ" for the thread of a message. It has
+   * priority over key. React keeps the attribute key for itself, so use
+   * ChatRoom of chat-client/react there.
+   */
+  declare room?: string;
+
+  static styles = [theme, noticeStyles, styles];
+
+  /** The call that finds the room for the key, and its result. */
+  #lookup?: { id?: string; error?: unknown };
+
+  /** The place to which the user has gone from the room. */
+  #place?: Place;
+  #mirror?: Mirror;
+
+  /** open sets room, and jumps to the message seq if that is set. */
+  async open(room: string, seq?: bigint) {
+    this.room = room;
+    await this.updateComplete;
+    this.#place = { key: room, seq };
+    this.requestUpdate();
+  }
+
+  protected willUpdate(changed: PropertyValues) {
+    const mirror = session.state === "open" ? session.mirror : undefined;
+    if (changed.has("key") || changed.has("room") || mirror !== this.#mirror) this.#lookup = this.#place = undefined;
+    this.#mirror = mirror;
+    if (!mirror || !this.key || this.room) return;
+    // The host program may create the room, or add the user, at a later time.
+    const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.key);
+    if (!this.#lookup || (this.#lookup.error && hasArrived())) void this.#lookUp(mirror, this.key);
+  }
+
+  protected updated() {
+    showStranded(this);
+  }
+
+  async #lookUp(mirror: Mirror, key: string) {
+    const lookup = (this.#lookup = {});
+    Object.assign(lookup, await mirror.resolve(key).then((id) => ({ id }), (error) => ({ error })));
+    this.requestUpdate();
+  }
+
+  protected content() {
+    const mirror = this.#mirror;
+    if (!mirror) return renderClosed();
+    const home = this.room || this.#lookup?.id;
+    if (!this.key && !home) return renderNotice("thread", t("chooseConversation"));
+    if (this.#lookup?.error) return renderRefusal(this.#lookup.error, () => this.#lookUp(mirror, this.key!));
+    if (!home) return renderWaiting(mirror.error);
+    // A search result or a member can lead to another room, with a way back.
+    const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };
+    const go = (e: CustomEvent<Place>) => ((this.#place = e.detail), this.requestUpdate());
+    return html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)} @navigate=${go}
+      ></chat-conversation>`;
+  }
+}
+define("chat-room", ChatRoom);
+
+declare global {
+  interface HTMLElementTagNameMap {
+    "chat-room": ChatRoom;
+  }
+}

@@ -1,0 +1,59 @@
+import { css, html } from "lit";
+import type { ChatRoom } from "./chatroom.ts";
+import { define, PublicElement, type Place } from "../core/element.ts";
+import { noticeStyles, renderClosed } from "../widgets/notice.ts";
+import "../widgets/panel.ts";
+import { fireOpen } from "../rooms/roomlist.ts";
+import { session } from "../core/session.ts";
+import { theme } from "../core/theme.ts";
+
+/**
+ * ChatRoomList is the element <chat-room-list>, which shows and finds the
+ * conversations of the user. It fires "chat-open" when the user chooses one.
+ */
+export class ChatRoomList extends PublicElement {
+  static properties = { for: {}, room: {} };
+
+  /** The id of a <chat-room>, which then shows the chosen conversation. */
+  declare for?: string;
+
+  /** Without for, the conversation that is marked; see OpenDetail.room. */
+  declare room?: string;
+
+  static styles = [
+    theme,
+    noticeStyles,
+    css`
+      :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
+      .frame { display: flex; overflow: clip; background: var(--side); }
+      .frame > chat-rooms { flex: 1; min-width: 0; padding-top: 10px; }
+      .frame > chat-panel { position: absolute; inset: 0; }
+      .frame:has(> chat-panel:not([hidden])) > chat-rooms { visibility: hidden; }
+    `,
+  ];
+
+  get #target() {
+    const root = this.getRootNode() as Document | ShadowRoot;
+    return this.for && this.isConnected ? (root.getElementById(this.for) as ChatRoom | null) : null;
+  }
+
+  #open({ detail: place }: CustomEvent<Place>) {
+    this.room = fireOpen(this, place);
+    void this.#target?.open(this.room, place.seq);
+  }
+
+  protected content() {
+    if (session.state !== "open") return renderClosed();
+    const { key, room } = this.#target ?? { key: "", room: this.room };
+    const open = room || (key && session.mirror.rooms.find((r) => r.room.key === key)?.key);
+    return html`<chat-rooms .key=${open ?? ""} @navigate=${this.#open}></chat-rooms>
+      <chat-panel @navigate=${this.#open}></chat-panel>`;
+  }
+}
+define("chat-room-list", ChatRoomList);
+
+declare global {
+  interface HTMLElementTagNameMap {
+    "chat-room-list": ChatRoomList;
+  }
+}

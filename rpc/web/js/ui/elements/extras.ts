@@ -1,0 +1,11 @@
+// These modules are needed only after a click or a key. They are one file for
+// the browser, which fetches it when the user first turns to an element.
+
+export { openAccountMenu } from "./account.ts";
+export { showDetails } from "../rooms/details.ts";
+export { createRoom } from "../rooms/finder.ts";
+export { openMessageMenu, openReactions } from "../message/messagemenu.ts";
+export { showSearch } from "../rooms/search.ts";
+export { Suggestions } from "../composer/suggestions.ts";
+export { drawAvatar, drawPoster, drawThumbnail } from "../media/thumbnail.ts";
+export { showViewer } from "../media/viewer.ts";

@@ -1,0 +1,32 @@
+import { isStoredFile, type Attachment } from "chat-client";
+import { html } from "lit";
+import { showError } from "../widgets/dialog.ts";
+import { t } from "../core/locale.ts";
+import { session } from "../core/session.ts";
+
+/**
+ * attachmentName returns the name of an attachment without the characters that
+ * reverse text. With those, "fdp.exe" could look like "exe.pdf".
+ */
+export function attachmentName(a: Pick<Attachment, "name" | "uri">): string {
+  const name = a.name || (isStoredFile(a.uri) ? "" : a.uri);
+  return name.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "").trim() || t("unnamedFile");
+}
+
+/**
+ * renderFileName shows the name of an attachment in one line. The extension
+ * says what a file does, so no name can push it out of view or to the front.
+ */
+export function renderFileName(a: Attachment) {
+  const [, stem, extension] = /^(.*?)(\.[^.]{1,10})?$/su.exec(attachmentName(a))!;
+  return html`<span class="file-name" dir="ltr"><bdi class="ellipsis">${stem}</bdi><span>${extension}</span></span>`;
+}
+
+/** canShow is true if all browsers show a file, and its header cannot lie. */
+export const canShow = (a: Attachment) => /^image\/(png|jpeg|gif|webp)$/.test(a.mediaType);
+
+/** saveFile lets the browser save a stored file, or says why it cannot. */
+export function saveFile(from: Node, a: Attachment) {
+  const root = from.getRootNode();
+  session.client.files.save(a.uri).catch((err) => showError(root, err));
+}

@@ -1,0 +1,95 @@
+import { threadKey, timestampDate, type Message, type OutgoingMessage, type Settings } from "chat-client";
+import { css, html, nothing } from "lit";
+import { onDemand, showError } from "../widgets/dialog.ts";
+import { navigate } from "../core/element.ts";
+import { iconButton } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { listNames, loadNames } from "../core/person.ts";
+import { may, maySend, parentRoom } from "../core/room.ts";
+import { session } from "../core/session.ts";
+
+export const actionStyles = css`
+  .message > .actions {
+    position: absolute; top: -20px; inset-inline-end: var(--gutter); z-index: 1; display: flex; padding: 1px;
+    border: 1px solid var(--line); border-radius: calc(var(--radius) + 2px);
+    background: var(--raised); box-shadow: 0 1px 4px #0001;
+  }
+  .message > .actions svg { width: 18px; height: 18px; }
+  @media (pointer: coarse) { .message > .actions { top: -32px; } .message > .actions .icon { padding: 10px; } }
+  /* A row keeps the focus after a click, while the pointer moves on. */
+  @media (hover) { .row:not(:hover, :focus-visible) .actions:not(:focus-within) { opacity: 0; pointer-events: none; } }
+`;
+
+/** ComposerElement has the methods of <chat-composer> that others call. */
+export interface ComposerElement extends HTMLElement {
+  reply(m: Message): void;
+  edit(m: Message): void;
+  takeBack(outgoing: OutgoingMessage): void;
+  addFiles(files: Iterable<File>): void;
+}
+
+/** composerOf returns the composer below the messages that contain from. */
+export const composerOf = (from: Element) => from.closest(".pane")?.querySelector<ComposerElement>("chat-composer");
+
+/**
+ * isWithin reports whether a message is younger than a duration from the
+ * settings. A duration of 0 means no limit.
+ */
+export const isWithin = (m: Message, limit: Settings["editWindow"]) =>
+  !limit?.seconds || Date.now() - timestampDate(m.createTime!).getTime() < Number(limit.seconds) * 1000;
+
+/** Only the host program and bots can edit a message with a type. */
+export const mayEdit = (m: Message, key: string) =>
+  m.sender === session.user && maySend(key) && !m.type && isWithin(m, session.settings?.editWindow);
+
+/** renderActions shows the buttons for a message of the conversation key. */
+export function renderActions(m: Message, key: string) {
+  const room = parentRoom(key);
+  if (!room) return nothing;
+  const react = (b: HTMLElement) => onDemand(b, (menu) => menu.openReactions(b, m));
+  const more = (b: HTMLElement) => onDemand(b, (menu) => menu.openMessageMenu(b, m, key));
+  const hasThread = room.id === key && may(room, "threadReply");
+  return html`<div class="actions" part="actions">${[
+    may(room, "react") ? iconButton("smile", t("react"), react) : nothing,
+    maySend(key) ? iconButton("reply", t("reply"), (b) => composerOf(b)?.reply(m)) : nothing,
+    hasThread ? iconButton("thread", t("replyInThread"), (b) => navigate(b, { key: threadKey(m) })) : nothing,
+    iconButton("more", t("more"), more),
+  ]}</div>`;
+}
+
+/** change waits for a call that changes a message, and shows its error. */
+export async function change(from: Node, m: Message, call: Promise<unknown>) {
+  const root = from.getRootNode(); // from may have left it when the call fails
+  await call.catch((err) => showError(root, err));
+  session.mirror.refresh(m.roomId);
+}
+
+/** toggleReaction adds a reaction of the user, or removes it. */
+export function toggleReaction(from: Node, m: Message, key: string) {
+  // The cluster adds the variation selectors that a keyboard has omitted.
+  const bare = (emoji: string) => emoji.replace(/[\ufe0e\ufe0f]/g, "");
+  const remove = m.ownReactions.map(bare).includes(bare(key));
+  return change(from, m, session.client.messages.react({ roomId: m.roomId, seq: m.seq, key, remove }));
+}
+
+const reactors = new WeakMap<Message, (key: string) => string[]>();
+
+/**
+ * loadReactors returns a function that lists the users who have reacted with a
+ * key, among the first 100 users who have reacted at all.
+ */
+export async function loadReactors(m: Message) {
+  if (!reactors.has(m)) {
+    const { users } = await session.client.messages.listReactions({ roomId: m.roomId, seq: m.seq, pageSize: 100 });
+    await loadNames(users.map((u) => u.user));
+    reactors.set(m, (key) => users.filter((u) => u.keys.includes(key)).map((u) => u.user));
+  }
+  return reactors.get(m)!;
+}
+
+/** nameReactors says in the tooltip of a reaction who has reacted. */
+export async function nameReactors(button: HTMLButtonElement, m: Message) {
+  // If the call fails, the button has no tooltip.
+  const users = await loadReactors(m).catch(() => undefined);
+  button.title = listNames(users?.(button.value) ?? []);
+}

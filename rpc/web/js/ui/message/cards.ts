@@ -1,0 +1,219 @@
+import type { Message } from "chat-client";
+import { css, html, nothing, render } from "lit";
+import { guard } from "lit/directives/guard.js";
+import { isOpen } from "./answer.ts";
+import { ChatElement, define } from "../core/element.ts";
+import { icon } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { renderText, textStyles, type Rendered } from "./markdown.ts";
+import { session } from "../core/session.ts";
+
+/**
+ * CardRenderer returns what a message with a type shows in place of its text: a
+ * DOM node, a string that is shown as text, a template of Lit, or a promise of
+ * one of them. It is called again when the message is edited.
+ *
+ * data is Message.data, parsed if it is JSON. If the renderer throws, rejects
+ * or returns nothing, the message shows its text.
+ */
+export type CardRenderer<Data = any> = (data: Data, message: Message, card: Card) => unknown;
+
+/** Card is one card on the page. It stays the same across edits. */
+export interface Card {
+  /** The signal aborts when the card leaves the page. */
+  readonly signal: AbortSignal;
+
+  /** fail shows the text of the message, after an error that came later. */
+  fail(error: unknown): void;
+}
+
+const everywhere = {};
+const renderers = new WeakMap<object, Map<string, CardRenderer>>();
+
+/**
+ * registerCard sets the renderer for the messages of a type, including those
+ * that are already shown. With an element such as a chat-room, it applies only
+ * there. It returns a function that removes the renderer.
+ *
+ * A card is a child of the chat's element, so the styles of the page apply.
+ */
+export function registerCard<Data = any>(type: string, renderer: CardRenderer<Data>, element?: Element): () => void {
+  const scope = element ?? everywhere;
+  const types = renderers.get(scope) ?? new Map<string, CardRenderer>();
+  renderers.set(scope, types.set(type, renderer));
+  if (globalThis.document) session.notify();
+  return () => {
+    if (types.get(type) === renderer && types.delete(type) && globalThis.document) session.notify();
+  };
+}
+
+let slots = 0;
+
+/** SlottedCard keeps the result of a renderer among the children of the host. */
+class SlottedCard implements Card {
+  readonly slot = `card-${++slots}`;
+  isShown = false;
+
+  readonly #element = Object.assign(document.createElement("div"), { slot: this.slot });
+  readonly #closed = new AbortController();
+  readonly signal = this.#closed.signal;
+  #message?: Message;
+
+  constructor(
+    readonly renderer: CardRenderer,
+    readonly host: Element,
+    readonly onChange: () => void,
+  ) {}
+
+  update(m: Message) {
+    const old = this.#message;
+    if (old && old.roomId === m.roomId && old.seq === m.seq && old.data === m.data && old.text === m.text) return;
+    this.#message = m;
+    const show = (result: unknown) => this.#message === m && this.#show(result);
+    const fail = (err: unknown) => this.#message === m && this.fail(err);
+    try {
+      const result = this.renderer(parseData(m.data), m, this);
+      if (result instanceof Promise) result.then(show).catch(fail);
+      else show(result);
+    } catch (err) {
+      fail(err);
+    }
+  }
+
+  readonly fail = (err: unknown) => {
+    console.error(`chat: the renderer for the type "${this.#message?.type}" has failed:`, err);
+    this.#show(undefined);
+  };
+
+  close() {
+    this.#show(undefined);
+    this.#closed.abort();
+  }
+
+  #show(result: unknown) {
+    if (this.signal.aborted) return;
+    const isShown = result !== undefined && result !== null && result !== "" && result !== false;
+    if (!isShown) this.#element.remove();
+    else if (!this.#element.parentNode) this.host.append(this.#element);
+    render(isShown ? result : nothing, this.#element);
+    this.isShown = isShown;
+    this.onChange();
+  }
+}
+
+function parseData(data: string): unknown {
+  try {
+    return JSON.parse(data);
+  } catch {
+    return data;
+  }
+}
+
+/**
+ * Content shows the card or the text of a message. Nothing in it can draw
+ * outside of it, and a very long text is folded.
+ */
+class Content extends ChatElement {
+  static properties = { message: { attribute: false }, isLong: { state: true }, isUnfolded: { state: true } };
+
+  static styles = [
+    textStyles,
+    css`
+      chat-content { display: block; position: relative; min-width: 0; }
+      chat-content > .card { margin: -3px; padding: 3px; contain: paint; overflow-x: auto; overflow-wrap: anywhere; }
+      chat-content > .text { contain: paint; }
+      chat-content > .text.folded { max-height: 32em; }
+      chat-content > .text.folded.long { mask: linear-gradient(to top, transparent 2em, #000 6em); }
+      chat-content > .fold {
+        display: flex; align-items: center; gap: 2px; padding-block: 3px;
+        color: var(--accent); font-size: 0.9em; font-weight: 550;
+      }
+      chat-content > .fold:hover { text-decoration: underline; }
+      chat-content > .fold[aria-expanded="false"] { position: absolute; bottom: 0; }
+      chat-content > .fold[aria-expanded="true"] svg { scale: 1 -1; }
+    `,
+  ];
+
+  // The height of a folded text is the same with and without its button, so
+  // nothing moves when the text has been measured.
+  static #sizes = globalThis.ResizeObserver && new ResizeObserver((entries) => {
+    for (const { target } of entries) {
+      const content = target.closest<Content>("chat-content");
+      if (content && !content.isUnfolded) content.isLong = target.clientHeight > target.parentElement!.clientHeight + 1;
+    }
+  });
+
+  declare message: Message;
+  declare private isLong: boolean;
+  declare private isUnfolded: boolean;
+
+  #card?: SlottedCard;
+  #text?: Rendered;
+  #measured: Element | null = null;
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.requestUpdate();
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.requestUpdate(); // by then, a row that has only moved is connected again
+  }
+
+  protected sessionChanged() {
+    if (session.state !== "open" || !this.message) return;
+    if (this.#card?.renderer !== this.#findRenderer() || this.#text !== renderText(this.message)) this.requestUpdate();
+  }
+
+  protected willUpdate() {
+    const renderer = this.#findRenderer();
+    if (renderer !== this.#card?.renderer) {
+      this.#card?.close();
+      this.#card = renderer && new SlottedCard(renderer, this.host, () => this.requestUpdate());
+    }
+    this.#card?.update(this.message);
+    // The reader follows a growing text, and may still be reading at its end.
+    if (isOpen(this.message)) this.isUnfolded = true;
+    if (this.isConnected && this.message && session.state === "open") this.#text = renderText(this.message);
+  }
+
+  protected render() {
+    if (this.#card?.isShown) return html`<div class="card" part="card"><slot name=${this.#card.slot}></slot></div>`;
+    if (!this.message?.text) return this.message?.type ? html`<em>${t("unknownCard")}</em>` : nothing;
+    const beginning = !this.isUnfolded && this.#text?.beginning;
+    const isLong = !isOpen(this.message) && (this.isLong || this.#text?.beginning);
+    const classes = `text${this.isUnfolded ? "" : " folded"}${isLong ? " long" : ""}`;
+    return html`<div class=${classes} part="text" @focusin=${this.#reveal}
+        >${guard([this.#text, beginning], () => beginning || this.#text?.whole())}</div>
+      ${isLong
+        ? html`<button type="button" class="fold" aria-expanded=${!!this.isUnfolded} @click=${this.#toggle}
+            >${t(this.isUnfolded ? "showLess" : "showMore")}${icon("down")}</button>`
+        : nothing}`;
+  }
+
+  protected updated() {
+    const text = this.isConnected ? this.querySelector(".markdown") : null;
+    if (text === this.#measured) return;
+    if (this.#measured) Content.#sizes.unobserve(this.#measured);
+    if ((this.#measured = text)) Content.#sizes.observe(text);
+  }
+
+  #findRenderer(): CardRenderer | undefined {
+    const type = this.isConnected && this.message?.type;
+    return type ? (renderers.get(this.host)?.get(type) ?? renderers.get(everywhere)?.get(type)) : undefined;
+  }
+
+  async #toggle({ currentTarget }: Event) {
+    this.isUnfolded = !this.isUnfolded;
+    await this.updateComplete;
+    if (!this.isUnfolded) (currentTarget as Element).scrollIntoView({ block: "nearest" });
+  }
+
+  /** The keyboard can reach a link in the hidden part of a text. */
+  #reveal({ target }: Event) {
+    const bottom = this.getBoundingClientRect().bottom;
+    if (this.isLong && (target as Element).getBoundingClientRect().top > bottom - 48) this.isUnfolded = true;
+  }
+}
+define("chat-content", Content);

@@ -1,0 +1,220 @@
+import { threadKey, timestampDate, type Message } from "chat-client";
+import { css, html, nothing } from "lit";
+import { guard } from "lit/directives/guard.js";
+import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
+import { describeProgress, isOpen, renderChoices, renderProgress } from "./answer.ts";
+import "../media/attachments.ts";
+import "./cards.ts";
+import { navigate } from "../core/element.ts";
+import { explain } from "../core/errors.ts";
+import { attachmentName } from "../media/file.ts";
+import { icon } from "../core/icons.ts";
+import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "../core/locale.ts";
+import { plainText } from "./markdown.ts";
+import { nameText, presenceState, renderAvatar, renderName } from "../core/person.ts";
+import { maySend } from "../core/room.ts";
+import type { Row } from "./rows.ts";
+import { session } from "../core/session.ts";
+
+export const messageStyles = css`
+  .row { display: flow-root; outline: none; }
+  /* When the oldest row is dropped, the others move without a new paint. */
+  .row:not(.active) { contain: content; }
+  .divider {
+    display: flex; align-items: center; gap: 12px; padding: 14px var(--gutter) 2px;
+    color: var(--soft); font-size: 0.8em; font-weight: 600;
+  }
+  .divider::before, .divider::after { content: ""; flex: 1; border-top: 1px solid var(--line); }
+  .divider.unread { --line: var(--accent); color: var(--accent); }
+
+  .message { position: relative; padding: 2px var(--gutter); padding-inline-start: calc(var(--gutter) + 48px); }
+  .starts > .message { margin-top: 8px; padding-top: 4px; }
+  .row:focus-visible > .message { background: var(--side); }
+  @media (hover: none) { .row:focus-within > .message { background: var(--side); } }
+  @media (hover) { .message:hover { background: var(--side); } }
+  .row:focus-visible > .message { outline: 2px solid var(--accent); outline-offset: -2px; }
+  .row.mentioned > .message { background: color-mix(in srgb, var(--accent) 6%, var(--paper)); }
+  .row.mentioned > .message::before {
+    content: ""; position: absolute; inset-block: 0; inset-inline-start: 0; width: 3px; background: var(--accent);
+  }
+  .row.root { padding-bottom: 10px; border-bottom: 1px solid var(--line); }
+  .row.found > .message { animation: found 2.5s ease-in; }
+  @keyframes found { from, 50% { background: var(--tint); } }
+  .message > .avatar { --size: 36px; position: absolute; top: 7px; inset-inline-start: var(--gutter); }
+  .message > .avatar.sign { background: var(--hover); }
+  .message > .head { display: flex; align-items: baseline; gap: 8px; font-weight: 650; overflow: clip; }
+  .message time { flex: none; color: var(--soft); font-size: 0.8em; font-weight: 400; white-space: nowrap; }
+  .message > time {
+    position: absolute; inset-inline-start: 0; width: calc(var(--gutter) + 44px);
+    font-size: 0.68em; line-height: 2.2; text-align: center;
+  }
+
+  /* Nothing that a user sends is drawn outside of its message. */
+  .message > .body { margin: 0 -4px; padding: 0 4px; contain: paint; overflow-wrap: anywhere; }
+  .row:is(.late, .failed, .deleted) .body { color: var(--soft); }
+  .row.deleted .body { font-style: italic; }
+  .message > .quote {
+    display: flex; gap: 6px; width: 100%; margin: 2px 0; padding: 2px 0; padding-inline-start: 10px;
+    border-inline-start: 3px solid var(--line); color: var(--soft); font-size: 0.9em;
+  }
+  .message > .quote:hover { border-color: var(--accent); color: var(--ink); }
+  .message > .quote b { flex: none; max-width: 60%; font-weight: 600; }
+  .message > .marks { display: flex; align-items: center; gap: 3px; color: var(--soft); font-size: 0.8em; }
+  .message > .marks svg { width: 13px; height: 13px; color: var(--warn); }
+  .message > .marks span + svg { margin-inline-start: 6px; }
+  .message > .note { display: flex; flex-wrap: wrap; align-items: center; gap: 0 12px; font-size: 0.87em; }
+  .message > .note .error { width: 100%; font-size: inherit; }
+  .message > .note button { padding: 3px 0; color: var(--accent); font-weight: 600; }
+  .message > .note button:hover { text-decoration: underline; }
+
+  .message > .reactions { display: flex; flex-wrap: wrap; gap: 4px; margin: 4px 0 2px; }
+  .message > .reactions button {
+    display: flex; align-items: center; gap: 5px; max-width: 100%; height: 26px; padding: 0 9px; overflow: clip;
+    border: 1px solid var(--line); border-radius: 13px; font-size: 0.87em; font-weight: 550; white-space: nowrap;
+  }
+  .message > .reactions button:hover { border-color: var(--soft); }
+  .message > .reactions [aria-pressed="true"] { border-color: var(--accent); background: var(--tint); }
+  .message > .replies {
+    display: flex; align-items: center; gap: 7px; max-width: 100%; margin: 2px -6px 0; padding: 3px 6px;
+    border-radius: var(--radius); color: var(--accent); font-size: 0.87em; font-weight: 600; white-space: nowrap;
+  }
+  .message > .replies:hover { background: var(--hover); }
+  .message > .replies svg { width: 16px; height: 16px; }
+  .message > .replies .ellipsis { color: var(--soft); font-weight: 400; }
+  .message > .replies .count { padding: 0 7px; border-radius: 9px; background: var(--accent); color: var(--on-accent); }
+`;
+
+/**
+ * renderRow shows a row of the conversation with a key. A row is no element of
+ * its own, and is drawn again only if one of its inputs has changed. Only an
+ * active row, which has the pointer or the focus, has buttons for actions.
+ */
+export function renderRow(row: Row, key: string, isActive: boolean) {
+  const { mirror } = session;
+  const { message: m, quoted } = row;
+  const unreadReplies = (m.threadId && mirror.get(m.threadId)?.room.unread) || 0n;
+  const mayAnswer = (isOpen(m) || !!row.offersChoices) && maySend(row.isRoot ? m.roomId : key);
+  const inputs = [
+    m,
+    mayAnswer,
+    row.isLate,
+    (row.startsDay || m.threadReplies) && new Date().toDateString(),
+    row.startsUnread,
+    row.startsGroup,
+    row.startsGroup && mirror.profile(m.sender),
+    row.startsGroup && presenceState(m.sender),
+    quoted && nameText(quoted.sender) + summarize(quoted),
+    unreadReplies,
+    locale.strings,
+    isActive && {}, // the actions also depend on the rules of the room
+  ];
+  return guard(inputs, () => {
+    const isMentioned = m.sender !== session.user && (m.mentionsEveryone || m.mentions.includes(session.user));
+    const classes = Object.entries({
+      row: true,
+      active: isActive,
+      starts: row.startsGroup,
+      root: row.isRoot,
+      mentioned: isMentioned,
+      deleted: m.deleteTime,
+      pending: row.outgoing,
+      late: row.isLate,
+      failed: row.outgoing?.error,
+    }).flatMap(([name, isSet]) => (isSet ? name : []));
+    return html`<li class=${classes.join(" ")} tabindex="-1" data-id=${row.id}>${renderDivider(row)}<div
+      class="message" part=${m.sender === session.user ? "message own-message" : "message"}>${[
+        row.startsGroup ? renderHead(row) : isActive ? renderTime(row.date) : nothing,
+        m.replyTo && !m.deleteTime && !row.isRoot ? renderQuote(row, key) : nothing,
+        renderBody(m),
+        renderProgress(m, mayAnswer),
+        mayAnswer && !isOpen(m) ? renderChoices(m, key) : nothing,
+        renderMarks(m),
+        m.reactions.length ? renderReactions(m) : nothing,
+        m.threadReplies && !row.isRoot ? renderReplies(m, unreadReplies) : nothing,
+        renderNote(row),
+        isActive && !row.outgoing && !row.isRoot && !m.deleteTime ? renderActions(m, key) : nothing,
+      ]}</div></li>`;
+  });
+}
+
+/** summarize returns the content of a message as one short text. */
+export function summarize(m: Message): string {
+  if (m.deleteTime) return t("messageDeleted");
+  return (plainText(m) || m.attachments.map(attachmentName).join(", ") || describeProgress(m)).slice(0, 300);
+}
+
+function renderDivider({ date, startsDay, startsUnread, isRoot }: Row) {
+  const text = [startsDay && !isRoot && formatDay(date), startsUnread && t("newMessages")].filter(Boolean).join(" · ");
+  if (startsUnread) return html`<p class="divider unread" part="divider unread-divider">${text}</p>`;
+  return text ? html`<p class="divider" part="divider">${text}</p>` : nothing;
+}
+
+function formatDay(date: Date): string {
+  const day = new Date();
+  if (date.toDateString() === day.toDateString()) return t("today");
+  day.setDate(day.getDate() - 1);
+  if (date.toDateString() === day.toDateString()) return t("yesterday");
+  return formatDate(date, { weekday: "long", day: "numeric", month: "long" });
+}
+
+function renderHead({ message: m, date, isRoot }: Row) {
+  const avatar = m.system ? html`<span class="avatar sign">${icon("bell")}</span>` : renderAvatar(m.sender);
+  const name = m.system ? html`<span class="tag">${t("system")}</span>` : renderName(m.sender);
+  return html`${avatar}<p class="head">${name} ${renderTime(date, isRoot)}</p>`;
+}
+
+const renderTime = (date: Date, hasDay = false) =>
+  html`<time part="time" datetime=${date.toISOString()} title=${formatDayAndTime(date)}
+    >${hasDay ? formatDayAndTime(date) : formatTime(date)}</time>`;
+
+const renderQuote = ({ message, quoted }: Row, key: string) =>
+  html`<button type="button" class="quote" part="quote"
+    @click=${(e: Event) => navigate(e.target as Element, { key, seq: message.replyTo })}>${
+      quoted && !quoted.system ? html`<b class="ellipsis">${nameText(quoted.sender)}</b> ` : nothing
+    }<span class="ellipsis" dir="auto">${(quoted && summarize(quoted)) || t("earlierMessage")}</span></button>`;
+
+function renderBody(m: Message) {
+  if (m.deleteTime) return html`<div class="body">${t("messageDeleted")}</div>`;
+  return html`<div class="body" aria-busy=${isOpen(m) || nothing}><chat-content .message=${m}></chat-content>${
+    m.attachments.length ? html`<chat-attachments .attachments=${m.attachments}></chat-attachments>` : nothing
+  }</div>`;
+}
+
+function renderMarks({ revision, pinTime, deleteTime }: Message) {
+  if (deleteTime || (!revision && !pinTime)) return nothing;
+  return html`<p class="marks">${revision ? html`<span class="edited">${t("edited")}</span> ` : nothing}${
+    pinTime ? html`${icon("pin")}<span class="pinned">${t("pinned")}</span>` : nothing
+  }</p>`;
+}
+
+function renderReactions(m: Message) {
+  const name = (e: Event) => nameReactors(e.currentTarget as HTMLButtonElement, m);
+  return html`<div class="reactions">${m.reactions.map(
+    ({ key, count }) => html`<button type="button" part="reaction" value=${key}
+      aria-pressed=${m.ownReactions.includes(key)} @pointerenter=${name} @focus=${name}
+      @click=${(e: Event) => toggleReaction(e.target as Element, m, key)}
+      ><bdi>${key}</bdi> ${formatNumber(count)}</button>`,
+  )}</div>`;
+}
+
+function renderReplies(m: Message, unread: bigint) {
+  const news = t("newReplies", { count: unread, number: formatUnread(unread) });
+  const date = timestampDate(m.threadReplyTime!);
+  const time = date.toDateString() === new Date().toDateString() ? formatTime(date) : formatDayAndTime(date);
+  return html`<button type="button" class="replies" part="replies"
+    @click=${(e: Event) => navigate(e.target as Element, { key: threadKey(m) })}
+    >${icon("thread")}${t("replyCount", { count: m.threadReplies })} ${
+      unread ? html`<span class="count">${news}</span> ` : nothing
+    }<span class="ellipsis">${t("lastReply", { time })}</span></button>`;
+}
+
+function renderNote({ outgoing, isLate }: Row) {
+  if (isLate) return html`<p class="marks">${t("sending")}</p>`;
+  if (!outgoing?.error) return nothing;
+  const takeBack = (e: Event) => composerOf(e.target as Element)?.takeBack(outgoing);
+  return html`<p class="note">
+    <span class="error" role="alert">${t("notSent", { reason: explain(outgoing.error) })}</span>
+    <button type="button" @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
+    <button type="button" @click=${takeBack}>${t("edit")}</button>
+    <button type="button" @click=${() => session.mirror.discard(outgoing)}>${t("discard")}</button></p>`;
+}

@@ -1,0 +1,103 @@
+import { MemberRole, threadKey, type Message } from "chat-client";
+import { css, html, nothing } from "lit";
+import { change, composerOf, isWithin, loadReactors, mayEdit, toggleReaction } from "./actions.ts";
+import { ask } from "../widgets/dialog.ts";
+import { adopt, navigate } from "../core/element.ts";
+import { pickEmoji } from "../emoji/emoji.ts";
+import { icon } from "../core/icons.ts";
+import { formatList, t } from "../core/locale.ts";
+import { openMenu, separator } from "../widgets/menu.ts";
+import { summarize } from "./message.ts";
+import { nameText } from "../core/person.ts";
+import { blockItem, reportMessage } from "../account/privacy.ts";
+import { may, maySend, parentRoom } from "../core/room.ts";
+import { session } from "../core/session.ts";
+
+const commonEmoji = ["👍", "❤️", "😂", "🎉", "👀", "✅"];
+
+const styles = css`
+  .menu > .quick { display: flex; }
+  .menu > .quick:not(:last-child) { margin-bottom: 5px; padding-bottom: 5px; border-bottom: 1px solid var(--line); }
+  .menu > .quick button {
+    display: grid; place-items: center; flex: 1; min-width: 36px; height: 36px;
+    border-radius: var(--radius); font-size: 1.25em; outline-offset: -2px;
+  }
+  .menu > .quick button:hover { background: var(--hover); }
+  .reactors { display: grid; grid-template-columns: auto 1fr; gap: 8px 12px; margin: 0; color: var(--ink); }
+  .reactors dd { margin: 0; }
+`;
+
+/** openReactions offers the common reactions beside a button. */
+export const openReactions = (anchor: HTMLElement, m: Message) => openMenu(anchor, [], renderEmoji(anchor, m));
+
+/**
+ * openMessageMenu offers everything that the user may do with a message of the
+ * conversation key.
+ */
+export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
+  const { client, settings, user, mirror } = session;
+  const { roomId, seq } = m;
+  const room = parentRoom(key)!;
+  const row = anchor.closest<HTMLElement>(".row")!; // the button may disappear
+  const isOwn = m.sender === user;
+  const isThread = room.id !== key;
+  const isPayer = isOwn || (m.requester === user && !m.type && !m.system);
+  const mayDelete = (isPayer && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
+  const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
+  const items = [
+    maySend(key) && { label: t("reply"), run: () => composerOf(row)?.reply(m) },
+    !isThread &&
+      may(room, "threadReply") && { label: t("replyInThread"), run: () => navigate(row, { key: threadKey(m) }) },
+    mayEdit(m, key) && { label: t("edit"), run: () => composerOf(row)?.edit(m) },
+    m.reactions.length > 0 && { label: t("showReactions"), run: () => showReactors(row, m) },
+    m.text && call(t("copyText"), async () => navigator.clipboard.writeText(m.text)),
+    call(t("copyID"), async () => navigator.clipboard.writeText(`${roomId}:${seq}`)),
+    !isThread &&
+      may(room, "pin") &&
+      call(t(m.pinTime ? "unpin" : "pin"), () => client.messages.pinMessage({ roomId, seq, remove: !!m.pinTime })),
+    call(t("saveMessage"), () => client.messages.saveMessage({ roomId, seq })),
+    call(t("hideMessage"), () => client.messages.hideMessages({ roomId, seqs: [seq] })),
+    (!isOwn || mayDelete) && separator,
+    !isOwn && {
+      label: t("reportItem"),
+      run: () => reportMessage(row, m),
+      danger: true,
+    },
+    !mirror.blocked.includes(m.sender) && blockItem(row, m.sender),
+    mayDelete && { label: t("deleteItem"), run: () => confirmDelete(row, m), danger: true },
+  ] as const;
+  openMenu(anchor, [...items], may(room, "react") ? renderEmoji(anchor, m) : nothing);
+}
+
+function renderEmoji(anchor: HTMLElement, m: Message) {
+  const root = anchor.getRootNode();
+  adopt(root, styles);
+  const pick = async () => {
+    const key = await pickEmoji(anchor);
+    if (key) await toggleReaction(root, m, key);
+  };
+  return html`<div class="quick">
+    ${commonEmoji.map(
+      (key) => html`<button type="button" role="menuitem" @click=${() => toggleReaction(root, m, key)}>${key}</button>`,
+    )}
+    <button type="button" role="menuitem" title=${t("otherReaction")} @click=${pick}>${icon("plus")}</button>
+  </div>`;
+}
+
+/** showReactors is for users without a mouse, who see no tooltips. */
+async function showReactors(from: Element, m: Message) {
+  const root = from.getRootNode();
+  const users = await loadReactors(m);
+  const text = html`<dl class="reactors">
+    ${m.reactions.map(({ key }) => html`<dt>${key}</dt><dd>${formatList(users(key).map(nameText))}</dd>`)}
+  </dl>`;
+  adopt(root, styles);
+  ask(root, { title: t("reactions"), text });
+}
+
+function confirmDelete(from: Element, m: Message) {
+  ask(from, { title: t("deleteQuestion"), text: summarize(m), action: t("delete"), danger: true }, async () => {
+    await session.client.messages.deleteMessages({ roomId: m.roomId, seqs: [m.seq] });
+    session.mirror.refresh(m.roomId);
+  });
+}

@@ -1,0 +1,82 @@
+import { timestampDate, type Message, type MirroredRoom, type OutgoingMessage } from "chat-client";
+import { session } from "../core/session.ts";
+
+/** The longest time in milliseconds between two messages of one group. */
+const groupTime = 300_000;
+
+/** The milliseconds after which an outgoing message shows that it is unsent. */
+export const lateTime = 1000;
+
+/** Row is a message with everything that depends on its place in the list. */
+export interface Row {
+  /** The sequence number, "root", or the operation ID of an unsent message. */
+  id: bigint | string;
+  message: Message;
+  date: Date;
+  outgoing?: OutgoingMessage;
+  isLate?: boolean;
+
+  /** Whether the message is shown above the replies of its thread. */
+  isRoot?: boolean;
+
+  /** The message to which this one replies, if the user can read it. */
+  quoted?: Message;
+
+  /** Whether the message has choices, and nobody has answered it. */
+  offersChoices?: boolean;
+  startsDay?: boolean;
+  startsUnread?: boolean;
+
+  /** Whether the row shows its sender and its time. */
+  startsGroup?: boolean;
+}
+
+/**
+ * listRows returns the rows of a room or a thread. firstUnread is the sequence
+ * number at which the new messages begin, or 0.
+ */
+export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
+  const toRow = (message: Message): Row => ({ id: message.seq, message, date: timestampDate(message.createTime!) });
+  const rows = r.messages.map(toRow);
+  // If the window begins later, the line belongs above a row that it lacks.
+  if (firstUnread && (r.complete || r.messages[0]?.seq <= firstUnread)) {
+    const first = rows.find(({ message: m }) => m.seq >= firstUnread && m.sender !== session.user);
+    if (first) first.startsUnread = true;
+  }
+  if (r.root && r.complete) rows.unshift({ ...toRow(r.root), id: "root", isRoot: true });
+  if (r.current) rows.push(...r.outgoing.map(toUnsentRow));
+  rows.forEach((row, i) => {
+    const { message: m, date } = row;
+    const before: Row | undefined = rows[i - 1];
+    if (m.replyTo && !row.isRoot) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
+    if (m.choices.length && !m.deleteTime && !row.isRoot && r.current)
+      row.offersChoices = !rows.slice(i + 1).some((later) => answers(later, m));
+    row.startsDay = before?.date.toDateString() !== date.toDateString();
+    row.startsGroup = row.startsDay || row.startsUnread || !continues(before, row);
+  });
+  return rows;
+}
+
+/** A user may also type an answer, which then quotes no message. */
+const answers = ({ message: later, outgoing }: Row, m: Message) =>
+  !later.system && later.sender !== m.sender && !outgoing?.error && (!later.replyTo || later.replyTo === m.seq);
+
+const continues = (a: Row, b: Row) =>
+  !a.isRoot &&
+  !b.message.replyTo &&
+  a.message.sender === b.message.sender &&
+  a.message.system === b.message.system &&
+  b.date.getTime() - a.date.getTime() <= groupTime;
+
+/** An unsent message keeps one object, so that its row is not drawn again. */
+const unsent = new WeakMap<OutgoingMessage, Message>();
+
+function toUnsentRow(outgoing: OutgoingMessage): Row {
+  const { request, time, error } = outgoing;
+  if (!unsent.has(outgoing)) {
+    const rest = { sender: session.user, seq: 0n, system: false, reactions: [], ownReactions: [] };
+    unsent.set(outgoing, { ...request, ...rest } as unknown as Message);
+  }
+  const isLate = !error && Date.now() - time.getTime() >= lateTime;
+  return { id: request.operationId, message: unsent.get(outgoing)!, date: time, outgoing, isLate };
+}

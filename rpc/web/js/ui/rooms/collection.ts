@@ -1,0 +1,66 @@
+import { MessageFilter, toRoom, type Event as ChatEvent, type Message } from "chat-client";
+import { html } from "lit";
+import { showError } from "../widgets/dialog.ts";
+import { define } from "../core/element.ts";
+import { iconButton } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { openPanel } from "../widgets/panel.ts";
+import { ResultList } from "./results.ts";
+import { session } from "../core/session.ts";
+
+/** collections has the lists of messages. Those of a room have a filter. */
+export const collections = {
+  pinned: { sign: "pin", title: "pinnedTitle", empty: "pinnedEmpty", filter: MessageFilter.PINNED },
+  files: { sign: "file", title: "filesTitle", empty: "filesEmpty", filter: MessageFilter.FILES },
+  mentions: { sign: "mention", title: "mentionsTitle", empty: "mentionsEmpty", filter: MessageFilter.MENTIONS },
+  saved: { sign: "save", title: "savedTitle", empty: "savedEmpty", filter: undefined },
+} as const;
+
+type Kind = keyof typeof collections;
+
+/** showCollection lists some of the messages of a room in the panel. */
+export function showCollection(from: Node, kind: Kind, roomId: string, back?: () => void) {
+  const body = html`<chat-collection .kind=${kind} .roomId=${roomId}></chat-collection>`;
+  openPanel(from, { title: t(collections[kind].title), body, back, roomId });
+}
+
+/** showSaved lists the messages that the user has saved in all rooms. */
+export const showSaved = (from: Element) => showCollection(from, "saved", "");
+
+class Collection extends ResultList {
+  static properties = { kind: {}, roomId: {} };
+  declare kind: Kind;
+  declare roomId: string;
+
+  protected firstUpdated() {
+    const { messages } = session.client;
+    const { filter } = collections[this.kind];
+    this.pages.start(async (pageToken, o) => {
+      const page = await (filter
+        ? messages.listMessages({ target: toRoom(this.roomId), filter, pageToken }, o)
+        : messages.listSavedMessages({ pageToken }, o));
+      return [page.messages.map((message) => ({ message })), page.nextPageToken];
+    });
+  }
+
+  protected isOutdatedBy(kind: ChatEvent["kind"]) {
+    const m = kind.case === "message" ? kind.value : kind.case === "messageChanged" ? kind.value.message : undefined;
+    if (super.isOutdatedBy(kind)) return true;
+    if (m?.roomId !== this.roomId) return false;
+    const belongs = { pinned: m.pinTime, files: m.attachments.length, mentions: m.mentions.includes(session.user) };
+    return this.kind !== "saved" && !!belongs[this.kind];
+  }
+
+  async #unsave({ roomId, seq }: Message) {
+    await session.client.messages.saveMessage({ roomId, seq, remove: true }).catch((err) => showError(this, err));
+    await this.pages.refresh();
+  }
+
+  protected render() {
+    const { sign, empty } = collections[this.kind];
+    const unsave = (m: Message) => iconButton("close", t("savedRemove"), () => this.#unsave(m));
+    return html`${this.renderResults(this.roomId, this.kind === "saved" ? unsave : undefined)}
+      ${this.pages.renderEnd(sign, t(empty))}`;
+  }
+}
+define("chat-collection", Collection);

@@ -1,0 +1,160 @@
+import { MemberRole, RoomKind, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { collections, showCollection } from "./collection.ts";
+import { ask } from "../widgets/dialog.ts";
+import { ChatElement, define } from "../core/element.ts";
+import { icon } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import "./members.ts";
+import type { MenuItem } from "../widgets/menu.ts";
+import { openPanel, panelOf } from "../widgets/panel.ts";
+import { isolate, presenceText, renderName } from "../core/person.ts";
+import { blockItem } from "../account/privacy.ts";
+import { hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
+import { changeRules } from "./rules.ts";
+import { session } from "../core/session.ts";
+
+/** Rooms with more members than this cannot be archived. */
+const maxArchiveMembers = 100;
+
+/** showDetails shows the topic, the actions and the members of a room. */
+export function showDetails(from: Node, roomId: string) {
+  openPanel(from, { title: t("detailsTitle"), body: html`<chat-details .roomId=${roomId}></chat-details>`, roomId });
+}
+
+class Details extends ChatElement {
+  static properties = { roomId: {} };
+  declare roomId: string;
+
+  static styles = css`
+    chat-details { display: block; }
+    chat-details > header {
+      --size: 56px; display: grid; grid-template-columns: minmax(0, 1fr); justify-items: center; gap: 2px;
+      padding: 20px 20px 16px; text-align: center; overflow-wrap: anywhere;
+    }
+    chat-details > header > * { max-width: 100%; }
+    chat-details > header .avatar { margin-block-end: 8px; }
+    chat-details > header .avatar.sign { background: var(--tint); color: var(--accent); }
+    chat-details > header .avatar.sign svg { width: 26px; height: 26px; }
+    chat-details > header .avatar[data-presence]::after { width: 14px; height: 14px; }
+    chat-details > header h3 { overflow: hidden; font-size: 1.13em; }
+    chat-details > header .kind { color: var(--soft); font-size: 0.87em; }
+    chat-details > header .topic { margin-block-start: 8px; overflow: hidden; white-space: pre-line; }
+    chat-details > .rows { padding: 6px 8px; border-top: 1px solid var(--line); }
+    chat-details > .rows button {
+      display: flex; align-items: center; gap: 12px; width: 100%; padding: 8px 10px; border-radius: var(--radius);
+      outline-offset: -2px; overflow-wrap: anywhere;
+    }
+    chat-details > .rows button:hover { background: var(--hover); }
+    chat-details > .rows svg { color: var(--soft); }
+    chat-details > .rows .danger, chat-details > .rows .danger svg { color: var(--bad); }
+  `;
+
+  protected render() {
+    const room = session.mirror.get(this.roomId)?.room;
+    if (!room) return (void panelOf(this)?.close(), nothing);
+    const root = this.getRootNode();
+    const back = () => showDetails(root, room.id);
+    const lists = (["pinned", "files", "mentions"] as const).map((kind) => ({
+      icon: collections[kind].sign,
+      label: t(collections[kind].title),
+      run: () => showCollection(root, kind, room.id, back),
+    }));
+    return html`<header>
+        ${renderSign(room)}
+        <h3>${isDirect(room) ? renderName(room.peer) : html`<bdi>${room.displayName || room.name}</bdi>`}</h3>
+        <p class="kind">${describeKind(room)}</p>
+        ${room.topic ? html`<p class="topic" dir="auto">${room.topic}</p>` : nothing}
+      </header>
+      ${renderRows(lists)} ${renderRows(this.#actions(room))}
+      <chat-members .roomId=${room.id} .back=${back}></chat-members>`;
+  }
+
+  /** #actions returns what the user may do with a room. */
+  #actions(room: Room): MenuItem[] {
+    const isOwner = room.role === MemberRole.OWNER;
+    const block = blockItem(this, room.peer);
+    const all: (MenuItem | false | undefined)[] = [
+      may(room, "update") && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
+      isOwner && { icon: "rules", label: t("rulesItem"), run: () => changeRules(this, room) },
+      hasRoomList(this) &&
+        room.members <= maxArchiveMembers && {
+          icon: "archive",
+          label: t(room.archived ? "restoreItem" : "archiveItem"),
+          run: () => this.#archive(room),
+        },
+      block && { ...block, icon: "block" },
+      // Only the host program could bring the user back to one of its rooms.
+      !isDirect(room) &&
+        !room.key && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
+      isOwner && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },
+    ];
+    return all.filter((item) => !!item);
+  }
+
+  #rename(room: Room) {
+    const old = room.displayName || room.name;
+    const fields = [
+      { name: "name", label: t("renameName"), value: old, required: true },
+      { name: "topic", label: t("renameTopic"), value: room.topic },
+    ];
+    ask(this, { title: t("renameTitle"), fields, action: t("save") }, ({ name, topic }) => {
+      const update = (names: object) =>
+        session.client.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== room.topic && { topic }) });
+      if (name === old) return update({});
+      // The name of a room of the host program is its key, which cannot change.
+      return room.key ? update({ displayName: name }) : withRoomName(name, update);
+    });
+  }
+
+  #archive(room: Room) {
+    const name = isolate(title(room));
+    const restore = room.archived;
+    const question = restore
+      ? { title: t("restoreTitle", { name }), text: t("restoreText"), action: t("restoreAction") }
+      : { title: t("archiveTitle", { name }), text: t("archiveText"), action: t("archiveAction") };
+    const run = () => session.client.rooms.archiveRoom({ roomId: room.id, restore });
+    ask(this, question, restore ? run : this.#thenClose(run));
+  }
+
+  #leave(room: Room) {
+    const text = html`${room.role === MemberRole.OWNER ? html`<p>${t("leaveAsOwner")}</p>` : nothing}
+      <p>${t(room.kind === RoomKind.PRIVATE ? "leavePrivate" : "leavePublic")}</p>`;
+    const name = isolate(title(room));
+    const question = { title: t("leaveTitle", { name }), text, action: t("leaveAction"), danger: true };
+    ask(this, question, this.#thenClose(() => session.client.rooms.leaveRoom({ roomId: room.id })));
+  }
+
+  #delete(room: Room) {
+    const name = isolate(title(room));
+    const text = t("deleteRoomText");
+    const question = { title: t("deleteRoomTitle", { name }), text, action: t("deleteRoomAction"), danger: true };
+    ask(this, question, this.#thenClose(() => session.client.rooms.deleteRoom({ roomId: room.id })));
+  }
+
+  /** #thenClose returns a function that calls run, and then closes the room. */
+  #thenClose(run: () => Promise<unknown>) {
+    // The event of the change can remove this element before the call returns.
+    const panel = panelOf(this)!;
+    return async () => {
+      await run();
+      panel.navigate({ key: "" });
+      await panel.close();
+    };
+  }
+}
+define("chat-details", Details);
+
+function describeKind(room: Room): string {
+  if (isDirect(room)) return presenceText(room.peer);
+  if (room.kind !== RoomKind.PUBLIC) return t("kindPrivate");
+  // Anybody can choose any title, but only one public room has this name.
+  return room.displayName ? t("kindPublicNamed", { name: isolate(room.name) }) : t("kindPublic");
+}
+
+function renderRows(items: MenuItem[]) {
+  const renderRow = (item: MenuItem) =>
+    html`<button type="button" class=${item.danger ? "danger" : ""} @click=${() => item.run()}
+      >${icon(item.icon!)}${item.label}</button>`;
+  return items.length ? html`<div class="rows">${items.map(renderRow)}</div>` : nothing;
+}

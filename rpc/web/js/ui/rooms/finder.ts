@@ -1,0 +1,263 @@
+import { MemberRole, reason, RoomKind, type Account, type Room } from "chat-client";
+import { css, html, nothing, type PropertyValues } from "lit";
+import { ask } from "../widgets/dialog.ts";
+import { ChatElement, define, navigate } from "../core/element.ts";
+import { explain } from "../core/errors.ts";
+import { icon, type Icon } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core/person.ts";
+import { parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
+import { mayStart } from "./roomlist.ts";
+import { showSearch } from "./search.ts";
+import { session } from "../core/session.ts";
+
+/** The milliseconds without a key after which the finder asks the cluster. */
+const typingPause = 150;
+
+/** The number of users, and of rooms, that one page of results has. */
+const searchSize = 8;
+const listingSize = 50;
+
+/** Found has the results of the cluster, and the tokens of their next pages. */
+interface Found {
+  rooms: Room[];
+  accounts: Account[];
+  nextRooms?: string;
+  nextAccounts?: string;
+}
+
+/**
+ * Finder lists the rooms and users that match a text, or the archived rooms. It
+ * is a child of RoomList, and uses its styles.
+ */
+export class Finder extends ChatElement {
+  static properties = { text: {}, listing: {}, found: { state: true }, error: { state: true } };
+  declare text: string;
+
+  /** What to show in place of the matches of a text. */
+  declare listing?: "all" | "archived";
+
+  /** The key of the open conversation, to which a search can be limited. */
+  declare roomKey: string;
+
+  /** close returns to the list of conversations. */
+  declare close: () => void;
+
+  declare private found?: Found;
+  declare private error?: string;
+
+  static styles = css`
+    chat-finder { display: block; }
+    chat-rooms chat-finder .entry { --size: 28px; min-height: 38px; }
+    chat-finder .entry > .label { flex: 1; min-width: 0; }
+    chat-finder .error { padding: 8px; }
+  `;
+
+  #search = new AbortController();
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#search.abort();
+  }
+
+  /**
+   * openFirst opens the first result. It does not wait for the cluster, so that
+   * nobody joins a room without having seen its name.
+   */
+  openFirst() {
+    this.querySelector<HTMLElement>(this.found ? "ul button" : ".result")?.click();
+  }
+
+  protected willUpdate(changed: PropertyValues) {
+    if (!changed.has("text") && !changed.has("listing")) return;
+    this.#search.abort();
+    const { signal } = (this.#search = new AbortController());
+    this.found = this.error = undefined;
+    setTimeout(() => signal.aborted || this.#load(), this.listing ? 0 : typingPause);
+  }
+
+  /** #load adds the next page to the results. */
+  async #load() {
+    const { rooms, accounts } = session.client;
+    const { signal } = this.#search;
+    const old = this.found;
+    const request = { pattern: this.#pattern, pageSize: this.listing ? listingSize : searchSize };
+    const isArchive = this.listing === "archived";
+    const roomPage = async (pageToken?: string) => {
+      if (isArchive) return rooms.listRooms({ archived: true, pageToken }, { signal });
+      const page = await rooms.searchRooms({ ...request, pageToken }, { signal }).catch(ignoreRefusal);
+      // Without a public directory, only the name of a room finds it. A user
+      // who sees the title "Summer party" does not see "summer-party".
+      const pattern = request.pattern.replace(/\s+/g, "-");
+      const isFinal = !page || pageToken || page.rooms.length || page.nextPageToken || pattern === request.pattern;
+      return isFinal ? page : rooms.searchRooms({ pattern }, { signal });
+    };
+    try {
+      const [r, a] = await Promise.all([
+        old?.nextRooms === "" ? undefined : roomPage(old?.nextRooms),
+        old?.nextAccounts === "" || isArchive
+          ? undefined
+          : accounts.listAccounts({ ...request, pageToken: old?.nextAccounts }, { signal }).catch(ignoreRefusal),
+      ]);
+      if (signal.aborted || old !== this.found) return;
+      this.error = undefined;
+      this.found = {
+        rooms: [...(old?.rooms ?? []), ...(r?.rooms ?? [])],
+        accounts: [...(old?.accounts ?? []), ...(a?.accounts ?? [])],
+        nextRooms: r?.nextPageToken ?? "",
+        nextAccounts: a?.nextPageToken ?? "",
+      };
+      // A page can be empty although further results exist.
+      if (this.#hasMore && !r?.rooms.length && !a?.accounts.length) await this.#load();
+    } catch (err) {
+      if (!signal.aborted) this.error = explain(err);
+    }
+  }
+
+  /** Users copy names together with the signs that the elements show. */
+  get #pattern() {
+    return this.text.replace(/^[@＠#](?=.)/, "");
+  }
+
+  get #hasMore() {
+    return !!(this.found?.nextRooms || this.found?.nextAccounts);
+  }
+
+  protected render() {
+    const { text, listing, found, error } = this;
+    const isArchive = listing === "archived";
+    const results = isArchive ? (found?.rooms.map((r) => this.#renderOwn(r)) ?? []) : this.#renderMatches();
+    const empty = isArchive ? "noArchived" : isGuest() ? "guestHint" : "nothingFound";
+    const note = found ? (results.length ? "" : t(empty)) : error || results.length ? "" : t("loading");
+    const values = { text: isolate(text) };
+    const { mirror } = session;
+    const searchMessages = () => {
+      const [list, roomId] = [this.closest("chat-rooms")!, parentRoom(this.roomKey)?.id ?? ""];
+      this.close();
+      showSearch(list, roomId, text);
+    };
+    const create = () => createRoom(this.closest("chat-rooms")!, text, this.close);
+    const loadRooms = () => mirror.loadRooms().catch((err) => (this.error = explain(err)));
+    return html`<div class="heading" part="list-heading">
+        <h2>${t(isArchive ? "archivedRooms" : "findResults")}</h2>
+        ${listing ? html`<button type="button" @click=${this.close}>${t("close")}</button>` : nothing}
+      </div>
+      <div role="status">
+        ${note ? html`<p class="note">${note}</p>` : nothing}
+        ${found && results.length
+          ? html`<span class="spoken">${t("findCount", { count: results.length })}</span>`
+          : nothing}
+      </div>
+      ${error ? html`<p class="error" role="alert">${error}</p>` : nothing}
+      <ul>
+        ${results}
+        ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
+        ${text ? renderOffer("search", t("findMessages", values), searchMessages) : nothing}
+        ${error && !found ? renderOffer("down", t("retry"), () => this.#load()) : nothing}
+        ${text && mirror.hasMoreRooms ? renderOffer("down", t("findOlderRooms"), loadRooms) : nothing}
+        ${text && mayStart() ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
+      </ul>`;
+  }
+
+  #renderMatches() {
+    const { mirror, client, user } = session;
+    const { rooms = [], accounts = [] } = this.found ?? {};
+    const matches = createMatcher(this.#pattern);
+    const joined = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED);
+    const own = joined.filter(
+      (r) => matches(namesOf(r)) || rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer),
+    );
+    const join = (room: Room) => () => client.rooms.joinRoom({ room: { case: "name", value: room.name } });
+    const joinTag = html`<span class="tag">${t("join")}</span>`;
+    return [
+      ...own.map((room) => this.#renderOwn(room)),
+      ...rooms
+        .filter(({ id }) => !own.some((r) => r.id === id))
+        .map((room) => this.#renderResult(renderSign(room), renderTitle(room), join(room), joinTag)),
+      ...accounts
+        .filter(({ name }) => mayStart() && name !== user && !own.some((r) => r.peer === name))
+        .map(({ name }) =>
+          this.#renderResult(renderAvatar(name), renderName(name), () => client.rooms.openDirectRoom({ name })),
+        ),
+    ];
+  }
+
+  #renderOwn(room: Room) {
+    return this.#renderResult(renderSign(room), renderTitle(room), async () => ({ room }));
+  }
+
+  #renderResult(sign: unknown, label: unknown, enter: () => Promise<{ room?: Room }>, tag: unknown = nothing) {
+    const open = async () => {
+      const list = this.closest("chat-rooms")!;
+      try {
+        const { room } = await enter();
+        this.close();
+        navigate(list, { key: room!.id });
+      } catch (err) {
+        this.error = isGuest() && reason(err) === "NOT_ALLOWED" ? t("guestNeedsInvitation") : explain(err);
+      }
+    };
+    return html`<li><button type="button" class="entry result" @click=${open}>
+      ${sign}<span class="label">${label}</span>${tag}
+    </button></li>`;
+  }
+}
+define("chat-finder", Finder);
+
+/** The host program may forbid the search for users, or for rooms. */
+function ignoreRefusal(err: unknown): undefined {
+  if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;
+}
+
+const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
+  html`<li><button type="button" class="entry" @click=${run}>
+    <span class="avatar sign">${icon(sign)}</span><span class="ellipsis">${label}</span>
+  </button></li>`;
+
+/** namesOf returns the names of a room that the elements show. */
+const namesOf = (room: Room) =>
+  `${title(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
+
+/** This collator ignores case, accents, strokes, and the kind of kana. */
+const collator = new Intl.Collator("en", { sensitivity: "base" });
+
+/** fold keeps the marks of Indic scripts, Thai and kana, which make letters. */
+const fold = (text: string) =>
+  text
+    .normalize("NFKD")
+    .toLowerCase()
+    .replace(/(?![\u0900-\u0eff\u3099\u309a])[\p{Mn}\p{Default_Ignorable_Code_Point}'’\u0640]/gu, "")
+    .replace(/[ıßæœ]/g, (letter) => ({ ı: "i", ß: "ss", æ: "ae", œ: "oe" })[letter]!)
+    .normalize("NFC");
+
+/**
+ * createMatcher returns a function that reports whether a name has all words of
+ * a text. The nodes search only public rooms and users, so the other rooms of
+ * the user need this approximation of their rule.
+ */
+function createMatcher(text: string): (name: string) => boolean {
+  const words = fold(text).split(/[\s*]+/).filter(Boolean);
+  return (name) => {
+    name = fold(name);
+    return words.every((word) => {
+      for (let i = 0; i + word.length <= name.length; i++)
+        if (collator.compare(name.slice(i, i + word.length), word) === 0) return true;
+      return false;
+    });
+  };
+}
+
+/** createRoom asks for the title of a new room, and opens the room. */
+export function createRoom(from: Element, title: string, onCreated?: () => void) {
+  const fields = [
+    { name: "title", label: t("newRoomTitle"), value: title, required: true },
+    { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint") },
+    { name: "isPrivate", type: "checkbox", label: t("newRoomPrivate") },
+  ];
+  ask(from, { title: t("createRoom"), fields, action: t("createRoom") }, async ({ title, topic, isPrivate }) => {
+    const kind = isPrivate ? RoomKind.PRIVATE : RoomKind.PUBLIC;
+    const { room } = await withRoomName(title, (names) => session.client.rooms.createRoom({ ...names, topic, kind }));
+    onCreated?.();
+    navigate(from, { key: room!.id });
+  });
+}

@@ -1,0 +1,225 @@
+import { MemberRole, type Member, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { repeat } from "lit/directives/repeat.js";
+import { ask, showError } from "../widgets/dialog.ts";
+import { ChatElement, define } from "../core/element.ts";
+import { iconButton } from "../core/icons.ts";
+import { t, type Strings } from "../core/locale.ts";
+import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
+import { listStyles, Pages, renderFilter, renderUser, type ReadPage } from "../widgets/pages.ts";
+import { openPanel } from "../widgets/panel.ts";
+import { nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
+import { blockItem } from "../account/privacy.ts";
+import { hasRoomList, isDirect, may } from "../core/room.ts";
+import { mayStart } from "./roomlist.ts";
+import { session } from "../core/session.ts";
+
+const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
+
+const roleNames: Partial<Record<MemberRole, keyof Strings>> = {
+  [BANNED]: "roleBanned",
+  [INVITED]: "roleInvited",
+  [READER]: "roleReader",
+  [MEMBER]: "roleMember",
+  [MODERATOR]: "roleModerator",
+  [OWNER]: "roleOwner",
+};
+
+/** A list of more users than this has a search field. */
+const maxUnfiltered = 8;
+
+const pageSize = 50;
+
+/** The values of ListMembersRequest.role that together list all users. */
+const lists = [UNSPECIFIED, INVITED, BANNED];
+
+/**
+ * readMembers reads the members of a room whose names match a pattern, then the
+ * invited users, and then the banned users. A token begins with its list.
+ */
+function readMembers(roomId: string, pattern: string): ReadPage<Member> {
+  return async (token, o) => {
+    const found: Member[] = [];
+    for (let list = Number(token.charAt(0)); list < lists.length; list++, token = "") {
+      const request = { roomId, role: lists[list], pattern, pageSize, pageToken: token.slice(1) };
+      const { members, nextPageToken } = await session.client.rooms.listMembers(request, o);
+      found.push(...members);
+      if (nextPageToken) return [found, list + nextPageToken];
+    }
+    return [found, ""];
+  };
+}
+
+/** Members lists the users of a room, and offers the allowed changes. */
+class Members extends ChatElement {
+  static properties = { roomId: {}, back: { attribute: false } };
+  declare roomId: string;
+
+  /** The function that shows this list again after the list of invitees. */
+  declare back: () => void;
+
+  static styles = [
+    listStyles,
+    css`
+      chat-members { display: block; border-top: 1px solid var(--line); }
+      chat-members > header { display: flex; align-items: center; gap: 8px; min-height: 48px; padding: 8px 16px 2px; }
+      chat-members > header h3 { flex: 1; color: var(--soft); font-size: 0.87em; font-weight: 600; }
+      chat-members > header .button { padding: 4px 10px; font-size: 0.9em; }
+      chat-panel chat-members .filter { margin-block-start: 4px; }
+    `,
+  ];
+
+  // In a large room, roomChanged stands for the changes of other members.
+  #pages = new Pages<Member>(this, (kind) =>
+    kind.case === "memberChanged"
+      ? kind.value.roomId === this.roomId
+      : kind.case === "roomChanged" && kind.value.room?.id === this.roomId,
+  );
+  #hasFilter = false;
+
+  protected firstUpdated() {
+    this.#pages.start(readMembers(this.roomId, ""));
+  }
+
+  protected render() {
+    const room = session.mirror.get(this.roomId)?.room;
+    if (!room) return nothing;
+    const { items, isComplete } = this.#pages;
+    // A list that still grows is not sorted, or its rows would move.
+    const members = isComplete ? [...items].sort((a, b) => b.role - a.role) : items;
+    watchPeople(members.map((m) => m.name));
+    this.#hasFilter ||= members.length > maxUnfiltered;
+    const mayInvite = may(room, "invite") && mayStart();
+    const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
+    return html`<header>
+        <h3>${t("memberCount", { count: room.members })}</h3>
+        ${mayInvite
+          ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>`
+          : nothing}
+      </header>
+      ${this.#hasFilter ? renderFilter(t("membersFind"), "", find) : nothing}
+      <ul class="users">${repeat(members, (m, i) => m.name || i, (m) => this.#renderMember(room, m))}</ul>
+      ${this.#pages.renderEnd("search", t("membersEmpty"))}`;
+  }
+
+  #renderMember(room: Room, member: Member) {
+    const { name, role } = member;
+    const notes = [
+      role !== MEMBER && t(roleNames[role]!),
+      name === session.user ? t("membersYou") : session.mirror.blocked.includes(name) && t("membersBlocked"),
+    ];
+    const own = [this.#messageItem(room, name), blockItem(this, name)].filter((item) => !!item);
+    const moderation = this.#moderationItems(room, member).filter((item) => !!item);
+    const items: MenuItems = [...moderation, moderation.length > 0 && own.length > 0 && separator, ...own];
+    const label = t("membersActions", { name: shortName(name) });
+    const presence = presenceState(name);
+    return renderUser(
+      name,
+      notes.filter(Boolean).join(" · "),
+      html`<span class="spoken">${presence && t(presence)}</span>
+        ${items.some(Boolean) ? iconButton("more", label, (button) => openMenu(button, items)) : nothing}`,
+    );
+  }
+
+  #messageItem(room: Room, name: string): MenuItem | undefined {
+    if (!name || name === session.user || isDirect(room) || session.mirror.blocked.includes(name)) return;
+    if (!hasRoomList(this) || !mayStart()) return;
+    const run = async () => this.navigate({ key: (await session.client.rooms.openDirectRoom({ name })).room!.id });
+    return { label: t("membersMessage"), run };
+  }
+
+  /** #moderationItems returns the changes that the user's role allows. */
+  #moderationItems(room: Room, { name, role }: Member): MenuItems {
+    const isOwner = room.role === OWNER;
+    if (!name || name === session.user || !(isOwner || (room.role === MODERATOR && role < MODERATOR))) return [];
+    const item = (key: keyof Strings, to: MemberRole, danger = false) => ({
+      label: t(key),
+      danger,
+      run: () => this.#setRole(name, to, role === BANNED),
+    });
+    if (role === BANNED) return [item("membersUnban", NONE)];
+    if (role === INVITED) return [item("membersUninvite", NONE)];
+    return [
+      isOwner && { label: t("transferItem"), run: () => this.#transfer(name) },
+      isOwner && role !== MODERATOR && item("membersMakeModerator", MODERATOR),
+      role !== MEMBER && item("membersMakeMember", MEMBER),
+      role !== READER && item("membersMakeReader", READER),
+      item("membersRemove", NONE, true),
+      item("membersBan", BANNED, true),
+    ];
+  }
+
+  async #setRole(user: string, role: MemberRole, endBan = false) {
+    await session.client.rooms.setRole({ roomId: this.roomId, user, role, endBan });
+    await this.#pages.refresh(); // a large room has no event for a removal
+  }
+
+  #transfer(user: string) {
+    const title = t("transferTitle", { name: nameText(user) });
+    const question = { title, text: t("transferText"), action: t("transferAction"), danger: true };
+    ask(this, question, () => this.#setRole(user, OWNER));
+  }
+
+  #invite() {
+    const { roomId, back } = this;
+    const body = html`<chat-invitees .roomId=${roomId}></chat-invitees>`;
+    openPanel(this, { title: t("inviteTitle"), body, back, roomId });
+  }
+}
+define("chat-members", Members);
+
+/** Invitees finds users by their names or display names, and invites them. */
+class Invitees extends ChatElement {
+  static properties = { roomId: {} };
+  declare roomId: string;
+
+  static styles = listStyles;
+
+  #pages = new Pages<string>(this, (kind) => kind.case === "memberChanged" && kind.value.roomId === this.roomId);
+
+  /** The roles of the listed users, as far as they are known. */
+  #roles = new Map<string, MemberRole>();
+
+  protected firstUpdated() {
+    this.querySelector("input")!.focus({ preventScroll: true });
+  }
+
+  #find(pattern: string) {
+    const { accounts, rooms } = session.client;
+    const read: ReadPage<string> = async (pageToken, o) => {
+      const readRole = (role: MemberRole) => rooms.listMembers({ roomId: this.roomId, role, pattern, pageSize }, o);
+      const [page, ...known] = await Promise.all([
+        accounts.listAccounts({ pattern, pageSize, pageToken }, o),
+        ...lists.map(readRole),
+      ]);
+      this.#roles = new Map(known.flatMap((list) => list.members.map((m) => [m.name, m.role])));
+      return [page.accounts.map((a) => a.name), page.nextPageToken];
+    };
+    this.#pages.startAfterPause(pattern ? read : undefined);
+  }
+
+  async #invite(user: string) {
+    try {
+      await session.client.rooms.setRole({ roomId: this.roomId, user, role: INVITED });
+      this.#roles.set(user, INVITED); // a large room has no event for it
+      this.requestUpdate();
+      this.querySelector("input")!.focus({ preventScroll: true });
+    } catch (err) {
+      showError(this, err);
+    }
+  }
+
+  protected render() {
+    const renderInvitee = (user: string) => {
+      const role = this.#roles.get(user);
+      const button = html`<button type="button" class="button" aria-label=${t("inviteUser", { name: shortName(user) })}
+        @click=${() => this.#invite(user)}>${t("inviteAction")}</button>`;
+      return role ? renderUser(user, t(roleNames[role]!), nothing) : renderUser(user, "", button);
+    };
+    const { isComplete, items } = this.#pages;
+    return html`${renderFilter(t("inviteFind"), "", (pattern) => this.#find(pattern))}
+      <ul class="users" aria-live="polite">${repeat(items, String, renderInvitee)}</ul>
+      ${this.#pages.renderEnd("search", t(isComplete ? "inviteEmpty" : "inviteHint"))}`;
+  }
+}
+define("chat-invitees", Invitees);

@@ -1,0 +1,328 @@
+import { isFollowed, isMuted, MemberRole, timestampDate, type MirroredRoom, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { guard } from "lit/directives/guard.js";
+import { live } from "lit/directives/live.js";
+import { repeat } from "lit/directives/repeat.js";
+import { onDemand, showError } from "../widgets/dialog.ts";
+import { ChatElement, define, isComposing, type Place } from "../core/element.ts";
+import type { Finder } from "./finder.ts";
+import { icon, iconButton } from "../core/icons.ts";
+import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.ts";
+import { openMenu } from "../widgets/menu.ts";
+import { summarize } from "../message/message.ts";
+import { renderWaiting } from "../widgets/notice.ts";
+import { isGuest, isolate, listNames, nameText, presenceState, watchPeople } from "../core/person.ts";
+import { isDirect, renderSign, renderTitle, title } from "../core/room.ts";
+import { session } from "../core/session.ts";
+
+/** The number of recent threads that the list shows even if they are read. */
+const recentThreads = 3;
+
+/** The number of rooms up to which the list loads them without a click. */
+const eagerRooms = 200;
+
+/** OpenDetail is the detail of the event "chat-open". */
+export interface OpenDetail {
+  /** The Room.id of a room, "ID/SEQ" for a thread, or "" for nothing. */
+  room: string;
+
+  /** The Room.key of that room, if the host program has created it. */
+  key: string;
+
+  /** The sequence number of the message to show, as for a search result. */
+  seq?: bigint;
+
+  /** Whether the element has moved by itself, so that history needs no step. */
+  replace: boolean;
+}
+
+/** fireOpen fires "chat-open", and returns its OpenDetail.room. */
+export function fireOpen(from: Element, { key, seq }: Place, replace = false): string {
+  const r = session.mirror.get(key);
+  const detail: OpenDetail = { room: r?.key ?? key, key: r?.room.key ?? "", seq, replace };
+  from.dispatchEvent(new CustomEvent("chat-open", { detail, bubbles: true, composed: true }));
+  return detail.room;
+}
+
+/** mayStart reports whether the user can create rooms and direct rooms. */
+export const mayStart = () => !session.hostStartsConversations && !isGuest();
+
+/** RoomList shows the conversations of the user, and a field to find more. */
+export class RoomList extends ChatElement {
+  static properties = { key: {}, text: { state: true }, listing: { state: true }, showsAllThreads: { state: true } };
+
+  /** The key of the open conversation in the mirror. */
+  declare key: string;
+
+  declare private text?: string;
+  declare private listing?: Finder["listing"];
+  declare private showsAllThreads?: boolean;
+
+  static styles = css`
+    chat-rooms { --behind: var(--side); display: flex; flex-direction: column; min-height: 0; }
+    chat-rooms .find { position: relative; display: flex; align-items: center; gap: 4px; padding: 0 10px 8px; }
+    chat-rooms .find > svg { position: absolute; inset-inline-start: 20px; width: 16px; color: var(--soft); }
+    chat-rooms .find input { padding-block: 6px; padding-inline-start: 33px; }
+    chat-rooms nav {
+      position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; container: list / inline-size;
+    }
+    chat-rooms .heading {
+      display: flex; justify-content: space-between; padding: 12px 8px 4px;
+      color: var(--soft); font-size: 0.8em; font-weight: 600;
+    }
+    chat-rooms .heading button:hover { color: var(--ink); text-decoration: underline; }
+    chat-rooms .entry {
+      --size: 34px; display: flex; align-items: center; gap: 10px; width: 100%; min-height: 48px; padding: 5px 8px;
+      border-radius: var(--radius); line-height: 1.3; outline-offset: -2px;
+    }
+    chat-rooms button.entry:hover { --behind: var(--hover); background: var(--hover); }
+    chat-rooms button.entry[aria-current] { --behind: var(--tint); background: var(--tint); }
+    chat-rooms .entry .sign {
+      border-radius: var(--radius); background: color-mix(in srgb, var(--ink) 7%, transparent);
+    }
+    chat-rooms .entry[aria-current] .sign { background: var(--paper); color: var(--accent); }
+    chat-rooms .lines { display: grid; flex: 1; gap: 1px; min-width: 0; }
+    chat-rooms .line { display: flex; align-items: center; gap: 6px; min-width: 0; }
+    chat-rooms .line > :first-child { flex: 1; min-width: 0; }
+    chat-rooms .line > svg { width: 14px; height: 14px; color: var(--soft); }
+    chat-rooms .person { flex: 1; }
+    chat-rooms .person > .unique { max-width: 55%; }
+    chat-rooms .label { display: flex; font-weight: 500; }
+    chat-rooms .unread .label { font-weight: 700; }
+    chat-rooms .muted .label { color: var(--soft); }
+    chat-rooms .preview { color: var(--soft); font-size: 0.87em; }
+    chat-rooms .unread .preview { color: var(--ink); }
+    chat-rooms time { color: var(--soft); font-size: 0.75em; white-space: nowrap; }
+    @container list (width < 330px) { chat-rooms time { display: none; } }
+    chat-rooms .count {
+      flex: none; min-width: 1.55em; padding: 0 0.45em; border-radius: 1em; font-size: 0.77em; font-weight: 650;
+      line-height: 1.55; text-align: center; background: color-mix(in srgb, var(--ink) 13%, transparent);
+    }
+    chat-rooms .count:is(.mentions, .dot) { background: var(--accent); color: var(--on-accent); }
+    chat-rooms .count.dot { min-width: 9px; height: 9px; padding: 0; }
+    chat-rooms .invitation {
+      margin-bottom: 6px; border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper);
+    }
+    chat-rooms .answers { display: flex; gap: 8px; padding: 2px 8px 8px; font-size: 0.9em; }
+    chat-rooms .answers .button { flex: 1; padding: 4px; text-align: center; }
+    chat-rooms .more { width: 100%; margin-top: 8px; font-size: 0.9em; text-align: center; }
+    chat-rooms .note { padding: 20px 12px; color: var(--soft); font-size: 0.9em; text-align: center; }
+  `;
+
+  #isLoading = false;
+
+  /** focus moves the focus to the search field. */
+  focus() {
+    this.querySelector("input")?.focus();
+  }
+
+  /** focusEntry moves the focus to a conversation, or else to the first. */
+  focusEntry(key: string) {
+    const entries = [...this.querySelectorAll<HTMLElement>("button.entry")];
+    (entries.find((e) => e.dataset.key === key) ?? entries[0])?.focus();
+  }
+
+  protected render() {
+    const isFinding = !!(this.text?.trim() || this.listing);
+    return html`<div class="find" @keydown=${this.#handleKey}>
+        ${icon("search")}
+        <input class="field" part="search" type="search" autocomplete="off" spellcheck="false" maxlength="200"
+          placeholder=${t("find")} aria-label=${t("findLabel")} .value=${live(this.text ?? "")} @input=${this.#type} />
+        ${iconButton("plus", t("addRooms"), (button) => this.#openMenu(button))}
+      </div>
+      <nav part="list" aria-label=${t("conversations")} @keydown=${this.#handleKey}>
+        ${isFinding
+          ? html`<chat-finder .text=${this.text?.trim() ?? ""} .listing=${this.listing} .roomKey=${this.key}
+              .close=${() => this.#clear()}></chat-finder>`
+          : this.#renderSections()}
+      </nav>`;
+  }
+
+  protected updated() {
+    const { mirror } = session;
+    void mirror.unread; // which makes the mirror report the end of each mute
+    watchPeople([session.user, ...mirror.rooms.map((r) => r.room.peer)]);
+    // An old favorite would otherwise be missing. After an error, the button
+    // remains for another attempt.
+    if (mirror.hasMoreRooms && mirror.rooms.length < eagerRooms && !this.#isLoading) {
+      this.#isLoading = true;
+      mirror.loadRooms().then(() => ((this.#isLoading = false), this.requestUpdate()), () => {});
+    }
+  }
+
+  #type(e: InputEvent) {
+    const { value } = e.target as HTMLInputElement;
+    if (!this.text) this.#find(undefined);
+    this.text = value;
+  }
+
+  #find(listing: Finder["listing"]) {
+    this.listing = listing;
+    void onDemand(this, () => {});
+  }
+
+  #clear() {
+    if (this.querySelector("nav:focus-within")) this.focus();
+    [this.text, this.listing] = ["", undefined];
+  }
+
+  #handleKey(e: KeyboardEvent) {
+    if (isComposing(e)) return;
+    const input = this.querySelector("input")!;
+    const step = { ArrowDown: 1, ArrowUp: -1 }[e.key];
+    if (step) {
+      const all = [input, ...this.querySelectorAll<HTMLElement>("nav button")];
+      all[Math.max(0, all.indexOf(e.target as HTMLElement)) + step]?.focus();
+    } else if (e.key === "Escape" && (this.text || this.listing)) this.#clear();
+    else if (e.key === "Enter" && e.target === input) this.querySelector<Finder>("chat-finder")?.openFirst?.();
+    else return;
+    e.preventDefault();
+  }
+
+  #openMenu(button: HTMLElement) {
+    const list = (listing: Finder["listing"]) => () => ((this.text = ""), this.#find(listing), this.focus());
+    const create = () => onDemand(this, (m) => m.createRoom(this, ""));
+    openMenu(button, [
+      mayStart() && { label: t("createRoomItem"), run: create },
+      !isGuest() && { label: t("showDirectory"), run: list("all") },
+      { label: t("showArchived"), run: list("archived") },
+    ]);
+  }
+
+  #renderSections() {
+    const { mirror } = session;
+    if (mirror.state === "loading") return renderWaiting(mirror.error);
+    if (!mirror.rooms.length) {
+      const hint = isGuest() ? "guestHint" : mayStart() ? "noRoomsHint" : "noRooms";
+      return html`<p class="note">${t(hint)}</p>`;
+    }
+    const { compare } = new Intl.Collator(locale.language, { numeric: true });
+    const byTitle = (a: MirroredRoom, b: MirroredRoom) => compare(title(a.room), title(b.room));
+    const select = (section: string) => mirror.rooms.filter((r) => sectionOf(r.room) === section);
+    const open = mirror.get(this.key);
+    const current = open && isFollowed(open.room) ? open.key : this.key.split("/")[0];
+    const threads = mirror.threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
+    const toggle = html`<button type="button" @click=${() => (this.showsAllThreads = !this.showsAllThreads)}
+      >${t(this.showsAllThreads ? "showFewerThreads" : "showAllThreads")}</button>`;
+    const sections = {
+      favorites: select("favorites").sort(byTitle),
+      rooms: select("rooms").sort(byTitle),
+      threads: this.showsAllThreads ? mirror.threads : threads,
+      directRooms: select("directRooms"),
+    };
+    // Tab stops at one conversation, and the arrow keys reach the others.
+    const all = Object.values(sections).flat();
+    const tabStop = all.find((r) => r.key === current) ?? all[0];
+    const entry = (r: MirroredRoom) => this.#renderEntry(r, r.key === current, r === tabStop);
+    const more = () => mirror.loadRooms().catch((err) => showError(this, err));
+    return html`${renderSection("invitations", select("invitations"), (r) => this.#renderInvitation(r.room))}
+      ${renderSection("favorites", sections.favorites, entry)} ${renderSection("rooms", sections.rooms, entry)}
+      ${renderSection("threads", sections.threads, entry, threads.length < mirror.threads.length ? toggle : nothing)}
+      ${renderSection("directRooms", sections.directRooms, entry)}
+      ${mirror.hasMoreRooms
+        ? html`<button type="button" class="button more" @click=${more}>${t("showMoreRooms")}</button>`
+        : nothing}`;
+  }
+
+  #renderEntry(r: MirroredRoom, isOpen: boolean, isTabStop: boolean) {
+    const { mirror } = session;
+    const { room, last } = r;
+    const muted = isMuted(room);
+    const people = [room.peer, last?.sender, ...r.typing].map((user) => user && mirror.profile(user));
+    const today = new Date().toDateString();
+    const inputs = [r, isOpen, isTabStop, muted, mirror.presence(room.peer), locale.strings, today, ...people];
+    return guard(inputs, () => {
+      const isUnread = room.notificationSettings?.markedUnread || (room.unread > 0 && !muted);
+      const presence = presenceState(room.peer);
+      const label = room.threadRoot
+        ? html`<bdi class="ellipsis">${(r.root && summarize(r.root)) || t("thread")}</bdi>`
+        : renderTitle(room);
+      const preview = previewText(r);
+      return html`<li><button type="button" class="entry ${isUnread ? "unread" : ""} ${muted ? "muted" : ""}"
+        part="room-entry ${isOpen ? "open-room-entry" : ""}" aria-current=${isOpen ? "true" : nothing}
+        data-key=${r.key} tabindex=${isTabStop ? 0 : -1} @click=${() => this.navigate({ key: r.key })}>
+        ${renderSign(room)}
+        <span class="lines">
+          <span class="line">
+            <span class="label">${label}</span>
+            ${presence ? html`<span class="spoken">${t(presence)}</span>` : nothing}
+            ${muted ? html`${icon("muted")}<span class="spoken">${t("muted")}</span>` : nothing}
+            ${last?.createTime ? html`<time>${formatAge(timestampDate(last.createTime))}</time>` : nothing}
+          </span>
+          <span class="line">
+            <span class="preview ellipsis" part="preview">${preview}</span>${renderCount(room, muted)}
+          </span>
+        </span>
+      </button></li>`;
+    });
+  }
+
+  #renderInvitation(room: Room) {
+    const { rooms } = session.client;
+    const fail = (err: unknown) => showError(this, err);
+    const decline = () => {
+      this.focusEntry(this.key); // the button is about to disappear
+      rooms.leaveRoom({ roomId: room.id }).catch(fail);
+    };
+    const join = () =>
+      rooms.joinRoom({ room: { case: "roomId", value: room.id } }).then(() => this.navigate({ key: room.id }), fail);
+    const inviter = room.inviter ? t("invitesYou", { name: nameText(room.inviter) }) : t("invitedByNobody");
+    return html`<li class="invitation" part="invitation">
+      <div class="entry">${renderSign(room)}
+        <span class="lines">
+          <span class="label line">${renderTitle(room)}</span><span class="preview ellipsis">${inviter}</span>
+        </span>
+      </div>
+      <div class="answers" role="group" aria-label=${title(room)}>
+        <button type="button" class="button" @click=${decline}>${t("decline")}</button>
+        <button type="button" class="button primary" @click=${join}>${t("join")}</button>
+      </div>
+    </li>`;
+  }
+}
+define("chat-rooms", RoomList);
+
+function sectionOf(room: Room) {
+  if (room.role === MemberRole.INVITED) return "invitations";
+  return room.notificationSettings?.favorite ? "favorites" : isDirect(room) ? "directRooms" : "rooms";
+}
+
+function renderSection(
+  name: ReturnType<typeof sectionOf> | "threads",
+  rooms: readonly MirroredRoom[],
+  render: (r: MirroredRoom) => unknown,
+  action: unknown = nothing,
+) {
+  if (!rooms.length) return nothing;
+  return html`<div class=${name}>
+    <div class="heading" part="list-heading"><h2>${t(name)}</h2>${action}</div>
+    <ul>${repeat(rooms, (r) => r.key, render)}</ul>
+  </div>`;
+}
+
+function renderCount(room: Room, muted: boolean) {
+  const mentions = isDirect(room) ? 0n : room.unreadMentions;
+  const count = mentions || room.unread;
+  if (!count && !room.notificationSettings?.markedUnread) return nothing;
+  const style = !count ? "dot" : !muted && (mentions || isDirect(room)) ? "mentions" : "";
+  const label = !count ? t("markedUnread") : t(mentions ? "mentionCount" : "unreadMessages", { count });
+  return html`<span class="count ${style}" part="count" role="img" aria-label=${count > 99 ? t("manyUnread") : label}
+    >${mentions ? "@" : ""}${count ? formatUnread(count) : ""}</span>`;
+}
+
+/** previewText returns the newest message of a room as one line. */
+function previewText({ room, last: m, typing }: MirroredRoom): string {
+  if (typing.length) return t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) });
+  if (!m) return room.topic ? isolate(room.topic) : t("previewEmpty");
+  if (m.deleteTime) return t("messageDeleted");
+  // A control character could end the isolation.
+  const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
+  if (m.sender === session.user) return t("previewOwn", { text });
+  return m.system || isDirect(room) ? text : t("preview", { name: nameText(m.sender), text });
+}
+
+/** formatAge returns the time for today, and otherwise the day. */
+const formatAge = (date: Date) =>
+  date.toDateString() === new Date().toDateString()
+    ? formatTime(date)
+    : formatDate(date, { day: "numeric", month: "short" });

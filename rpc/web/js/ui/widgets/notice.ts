@@ -1,0 +1,69 @@
+import { reason, type Room } from "chat-client";
+import { css, html, nothing } from "lit";
+import { showError } from "./dialog.ts";
+import { explain } from "../core/errors.ts";
+import { icon, type Icon } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { nameText } from "../core/person.ts";
+import { title } from "../core/room.ts";
+import { session } from "../core/session.ts";
+
+export const noticeStyles = css`
+  .vacant {
+    display: flex; flex-direction: column; align-items: center; justify-content: center; gap: 12px; flex: 1;
+    min-height: 0; padding: 24px; overflow: clip; color: var(--soft); text-align: center; overflow-wrap: anywhere;
+  }
+  .vacant > svg { width: 56px; height: 56px; padding: 14px; border-radius: 50%; background: var(--hover); }
+  .vacant > p { max-width: 26em; }
+  .vacant > b { color: var(--ink); font-size: 1.13em; }
+  .vacant > div { display: flex; gap: 8px; color: var(--ink); }
+  /* Most waits are too short to be worth a word. */
+  .vacant.waiting { animation: appear 0.3s 0.4s backwards; }
+  @keyframes appear { from { opacity: 0; } }
+`;
+
+/** renderNotice fills the place of a conversation that cannot be shown. */
+export const renderNotice = (sign: Icon, text: string, retry?: () => void) =>
+  html`<div class="vacant" part="notice" role="status">${icon(sign)}<p>${text}</p>${
+    retry ? html`<div><button type="button" class="button" @click=${retry}>${t("retry")}</button></div>` : nothing
+  }</div>`;
+
+/** renderWaiting says why the wait goes on, if that is known. */
+export function renderWaiting(error?: unknown) {
+  const text = error ? explain(error) : t(session.isUnreachable ? "keepsTrying" : "loading");
+  return html`<div class="vacant waiting" part="notice" role="status"><p>${text}</p></div>`;
+}
+
+/** renderClosed says why the session is not open. */
+export function renderClosed() {
+  const { state, error, needsLogin, reconnect } = session;
+  if (state === "starting") return renderWaiting();
+  const text = !error || reason(error) === "UNAUTHENTICATED" ? t("logInToChat") : explain(error);
+  return renderNotice("lock", text, error && !needsLogin ? reconnect : undefined);
+}
+
+/**
+ * renderRefusal says why a room cannot be opened. The cluster does not tell a
+ * stranger whether a private room exists.
+ */
+export function renderRefusal(error: unknown, retry: () => void) {
+  const isClosed = ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(reason(error));
+  return isClosed ? renderNotice("lock", t("NO_SUCH_ROOM")) : renderNotice("thread", explain(error), retry);
+}
+
+/** renderInvitation lets the user accept or decline an invitation. */
+export function renderInvitation(room: Room) {
+  const { rooms } = session.client;
+  const answer = (call: () => Promise<unknown>) => (e: Event) => {
+    const root = (e.target as Element).getRootNode();
+    call().catch((err) => showError(root, err));
+  };
+  const join = answer(() => rooms.joinRoom({ room: { case: "roomId", value: room.id } }));
+  const decline = answer(() => rooms.leaveRoom({ roomId: room.id }));
+  const text = room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
+  return html`<div class="vacant" part="notice">${icon("thread")}<b dir="auto">${title(room)}</b><p>${text}</p>
+    <div>
+      <button type="button" class="button" @click=${decline}>${t("decline")}</button>
+      <button type="button" class="button primary" @click=${join}>${t("join")}</button>
+    </div></div>`;
+}
