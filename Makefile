@@ -126,12 +126,15 @@ baseline: $(BUF)
 	$(BUF) build --config .buf/buf.yaml --exclude-source-info -o .release/schemas.binpb.gz
 	$(GO) run ./internal/dev/apilist > .release/api.txt
 
-# client builds the JavaScript client and the components in rpc/web from their sources and the schema. It needs npm.
+# client builds the JavaScript client and the components in rpc/web from their sources and the schema, and
+# runs their linter and unit tests. It needs npm.
 client: $(BUF)
 	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund
 	cd rpc/web/js && $(BUF) generate
 	cd rpc/web/js && node ui/emoji/makeemoji.mjs
 	cd rpc/web/js && node_modules/.bin/tsc --noEmit
+	cd rpc/web/js && npm run --silent lint
+	cd rpc/web/js && npm test --silent
 	cd rpc/web/js && npm run --silent bundle
 
 # checkclient fails when the committed files are not what client makes.
@@ -163,6 +166,7 @@ rename:
 	.ci/rename '$(MODULE)' '$(NPM)'
 	git ls-files '*.go' | xargs gofmt -w
 	git ls-files '*go.mod' | xargs -n 1 $(GO) mod edit -fmt
+	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent format
 	$(MAKE) generate
 	$(MAKE) client
 

@@ -10,8 +10,9 @@ const isOn = () => Notification.permission === "granted" && stored().user === se
 
 // The content security policy accepts only trusted addresses of scripts.
 const createScriptURL = () => "push-worker.js";
-const workerURL = (globalThis.trustedTypes?.createPolicy("push", { createScriptURL }) ?? { createScriptURL })
-  .createScriptURL("");
+const workerURL = (
+  globalThis.trustedTypes?.createPolicy("push", { createScriptURL }) ?? { createScriptURL }
+).createScriptURL("");
 
 let serverKey;
 

@@ -20,7 +20,7 @@ export async function exportRecords(client: Client, o?: CallOptions) {
   const parts: Blob[] = [];
   const files = new Map<string, string>();
   const add = (uri: string, name: string) => isStoredFile(uri) && !files.has(uri) && files.set(uri, name);
-  for (let pageToken = ""; ;) {
+  for (let pageToken = ""; ; ) {
     const page = await client.accounts.exportAccount({ pageToken }, o);
     parts.push(new Blob(page.records.map((record) => `${toJsonString(ExportRecordSchema, record)}\n`)));
     for (const { kind } of page.records) {

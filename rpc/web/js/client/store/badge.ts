@@ -57,7 +57,10 @@ export class Badge {
   #countLoaded(): bigint {
     const { rooms, threads } = this.#store;
     const parentOf = (roomId = "") => this.#store.get(roomId)?.room;
-    return [...rooms, ...threads].reduce((n, { room }) => n + countNotifying(room, parentOf(room.threadRoot?.roomId)), 0n);
+    return [...rooms, ...threads].reduce(
+      (n, { room }) => n + countNotifying(room, parentOf(room.threadRoot?.roomId)),
+      0n,
+    );
   }
 
   /** No event reports the end of a mute. */

@@ -12,7 +12,7 @@ const batchSize = 50; // limit of BatchGetMessages
  */
 export async function listThreads(client: Client, roomId: string): Promise<Room[]> {
   const threads: Room[] = [];
-  for (let pageToken = ""; ;) {
+  for (let pageToken = ""; ; ) {
     const page = await client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken });
     threads.push(...page.threads);
     if (!(pageToken = page.nextPageToken)) return threads;

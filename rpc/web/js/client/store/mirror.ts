@@ -6,7 +6,12 @@ import { isRefusedByHost, reason } from "../base/errors.ts";
 import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
 import type { Event, MessageAppended, Signal } from "../../gen/raftchat/v1/event_pb.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
-import { MemberRole, NotificationSettingsSchema, type NotificationSettings, type Room } from "../../gen/raftchat/v1/room_pb.ts";
+import {
+  MemberRole,
+  NotificationSettingsSchema,
+  type NotificationSettings,
+  type Room,
+} from "../../gen/raftchat/v1/room_pb.ts";
 import {
   awaitsMessages,
   canRead,

@@ -135,7 +135,9 @@ export function createMirroredRoom(room: Room): MirroredRoom {
  * initialMessages returns the fields for a room of which only the last message
  * is known.
  */
-export function initialMessages(room: Room): Pick<MirroredRoom, "messages" | "complete" | "current" | "last" | "quoted"> {
+export function initialMessages(
+  room: Room,
+): Pick<MirroredRoom, "messages" | "complete" | "current" | "last" | "quoted"> {
   return {
     messages: room.lastMessage ? [room.lastMessage] : [],
     complete: !room.lastSeq || !canRead(room),

@@ -69,7 +69,11 @@ export class Outbox {
       stored.delete(Object.assign(request, { mentions, mentionsEveryone }));
       this.#store();
     };
-    if (lookup) this.#lookups.set(request, lookup.then(complete).catch(() => {}));
+    if (lookup)
+      this.#lookups.set(
+        request,
+        lookup.then(complete).catch(() => {}),
+      );
     this.#add({ request, time: new Date() });
   }
 
@@ -124,7 +128,8 @@ export class Outbox {
   #removeSettled() {
     if (!this.#isSaved) return;
     const ids = new Set(this.#readStored().map((s) => s.id));
-    for (const m of [...this.#messages.values()].flat()) if (m.error && !ids.has(m.request.operationId)) this.discard(m);
+    for (const m of [...this.#messages.values()].flat())
+      if (m.error && !ids.has(m.request.operationId)) this.discard(m);
   }
 
   #add(m: OutgoingMessage) {
@@ -139,7 +144,7 @@ export class Outbox {
    */
   async #sendAll(key: string) {
     const { signal, user } = this.#options;
-    for (let next; !signal.aborted && !this.#sending.has(key) && (next = this.get(key).find((o) => !o.error));) {
+    for (let next; !signal.aborted && !this.#sending.has(key) && (next = this.get(key).find((o) => !o.error)); ) {
       const { request, time } = next;
       this.#sending.set(key, request);
       try {

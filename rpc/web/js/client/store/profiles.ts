@@ -40,7 +40,7 @@ export class ProfileCache {
   async #loadWanted() {
     for (const [name, { requestTime }] of this.#entries)
       if (Date.now() - requestTime > 2 * maxAge) this.#entries.delete(name);
-    for (const wanted = this.#wanted.splice(0); wanted.length;) {
+    for (const wanted = this.#wanted.splice(0); wanted.length; ) {
       const names = wanted.splice(0, batchSize);
       const response = await this.#client.accounts.batchGetAccounts({ names }).catch((err) => {
         // After a refusal, the accounts are requested again after maxAge. After

@@ -48,7 +48,7 @@ export async function* subscribeShared(
 ): AsyncGenerator<SubscribeResponse> {
   let position = o.cursor ?? "";
   try {
-    for (let post; (post = await stream.next());) {
+    for (let post; (post = await stream.next()); ) {
       const { after, frame } = post;
       if (!frame) {
         o.onLost();
@@ -201,7 +201,7 @@ export class SharedStream {
    * tab holds the lock, it has the connection.
    */
   async #holdLock(signal: AbortSignal) {
-    for (let steal = false; !signal.aborted && !this.#error;) {
+    for (let steal = false; !signal.aborted && !this.#error; ) {
       this.#lockRequest = new AbortController();
       const lost = new AbortController();
       const options = steal ? { steal } : { signal: anySignal(signal, this.#lockRequest.signal) };

@@ -4,7 +4,11 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { base64Decode } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { SubscribeRequestSchema, SubscribeResponseSchema, type SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import {
+  SubscribeRequestSchema,
+  SubscribeResponseSchema,
+  type SubscribeResponse,
+} from "../../gen/raftchat/v1/event_pb.ts";
 import { concat, type Attempt } from "./watchdog.ts";
 
 const contentType = "application/connect+proto";

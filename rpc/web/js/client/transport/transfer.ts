@@ -70,9 +70,12 @@ export function upload(t: FailoverTransport, file: Blob, query: string, o: Trans
  */
 async function checkReadable(file: Blob) {
   // React Native lacks arrayBuffer.
-  await file.slice(0, 1).arrayBuffer?.().catch((err) => {
-    throw new ChatError("INVALID", "the file cannot be read; select it again", err);
-  });
+  await file
+    .slice(0, 1)
+    .arrayBuffer?.()
+    .catch((err) => {
+      throw new ChatError("INVALID", "the file cannot be read; select it again", err);
+    });
 }
 
 type Answer = { status: number; index: string | null; text: string };

@@ -61,13 +61,17 @@ class Login extends ChatElement {
       </label>
       <p class="error" role="alert">${this.error ?? (session.error ? explain(session.error) : "")}</p>
       <button class="button primary" aria-disabled=${!!this.isBusy}>${action}</button>
-      ${guestsAllowed
-        ? html`<button type="button" class="button" @click=${this.#askGuest}>${t("continueAsGuest")}</button>`
-        : nothing}
-      ${registrationClosed
-        ? html`<small class="other">${t("registrationClosed")}</small>`
-        : html`<button type="button" class="other" @click=${toggle}
-            >${t(isNew ? "toLogin" : "toRegistration")}</button>`}
+      ${
+        guestsAllowed
+          ? html`<button type="button" class="button" @click=${this.#askGuest}>${t("continueAsGuest")}</button>`
+          : nothing
+      }
+      ${
+        registrationClosed
+          ? html`<small class="other">${t("registrationClosed")}</small>`
+          : html`<button type="button" class="other" @click=${toggle}
+            >${t(isNew ? "toLogin" : "toRegistration")}</button>`
+      }
     </form>`;
   }
 

@@ -87,9 +87,11 @@ class OwnAvatar extends ChatElement {
     return html`${renderAvatar(session.user)}
       <input type="file" accept="image/*" hidden @change=${this.#choose} />
       <button type="button" class="button" @click=${pick}>${t("profilePicture")}</button>
-      ${session.mirror.profile(session.user)?.avatarUri
-        ? html`<button type="button" class="button" @click=${remove}>${t("profileNoPicture")}</button>`
-        : nothing}
+      ${
+        session.mirror.profile(session.user)?.avatarUri
+          ? html`<button type="button" class="button" @click=${remove}>${t("profileNoPicture")}</button>`
+          : nothing
+      }
       <p role="status">${this.#status}</p>`;
   }
 }

@@ -47,10 +47,12 @@ class Sessions extends ChatElement {
 
   protected render() {
     return html`<ul>${this.sessions?.map((s) => this.#renderSession(s))}</ul>
-      ${this.error
-        ? html`<p class="error" role="alert">${this.error}</p>
+      ${
+        this.error
+          ? html`<p class="error" role="alert">${this.error}</p>
             <button type="button" class="button" @click=${() => this.#load()}>${t("retry")}</button>`
-        : html`<p class="note">${t(this.sessions ? "sessionsAbout" : "loading")}</p>`}`;
+          : html`<p class="note">${t(this.sessions ? "sessionsAbout" : "loading")}</p>`
+      }`;
   }
 
   #renderSession({ id, label, current, createTime }: Session) {

@@ -9,8 +9,7 @@ import { session } from "../core/session.ts";
  * trim keeps the spaces before the first of several lines, because they are the
  * indentation of code or of a list.
  */
-export const trim = (text: string) =>
-  text.trim().includes("\n") ? text.replace(/^\s*\n/, "").trimEnd() : text.trim();
+export const trim = (text: string) => (text.trim().includes("\n") ? text.replace(/^\s*\n/, "").trimEnd() : text.trim());
 
 /** excess returns the number of characters by which a text is too long. */
 export function excess(text: string): number {

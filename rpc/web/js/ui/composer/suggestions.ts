@@ -121,7 +121,10 @@ export class Suggestions {
     const moved = this.index > 0 && id(this.selected);
     const word = fold(this.#token.slice(1));
     this.items = items.sort((a, b) => rank(a, word) - rank(b, word)).slice(0, maxShown);
-    this.index = Math.max(0, this.items.findIndex((s) => id(s) === moved));
+    this.index = Math.max(
+      0,
+      this.items.findIndex((s) => id(s) === moved),
+    );
     this.#onChange();
   }
 
@@ -129,10 +132,11 @@ export class Suggestions {
     if (!this.items.length) return nothing;
     // The field must keep the focus.
     return html`<ul class="suggestions" part="suggestions" id=${this.id} role="listbox" aria-label=${t("suggestions")}
-      @mousedown=${(e: Event) => e.preventDefault()}>${this.items.map((s, i) => html`
+      @mousedown=${(e: Event) => e.preventDefault()}>${this.items.map(
+        (s, i) => html`
       <li id="${this.id}-${i}" role="option" aria-selected=${i === this.index}
         @click=${() => choose(s)}>${s.render()}</li>`,
-    )}</ul>`;
+      )}</ul>`;
   }
 }
 

@@ -83,7 +83,10 @@ export async function withRoomName<T>(
   title: string,
   call: (names: { name: string; displayName: string }) => Promise<T>,
 ): Promise<T> {
-  const plain = title.normalize("NFKC").toLowerCase().replace(/['’\p{Default_Ignorable_Code_Point}]/gu, "");
+  const plain = title
+    .normalize("NFKC")
+    .toLowerCase()
+    .replace(/['’\p{Default_Ignorable_Code_Point}]/gu, "");
   const words = plain.match(/[\p{L}\p{Nd}][\p{L}\p{Nd}\p{Mn}\p{Mc}]*/gu) ?? [];
   // A name cannot mix directions, but a single word rarely does.
   const stems = [words.join("-"), words.find((word) => /^\p{L}/u.test(word)), "room"].filter(Boolean);

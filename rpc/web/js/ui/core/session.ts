@@ -181,7 +181,8 @@ class Session {
     addEventListener("storage", ({ key }) => (key === loginKey || key === null) && this.#followLogin());
     this.#logouts = new BroadcastChannel(logoutChannel);
     this.#logouts.onmessage = ({ data: user }) => {
-      if (this.#token && readLogin()) this.#followLogin(); // which may be a newer login
+      if (this.#token && readLogin())
+        this.#followLogin(); // which may be a newer login
       else if (!user || user === this.user) this.#forget(user);
     };
   }

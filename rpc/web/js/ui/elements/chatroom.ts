@@ -67,7 +67,13 @@ export class ChatRoom extends PublicElement {
 
   async #lookUp(mirror: Mirror, key: string) {
     const lookup = (this.#lookup = {});
-    Object.assign(lookup, await mirror.resolve(key).then((id) => ({ id }), (error) => ({ error })));
+    Object.assign(
+      lookup,
+      await mirror.resolve(key).then(
+        (id) => ({ id }),
+        (error) => ({ error }),
+      ),
+    );
     this.requestUpdate();
   }
 

@@ -24,8 +24,9 @@ const entries = groups.flat();
 const byShortcode = new Map(entries.flatMap((e) => e.shortcodes.map((name) => [name, e])));
 
 /** The picker offers these emoji until the user has chosen others. */
-const popular =
-  "+1 heart joy tada eyes pray white_check_mark fire smile thinking clap rocket 100 wave cry -1".split(" ");
+const popular = "+1 heart joy tada eyes pray white_check_mark fire smile thinking clap rocket 100 wave cry -1".split(
+  " ",
+);
 
 /** skinTone returns 0 for yellow, or 1 to 5 from light to dark. */
 export const skinTone = () => Number(/^[1-5]$/.exec(session.storage?.getItem("skin tone") ?? ""));

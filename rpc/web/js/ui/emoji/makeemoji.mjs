@@ -7,7 +7,12 @@ import { createRequire } from "node:module";
 const read = (set) =>
   JSON.parse(readFileSync(createRequire(import.meta.url).resolve(`emoji-picker-element-data/en/${set}/data.json`)));
 const [github, slack] = [read("github"), read("iamcal")];
-const toWords = (text) => text.normalize("NFD").replace(/\p{M}|’/gu, "").toLowerCase().match(/[a-z0-9]+/g) ?? [];
+const toWords = (text) =>
+  text
+    .normalize("NFD")
+    .replace(/\p{M}|’/gu, "")
+    .toLowerCase()
+    .match(/[a-z0-9]+/g) ?? [];
 
 // The package adds a variation selector to some emoji that need none.
 const qualify = (emoji) => emoji.replace(/(\p{Emoji_Presentation})\ufe0f/gu, "$1");

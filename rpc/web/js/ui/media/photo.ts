@@ -22,7 +22,8 @@ export async function uploadFile(file: File, o: Omit<UploadOptions, "name">): Pr
   try {
     const extras = () => optional(loadExtras());
     let drawn;
-    if (a.mediaType.startsWith("image/") && isLarge) drawn = await (await extras())?.drawThumbnail(content, a.mediaType);
+    if (a.mediaType.startsWith("image/") && isLarge)
+      drawn = await (await extras())?.drawThumbnail(content, a.mediaType);
     if (a.mediaType.startsWith("video/")) drawn = await (await extras())?.drawPoster(await files.url(a.uri), o.signal);
     if (drawn) {
       Object.assign(a, { width: drawn.width, height: drawn.height });

@@ -128,12 +128,16 @@ export class Upload {
 /** renderUploads shows files with their previews, progress and errors. */
 export function renderUploads(uploads: Upload[], remove: (u: Upload) => void) {
   if (!uploads.length) return nothing;
-  return html`<ul class="uploads">${repeat(uploads, (u) => u, (u) => html`
+  return html`<ul class="uploads">${repeat(
+    uploads,
+    (u) => u,
+    (u) => html`
     <li class=${u.error ? "upload failed" : "upload"} part="upload">
       <span class="preview" aria-hidden="true">${icon("file")}${u.preview ?? renderStoredPreview(u)}</span>
       <div><bdi class="ellipsis" title=${u.name}>${u.name}</bdi>${renderState(u)}</div>
       ${iconButton("close", t("removeFile", { name: u.name }), () => remove(u))}
-    </li>`)}</ul>`;
+    </li>`,
+  )}</ul>`;
 }
 
 function renderStoredPreview({ uploaded, file }: Upload) {

@@ -136,12 +136,15 @@ class Content extends ChatElement {
 
   // The height of a folded text is the same with and without its button, so
   // nothing moves when the text has been measured.
-  static #sizes = globalThis.ResizeObserver && new ResizeObserver((entries) => {
-    for (const { target } of entries) {
-      const content = target.closest<Content>("chat-content");
-      if (content && !content.isUnfolded) content.isLong = target.clientHeight > target.parentElement!.clientHeight + 1;
-    }
-  });
+  static #sizes =
+    globalThis.ResizeObserver &&
+    new ResizeObserver((entries) => {
+      for (const { target } of entries) {
+        const content = target.closest<Content>("chat-content");
+        if (content && !content.isUnfolded)
+          content.isLong = target.clientHeight > target.parentElement!.clientHeight + 1;
+      }
+    });
 
   declare message: Message;
   declare private isLong: boolean;
@@ -186,10 +189,12 @@ class Content extends ChatElement {
     const classes = `text${this.isUnfolded ? "" : " folded"}${isLong ? " long" : ""}`;
     return html`<div class=${classes} part="text" @focusin=${this.#reveal}
         >${guard([this.#text, beginning], () => beginning || this.#text?.whole())}</div>
-      ${isLong
-        ? html`<button type="button" class="fold" aria-expanded=${!!this.isUnfolded} @click=${this.#toggle}
+      ${
+        isLong
+          ? html`<button type="button" class="fold" aria-expanded=${!!this.isUnfolded} @click=${this.#toggle}
             >${t(this.isUnfolded ? "showLess" : "showMore")}${icon("down")}</button>`
-        : nothing}`;
+          : nothing
+      }`;
   }
 
   protected updated() {

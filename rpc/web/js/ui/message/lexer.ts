@@ -71,8 +71,7 @@ class ChatTokenizer extends Tokenizer {
   }
 
   list(src: string) {
-    const lines =
-      /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
+    const lines = /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
     return lines ? this.#nest(lines.length, () => super.list(lines)) : undefined;
   }
 
@@ -97,7 +96,9 @@ class ChatTokenizer extends Tokenizer {
   }
 
   emStrong(src: string, masked: string, before?: string) {
-    return /^[*_]{1,6}[^\s*_]/.test(src) ? this.#nest(src.length, () => super.emStrong(src, masked, before)) : undefined;
+    return /^[*_]{1,6}[^\s*_]/.test(src)
+      ? this.#nest(src.length, () => super.emStrong(src, masked, before))
+      : undefined;
   }
 
   // A single tilde means "about" or a home directory.

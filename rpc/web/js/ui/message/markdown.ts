@@ -60,7 +60,16 @@ function format(m: Written): Formatted {
     const ranges = members.length || m.mentionsEveryone ? findMentions(text, members, members).ranges : [];
     // If several members have the same name, the first range counts.
     ranges.sort((a, b) => Number(b.name === session.user) - Number(a.name === session.user));
-    formatted.set(m, (f = { inputs, parts: parse(text, ranges.filter((r) => r.name || m.mentionsEveryone)) }));
+    formatted.set(
+      m,
+      (f = {
+        inputs,
+        parts: parse(
+          text,
+          ranges.filter((r) => r.name || m.mentionsEveryone),
+        ),
+      }),
+    );
   }
   return f;
 }

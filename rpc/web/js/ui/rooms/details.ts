@@ -122,14 +122,22 @@ class Details extends ChatElement {
       <p>${t(room.kind === RoomKind.PRIVATE ? "leavePrivate" : "leavePublic")}</p>`;
     const name = isolate(title(room));
     const question = { title: t("leaveTitle", { name }), text, action: t("leaveAction"), danger: true };
-    ask(this, question, this.#thenClose(() => session.client.rooms.leaveRoom({ roomId: room.id })));
+    ask(
+      this,
+      question,
+      this.#thenClose(() => session.client.rooms.leaveRoom({ roomId: room.id })),
+    );
   }
 
   #delete(room: Room) {
     const name = isolate(title(room));
     const text = t("deleteRoomText");
     const question = { title: t("deleteRoomTitle", { name }), text, action: t("deleteRoomAction"), danger: true };
-    ask(this, question, this.#thenClose(() => session.client.rooms.deleteRoom({ roomId: room.id })));
+    ask(
+      this,
+      question,
+      this.#thenClose(() => session.client.rooms.deleteRoom({ roomId: room.id })),
+    );
   }
 
   /** #thenClose returns a function that calls run, and then closes the room. */

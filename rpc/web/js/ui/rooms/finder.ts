@@ -144,9 +144,11 @@ export class Finder extends ChatElement {
       </div>
       <div role="status">
         ${note ? html`<p class="note">${note}</p>` : nothing}
-        ${found && results.length
-          ? html`<span class="spoken">${t("findCount", { count: results.length })}</span>`
-          : nothing}
+        ${
+          found && results.length
+            ? html`<span class="spoken">${t("findCount", { count: results.length })}</span>`
+            : nothing
+        }
       </div>
       ${error ? html`<p class="error" role="alert">${error}</p>` : nothing}
       <ul>
@@ -236,7 +238,9 @@ const fold = (text: string) =>
  * the user need this approximation of their rule.
  */
 function createMatcher(text: string): (name: string) => boolean {
-  const words = fold(text).split(/[\s*]+/).filter(Boolean);
+  const words = fold(text)
+    .split(/[\s*]+/)
+    .filter(Boolean);
   return (name) => {
     name = fold(name);
     return words.every((word) => {

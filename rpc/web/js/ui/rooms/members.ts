@@ -93,12 +93,18 @@ class Members extends ChatElement {
     const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
     return html`<header>
         <h3>${t("memberCount", { count: room.members })}</h3>
-        ${mayInvite
-          ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>`
-          : nothing}
+        ${
+          mayInvite
+            ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>`
+            : nothing
+        }
       </header>
       ${this.#hasFilter ? renderFilter(t("membersFind"), "", find) : nothing}
-      <ul class="users">${repeat(members, (m, i) => m.name || i, (m) => this.#renderMember(room, m))}</ul>
+      <ul class="users">${repeat(
+        members,
+        (m, i) => m.name || i,
+        (m) => this.#renderMember(room, m),
+      )}</ul>
       ${this.#pages.renderEnd("search", t("membersEmpty"))}`;
   }
 

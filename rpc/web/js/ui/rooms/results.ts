@@ -1,4 +1,11 @@
-import { threadKey, timestampDate, type Event as ChatEvent, type Message, type Room, type TextRange } from "chat-client";
+import {
+  threadKey,
+  timestampDate,
+  type Event as ChatEvent,
+  type Message,
+  type Room,
+  type TextRange,
+} from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import "../media/attachments.ts";

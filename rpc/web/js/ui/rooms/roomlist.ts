@@ -131,10 +131,12 @@ export class RoomList extends ChatElement {
         ${iconButton("plus", t("addRooms"), (button) => this.#openMenu(button))}
       </div>
       <nav part="list" aria-label=${t("conversations")} @keydown=${this.#handleKey}>
-        ${isFinding
-          ? html`<chat-finder .text=${this.text?.trim() ?? ""} .listing=${this.listing} .roomKey=${this.key}
+        ${
+          isFinding
+            ? html`<chat-finder .text=${this.text?.trim() ?? ""} .listing=${this.listing} .roomKey=${this.key}
               .close=${() => this.#clear()}></chat-finder>`
-          : this.#renderSections()}
+            : this.#renderSections()
+        }
       </nav>`;
   }
 
@@ -146,7 +148,10 @@ export class RoomList extends ChatElement {
     // remains for another attempt.
     if (mirror.hasMoreRooms && mirror.rooms.length < eagerRooms && !this.#isLoading) {
       this.#isLoading = true;
-      mirror.loadRooms().then(() => ((this.#isLoading = false), this.requestUpdate()), () => {});
+      mirror.loadRooms().then(
+        () => ((this.#isLoading = false), this.requestUpdate()),
+        () => {},
+      );
     }
   }
 
@@ -219,9 +224,11 @@ export class RoomList extends ChatElement {
       ${renderSection("favorites", sections.favorites, entry)} ${renderSection("rooms", sections.rooms, entry)}
       ${renderSection("threads", sections.threads, entry, threads.length < mirror.threads.length ? toggle : nothing)}
       ${renderSection("directRooms", sections.directRooms, entry)}
-      ${mirror.hasMoreRooms
-        ? html`<button type="button" class="button more" @click=${more}>${t("showMoreRooms")}</button>`
-        : nothing}`;
+      ${
+        mirror.hasMoreRooms
+          ? html`<button type="button" class="button more" @click=${more}>${t("showMoreRooms")}</button>`
+          : nothing
+      }`;
   }
 
   #renderEntry(r: MirroredRoom, isOpen: boolean, isTabStop: boolean) {

@@ -69,10 +69,12 @@ class Search extends ResultList {
     const { isComplete, items } = this.pages;
     const empty = t(isComplete ? "searchEmpty" : "searchHint");
     return html`${renderFilter(t("searchWords"), this.words, (words, isFinal) => this.#find(words, isFinal))}
-      ${room
-        ? html`<label class="scope"><input type="checkbox" @change=${this.#setScope} />
+      ${
+        room
+          ? html`<label class="scope"><input type="checkbox" @change=${this.#setScope} />
             <span class="ellipsis">${t("searchOnlyIn", { name: isolate(title(room)) })}</span></label>`
-        : nothing}
+          : nothing
+      }
       ${this.renderResults(room && !this.#isOnlyHere ? "" : this.roomId)}
       ${this.pages.renderEnd("search", empty, t("searchCount", { count: items.length }))}`;
   }

@@ -151,10 +151,12 @@ export class Pages<T> implements ReactiveController {
     const hasButton = state === "failed" || (this.#nextToken && this.items.length > 0);
     return html`<div class="list-end">
       <div role="status">${status}</div>
-      ${hasButton
-        ? html`<button type="button" class="button" @click=${() => this.#loadMore()}
+      ${
+        hasButton
+          ? html`<button type="button" class="button" @click=${() => this.#loadMore()}
             >${t(state === "failed" ? "retry" : "showMore")}</button>`
-        : nothing}
+          : nothing
+      }
     </div>`;
   }
 }

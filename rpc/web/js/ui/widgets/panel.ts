@@ -45,7 +45,7 @@ export class Panel extends ChatElement {
     this.addEventListener("keydown", (e) => {
       if (isComposing(e) || e.key !== "Escape" || e.defaultPrevented) return;
       e.preventDefault();
-      this.close();
+      void this.close();
     });
   }
 

@@ -391,10 +391,12 @@ export const en = {
   profileContacts: "Refuse new contacts",
   profileContactsHint: "Only users who have a direct room with you can send to you or invite you.",
   exportTitle: "Download my data",
-  exportText: "The archive has your profile, your rooms, and your own messages, files and reactions. This can take some time.",
+  exportText:
+    "The archive has your profile, your rooms, and your own messages, files and reactions. This can take some time.",
   exportAction: "Download",
   reportTitle: "Report message",
-  reportText: "The operators of this chat receive your name, this message and those around it. The sender is not informed.",
+  reportText:
+    "The operators of this chat receive your name, this message and those around it. The sender is not informed.",
   reportReason: "What is wrong?",
   reportBlock: "Also block {name}",
   reportAction: "Report",
@@ -402,7 +404,8 @@ export const en = {
   reportSent: "Your report is sent",
   blockItem: "Block {name}…",
   blockTitle: "Block {name}?",
-  blockText: "You no longer see messages of {name} in any room. This user cannot send to you, invite you or see when you are online.",
+  blockText:
+    "You no longer see messages of {name} in any room. This user cannot send to you, invite you or see when you are online.",
   blockAction: "Block",
   unblockItem: "Unblock {name}",
   unblockAction: "Unblock",

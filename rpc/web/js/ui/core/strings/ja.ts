@@ -229,7 +229,8 @@ export default {
   continueAsGuest: "ゲストとして続ける",
   createAccount: "アカウントを作成",
   deviceLabel: "{system}の{browser}",
-  guestAbout: "ゲストにパスワードは不要です。ゲストを許可しているルームと、招待されたルームにのみ参加できます。アカウントはこのブラウザでのみ使えます。",
+  guestAbout:
+    "ゲストにパスワードは不要です。ゲストを許可しているルームと、招待されたルームにのみ参加できます。アカウントはこのブラウザでのみ使えます。",
   guestContinue: "続ける",
   guestName: "お名前",
   guestNameHint: "任意です。",
@@ -248,7 +249,8 @@ export default {
   changePasswordItem: "パスワードを変更…",
   currentPassword: "現在のパスワード",
   deleteAccount: "アカウントを削除",
-  deleteAccountAbout: "30日後には他の人があなたのユーザー名を使えるようになります。メッセージは名前なしで残ります。この操作は取り消せません。",
+  deleteAccountAbout:
+    "30日後には他の人があなたのユーザー名を使えるようになります。メッセージは名前なしで残ります。この操作は取り消せません。",
   deleteAccountItem: "アカウントを削除…",
   endNamedSession: "セッション「{name}」を終了",
   endSession: "終了",
@@ -388,10 +390,12 @@ export default {
   profileContacts: "新しい相手からの連絡を拒否する",
   profileContactsHint: "すでにダイレクトメッセージのあるユーザーだけが、あなたに送信や招待をできます。",
   exportTitle: "自分のデータをダウンロード",
-  exportText: "アーカイブには、プロフィール、ルーム、自分のメッセージ、ファイル、リアクションが含まれます。時間がかかる場合があります。",
+  exportText:
+    "アーカイブには、プロフィール、ルーム、自分のメッセージ、ファイル、リアクションが含まれます。時間がかかる場合があります。",
   exportAction: "ダウンロード",
   reportTitle: "メッセージを報告",
-  reportText: "あなたの名前、このメッセージ、前後のメッセージがチャットの管理者に送られます。送信者には通知されません。",
+  reportText:
+    "あなたの名前、このメッセージ、前後のメッセージがチャットの管理者に送られます。送信者には通知されません。",
   reportReason: "どのような問題ですか？",
   reportBlock: "{name}さんのブロックも行う",
   reportAction: "報告",
@@ -399,7 +403,8 @@ export default {
   reportSent: "報告を送信しました",
   blockItem: "{name}さんをブロック…",
   blockTitle: "{name}さんをブロックしますか？",
-  blockText: "どのルームでも{name}さんのメッセージが表示されなくなります。このユーザーは、あなたへの送信や招待、オンライン状態の確認ができなくなります。",
+  blockText:
+    "どのルームでも{name}さんのメッセージが表示されなくなります。このユーザーは、あなたへの送信や招待、オンライン状態の確認ができなくなります。",
   blockAction: "ブロック",
   unblockItem: "{name}さんのブロックを解除",
   unblockAction: "ブロックを解除",
@@ -434,6 +439,7 @@ export default {
   REVISION_CHANGED: "このメッセージは別の場所で編集されました。編集を閉じて、やり直してください。",
   QUOTA_EXCEEDED: "保存容量がいっぱいです。メッセージを削除するか、管理者に容量の追加を依頼してください。",
   SLOW_DOWN: "このルームは低速モードです。少し待ってから送信してください。",
-  TOO_LATE: "このメッセージは古いため変更できません。新しいメッセージを送るか、モデレーターまたは管理者に削除を依頼してください。",
+  TOO_LATE:
+    "このメッセージは古いため変更できません。新しいメッセージを送るか、モデレーターまたは管理者に削除を依頼してください。",
   UNAUTHENTICATED: "セッションが終了しました。もう一度ログインしてください。",
 } satisfies Record<string, Text>;
