@@ -3,7 +3,7 @@
 //
 // The results are committed, so that a host program needs only Go. They must
 // therefore be the same on each machine.
-import { build, transformSync } from "esbuild";
+import { build } from "esbuild";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -30,8 +30,7 @@ const common = {
 const client = await build({
   ...common,
   entryPoints: { client: "script.ts", admin: "admin.ts" },
-  outdir: "..",
-  plugins: [rewrite(/_pb\.ts$/, decodeDescriptor)],
+  outdir: dist,
 });
 const ui = await build({
   ...common,
@@ -43,8 +42,6 @@ const ui = await build({
   plugins: [
     { name: "client", setup: useServedClient },
     { name: "chunks", setup: keepFirstLoadTogether },
-    rewrite(/\.ts$/, shrinkTemplates),
-    rewrite(/marked\.esm\.js$/, keepOnlyLexer),
   ],
 });
 
@@ -84,40 +81,6 @@ function keepFirstLoadTogether(b) {
     const contents = `import "./${main}";` + exports.map((names) => `export ${names} from "./${path}";`).join("");
     return { contents, resolveDir: process.cwd() };
   });
-}
-
-/** rewrite returns a plugin that changes sources before esbuild reads them. */
-function rewrite(filter, change) {
-  const load = ({ path }) => ({ loader: "default", contents: change(readFileSync(path, "utf8")) });
-  return { name: change.name, setup: (b) => b.onLoad({ namespace: "file", filter }, load) };
-}
-
-/**
- * decodeDescriptor helps gzip, which finds few repetitions in Base64. It writes
- * the descriptor of a schema as plain bytes, which the browser encodes again.
- */
-function decodeDescriptor(source) {
-  return source.replace(/fileDesc\("([^"]+)"/, (_, base64) => `fileDesc(btoa(${JSON.stringify(atob(base64))})`);
-}
-
-/**
- * shrinkTemplates minifies the styles, and removes the indentation of the HTML.
- * To esbuild, both are strings that it must not change.
- */
-function shrinkTemplates(source) {
-  const options = { loader: "css", minifyWhitespace: true, charset: "utf8" }; // a template cannot hold escapes of CSS
-  const minify = (_, text) => `css\`${transformSync(text, options).code.trim()}\``;
-  return source.replace(/\bcss`([^`$\\]*)`/g, minify).replace(/^ +/gm, "");
-}
-
-/**
- * marked ends with statements that tie all its classes together, so esbuild
- * would keep its renderer for HTML. keepOnlyLexer removes these statements.
- */
-function keepOnlyLexer(source) {
-  const local = (name) => source.match(`(\\w+) as ${name}\\b`)[1];
-  const end = source.match(`var \\w+=new ${local("Marked")};`).index;
-  return `${source.slice(0, end)}export { ${local("Lexer")} as Lexer, ${local("Tokenizer")} as Tokenizer };`;
 }
 
 /** listFirstLoad returns the main module and the chunks that it needs. */

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-KPEDUO3B.js";
-export * from "./ui/index-6ZKPJZGF.js";
+import "./ui/chunk-HSNLWXEV.js";
+export * from "./ui/index-XX6JGJ5H.js";

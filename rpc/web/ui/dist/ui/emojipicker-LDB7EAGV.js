@@ -1,4 +1,4 @@
-import{A as v,X as x,ba as j,c as k,d as c,e as l,fa as z,ga as q,ha as h,i as d,m as r}from"./chunk-KPEDUO3B.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{A as v,X as x,ba as j,c as k,d as c,e as l,fa as z,ga as q,ha as h,i as d,m as r}from"./chunk-HSNLWXEV.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
@@ -1905,59 +1905,59 @@ import{A as v,X as x,ba as j,c as k,d as c,e as l,fa as z,ga as q,ha as h,i as d
 \u{1F3F4}\u{E0067}\u{E0062}\u{E0073}\u{E0063}\u{E0074}\u{E007F}||scotland flag-scotland|gbsct
 \u{1F3F4}\u{E0067}\u{E0062}\u{E0077}\u{E006C}\u{E0073}\u{E007F}||wales flag-wales|gbwls`];var E=$.map(a=>a.split(`
 `).map(e=>{let[i,o,n,s]=e.split("|");return{plain:i,light:o,shortcodes:n.split(" "),words:` ${n.replace(/[_-]/g," ")} ${s}`}})),S=E.flat(),T=new Map(S.flatMap(a=>a.shortcodes.map(e=>[e,a]))),C="+1 heart joy tada eyes pray white_check_mark fire smile thinking clap rocket 100 wave cry -1".split(" "),g=()=>Number(/^[1-5]$/.exec(d.storage?.getItem("skin tone")??"")),P=a=>d.storage.setItem("skin tone",String(a)),A=(a,e)=>e&&a.light?a.light.replaceAll("\u{1F3FB}",String.fromCodePoint(127994+e)):a.plain;function M(a,e=g()){let i=T.get(a.toLowerCase());return i&&A(i,e)}function _(a,e=""){let i=g();return a.filter(F).map(o=>({emoji:A(o,i),shortcode:o.shortcodes.find(n=>n.startsWith(e))??o.shortcodes[0]}))}var I=a=>_(E[a]),R=()=>_(f());function f(){let a=[...d.storage?.getItem("recent emoji")?.split(" ")??[],...C];return[...new Set(a.flatMap(e=>T.get(e)??[]))].slice(0,C.length)}function K(a){d.storage.setItem("recent emoji",[a,...f().map(e=>e.shortcodes[0])].join(" "))}function L(a){let e=a.normalize("NFKC").toLowerCase().replaceAll(":","").trim(),i=e.replaceAll(" ","_"),o=e.split(/[\s_]+/),n=f(),s=[[],[],[],[],[]];for(let t of S){let y=+!n.includes(t);t.shortcodes.includes(i)||t.plain===a?s[0].push(t):t.shortcodes.some(m=>m.startsWith(i))?s[1+y].push(t):o.every(m=>t.words.includes(` ${m}`))&&s[3+y].push(t)}return _(s.flat(),i)}var p=globalThis.OffscreenCanvas&&new OffscreenCanvas(1,1).getContext("2d"),u=new Map;function F(a){if(!p||!/[\u{1fa70}-\u{1faff}\u{1f6d5}-\u{1f6df}\u200d]/u.test(a.plain))return!0;if(!u.has(a)){let e=p.measureText(a.plain).width/p.measureText("\u{1F600}").width;u.set(a,e>.75&&e<1.8)}return u.get(a)}var b=8,O=160,U=32,N=[["emojiSmileys","\u{1F600}"],["emojiPeople","\u{1F44B}"],["emojiAnimals","\u{1F43B}"],["emojiFood","\u{1F34E}"],["emojiPlaces","\u{1F697}"],["emojiActivities","\u26BD"],["emojiObjects","\u{1F4A1}"],["emojiSymbols","\u{1F523}"],["emojiFlags","\u{1F3C1}"]];function ee(a){return new Promise(e=>{if(!a.isConnected)return e(void 0);let i=document.createElement("chat-emoji-picker");x(a,Object.assign(i,{resolve:e,role:"dialog",part:"emoji-picker",tabIndex:-1})),i.ariaLabel=r("emojiPicker")})}var w=class extends j{static properties={active:{state:!0}};static styles=k`
-chat-emoji-picker.popover { width: 336px; height: 392px; padding: 0; overflow: hidden; outline: none; }
-chat-emoji-picker:popover-open { display: flex; flex-direction: column; }
-chat-emoji-picker .top { display: flex; gap: 6px; padding: 10px 10px 4px; }
-chat-emoji-picker .field { padding-block: 6px; }
-chat-emoji-picker select.field { flex: none; width: auto; padding-inline: 9px; appearance: none; cursor: pointer; }
-chat-emoji-picker .categories { display: flex; padding-inline: 8px; border-bottom: 1px solid var(--line); }
-chat-emoji-picker .categories button {
-flex: 1; height: 34px; border-bottom: 2px solid transparent; outline-offset: -2px; text-align: center;
-}
-chat-emoji-picker .categories [aria-pressed="true"] { border-color: var(--accent); }
-chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span { filter: grayscale(1); opacity: 0.7; }
-chat-emoji-picker .choices {
-flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain;
-}
-chat-emoji-picker [role="group"] { display: grid; grid-template-columns: repeat(${b}, minmax(0, 1fr)); }
-chat-emoji-picker .caption {
-grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600;
-}
-chat-emoji-picker [role="option"] {
-height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
-font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer;
--webkit-user-select: none; user-select: none;
-}
-chat-emoji-picker [role="option"].typed {
-grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
-text-align: start; text-overflow: ellipsis;
-}
-chat-emoji-picker [aria-selected="true"] { background: var(--tint); box-shadow: inset 0 0 0 1px var(--accent); }
-chat-emoji-picker .preview {
-flex: none; height: 34px; padding-inline: 12px; border-top: 1px solid var(--line);
-color: var(--soft); font-size: 0.87em; line-height: 33px;
-}
-@media (forced-colors) { chat-emoji-picker [aria-selected="true"] { outline: 2px solid; outline-offset: -2px; } }
-`;#i="";#o=0;#n=[];#e=[];connectedCallback(){super.connectedCallback(),this.#r()}disconnectedCallback(){super.disconnectedCallback(),this.resolve()}sessionChanged(){}firstUpdated(){(h()?this:this.#a).focus({preventScroll:!0})}get#a(){return this.querySelector("input")}#r(){let e=this.#i.replace(/\s/g,"");if(e){let i=L(this.#i).slice(0,O),o=new TextEncoder().encode(e).length<=U&&e!==i[0]?.emoji;this.#n=[["emojiFound",o?[...i,{emoji:e,shortcode:""}]:i]]}else this.#n=[[N[this.#o][0],I(this.#o)]],this.#o===0&&this.#n.unshift(["emojiRecent",R()]);this.#e=this.#n.flatMap(([,i])=>i),this.active=0,this.querySelector(".choices")?.scrollTo(0,0),this.requestUpdate()}render(){let{shortcode:e}=this.#e[this.active]??{},i=!this.#e[0]?.shortcode;return c`<div class="top">
-<input class="field" dir="auto" role="combobox" aria-expanded=${this.#e.length>0}
-aria-controls="emoji-list" aria-activedescendant=${this.#e.length?`emoji-${this.active}`:l}
-aria-label=${r("emojiSearch")} placeholder=${r("emojiSearch")} maxlength="100"
-autocomplete="off" autocapitalize="off" spellcheck="false" @input=${this.#c} @keydown=${this.#g} />
-<select class="field" aria-label=${r("skinTone")} title=${r("skinTone")} @change=${this.#d}>
-${[0,1,2,3,4,5].map(o=>c`<option ?selected=${o===g()}>${M("hand",o)}</option>`)}
-</select>
-</div>
-<div class="categories">${N.map((o,n)=>this.#l(o,n))}</div>
-<div class="choices" id="emoji-list" role=${this.#e.length?"listbox":l} tabindex="-1"
-aria-label=${this.#e.length?r("emojiPicker"):l}
-@click=${this.#h} @pointermove=${this.#m} @mousedown=${o=>o.preventDefault()}>
-${this.#e.length?this.#s():l}
-</div>
-<div class="preview ellipsis">
-<span role="status">${i?r("emojiNotFound"):l}</span>
-<bdi dir="ltr">${e?`:${e}:`:l}</bdi>
-</div>`}#l([e,i],o){let n=()=>{this.#o=o,this.#i=this.#a.value="",this.#r(),h()||this.#a.focus()};return c`<button type="button" title=${r(e)} aria-label=${r(e)}
-aria-pressed=${!this.#i&&o===this.#o} @click=${n}><span>${i}</span></button>`}#s(){let e=0,i=({emoji:o,shortcode:n})=>c`<div role="option" id="emoji-${e}" class=${n?"":"typed"} aria-selected=${e++===this.active}
->${n?o:r("emojiText",{text:v(o)})}</div>`;return this.#n.map(([o,n])=>c`<div role="group" aria-label=${r(o)}>
-<div class="caption" aria-hidden="true">${r(o)}</div>${n.map(i)}
-</div>`)}#c(){this.#i=this.#a.value.trim(),this.#r()}#d(e){P(e.target.selectedIndex),this.#r()}#g(e){if(q(e)||e.shiftKey||e.ctrlKey||e.altKey||e.metaKey)return;let i=this.matches(":dir(rtl)")?-1:1,o={ArrowRight:i,ArrowLeft:-i,ArrowDown:b,ArrowUp:-b}[e.key];if(e.key==="Enter")return e.preventDefault(),this.#t(this.active);let n=this.#a.selectionStart===this.#a.value.length;!o||this.active+o<0||o===1&&!this.active&&!n||(e.preventDefault(),this.active=Math.max(0,Math.min(this.active+o,this.#e.length-1)),this.querySelector(`#emoji-${this.active}`)?.scrollIntoView({block:"nearest"}))}#m(e){e.pointerType==="mouse"&&(this.active=D(e)??this.active)}#h(e){this.#t(D(e)??-1)}#t(e){let i=this.#e[e];i&&(i.shortcode&&K(i.shortcode),this.hidePopover(),this.resolve(i.emoji))}};z("chat-emoji-picker",w);function D({target:a}){let{role:e,id:i}=a;return e==="option"?Number(i.slice(6)):void 0}export{M as lookUp,L as search,ee as showPicker};
+    chat-emoji-picker.popover { width: 336px; height: 392px; padding: 0; overflow: hidden; outline: none; }
+    chat-emoji-picker:popover-open { display: flex; flex-direction: column; }
+    chat-emoji-picker .top { display: flex; gap: 6px; padding: 10px 10px 4px; }
+    chat-emoji-picker .field { padding-block: 6px; }
+    chat-emoji-picker select.field { flex: none; width: auto; padding-inline: 9px; appearance: none; cursor: pointer; }
+    chat-emoji-picker .categories { display: flex; padding-inline: 8px; border-bottom: 1px solid var(--line); }
+    chat-emoji-picker .categories button {
+      flex: 1; height: 34px; border-bottom: 2px solid transparent; outline-offset: -2px; text-align: center;
+    }
+    chat-emoji-picker .categories [aria-pressed="true"] { border-color: var(--accent); }
+    chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span { filter: grayscale(1); opacity: 0.7; }
+    chat-emoji-picker .choices {
+      flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain;
+    }
+    chat-emoji-picker [role="group"] { display: grid; grid-template-columns: repeat(${b}, minmax(0, 1fr)); }
+    chat-emoji-picker .caption {
+      grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600;
+    }
+    chat-emoji-picker [role="option"] {
+      height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
+      font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer;
+      -webkit-user-select: none; user-select: none;
+    }
+    chat-emoji-picker [role="option"].typed {
+      grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
+      text-align: start; text-overflow: ellipsis;
+    }
+    chat-emoji-picker [aria-selected="true"] { background: var(--tint); box-shadow: inset 0 0 0 1px var(--accent); }
+    chat-emoji-picker .preview {
+      flex: none; height: 34px; padding-inline: 12px; border-top: 1px solid var(--line);
+      color: var(--soft); font-size: 0.87em; line-height: 33px;
+    }
+    @media (forced-colors) { chat-emoji-picker [aria-selected="true"] { outline: 2px solid; outline-offset: -2px; } }
+  `;#i="";#o=0;#n=[];#e=[];connectedCallback(){super.connectedCallback(),this.#r()}disconnectedCallback(){super.disconnectedCallback(),this.resolve()}sessionChanged(){}firstUpdated(){(h()?this:this.#a).focus({preventScroll:!0})}get#a(){return this.querySelector("input")}#r(){let e=this.#i.replace(/\s/g,"");if(e){let i=L(this.#i).slice(0,O),o=new TextEncoder().encode(e).length<=U&&e!==i[0]?.emoji;this.#n=[["emojiFound",o?[...i,{emoji:e,shortcode:""}]:i]]}else this.#n=[[N[this.#o][0],I(this.#o)]],this.#o===0&&this.#n.unshift(["emojiRecent",R()]);this.#e=this.#n.flatMap(([,i])=>i),this.active=0,this.querySelector(".choices")?.scrollTo(0,0),this.requestUpdate()}render(){let{shortcode:e}=this.#e[this.active]??{},i=!this.#e[0]?.shortcode;return c`<div class="top">
+        <input class="field" dir="auto" role="combobox" aria-expanded=${this.#e.length>0}
+          aria-controls="emoji-list" aria-activedescendant=${this.#e.length?`emoji-${this.active}`:l}
+          aria-label=${r("emojiSearch")} placeholder=${r("emojiSearch")} maxlength="100"
+          autocomplete="off" autocapitalize="off" spellcheck="false" @input=${this.#c} @keydown=${this.#g} />
+        <select class="field" aria-label=${r("skinTone")} title=${r("skinTone")} @change=${this.#d}>
+          ${[0,1,2,3,4,5].map(o=>c`<option ?selected=${o===g()}>${M("hand",o)}</option>`)}
+        </select>
+      </div>
+      <div class="categories">${N.map((o,n)=>this.#l(o,n))}</div>
+      <div class="choices" id="emoji-list" role=${this.#e.length?"listbox":l} tabindex="-1"
+        aria-label=${this.#e.length?r("emojiPicker"):l}
+        @click=${this.#h} @pointermove=${this.#m} @mousedown=${o=>o.preventDefault()}>
+        ${this.#e.length?this.#s():l}
+      </div>
+      <div class="preview ellipsis">
+        <span role="status">${i?r("emojiNotFound"):l}</span>
+        <bdi dir="ltr">${e?`:${e}:`:l}</bdi>
+      </div>`}#l([e,i],o){let n=()=>{this.#o=o,this.#i=this.#a.value="",this.#r(),h()||this.#a.focus()};return c`<button type="button" title=${r(e)} aria-label=${r(e)}
+      aria-pressed=${!this.#i&&o===this.#o} @click=${n}><span>${i}</span></button>`}#s(){let e=0,i=({emoji:o,shortcode:n})=>c`<div role="option" id="emoji-${e}" class=${n?"":"typed"} aria-selected=${e++===this.active}
+        >${n?o:r("emojiText",{text:v(o)})}</div>`;return this.#n.map(([o,n])=>c`<div role="group" aria-label=${r(o)}>
+          <div class="caption" aria-hidden="true">${r(o)}</div>${n.map(i)}
+        </div>`)}#c(){this.#i=this.#a.value.trim(),this.#r()}#d(e){P(e.target.selectedIndex),this.#r()}#g(e){if(q(e)||e.shiftKey||e.ctrlKey||e.altKey||e.metaKey)return;let i=this.matches(":dir(rtl)")?-1:1,o={ArrowRight:i,ArrowLeft:-i,ArrowDown:b,ArrowUp:-b}[e.key];if(e.key==="Enter")return e.preventDefault(),this.#t(this.active);let n=this.#a.selectionStart===this.#a.value.length;!o||this.active+o<0||o===1&&!this.active&&!n||(e.preventDefault(),this.active=Math.max(0,Math.min(this.active+o,this.#e.length-1)),this.querySelector(`#emoji-${this.active}`)?.scrollIntoView({block:"nearest"}))}#m(e){e.pointerType==="mouse"&&(this.active=D(e)??this.active)}#h(e){this.#t(D(e)??-1)}#t(e){let i=this.#e[e];i&&(i.shortcode&&K(i.shortcode),this.hidePopover(),this.resolve(i.emoji))}};z("chat-emoji-picker",w);function D({target:a}){let{role:e,id:i}=a;return e==="option"?Number(i.slice(6)):void 0}export{M as lookUp,L as search,ee as showPicker};
