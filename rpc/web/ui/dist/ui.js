@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-HSNLWXEV.js";
-export * from "./ui/index-XX6JGJ5H.js";
+import "./ui/chunk-U5YM6FEA.js";
+export * from "./ui/index-GEJBUGVY.js";

@@ -21,7 +21,7 @@ import { isExposed, tlsRequired } from "../base/plaintext.ts";
 import { TokenSource, type TokenFunction } from "../transport/renewal.ts";
 import { Session } from "../transport/session.ts";
 import { canShare, SharedStream, subscribeShared, type Subscribe } from "../transport/sharedstream.ts";
-import { maxPresenceUsers, SignalRequest } from "../base/signals.ts";
+import { SignalRequest, toPresenceUsers } from "../base/signals.ts";
 import { subscribe, type SubscriptionOptions } from "../transport/subscription.ts";
 import { FailoverTransport } from "../transport/transport.ts";
 import { MessageWriter, type StreamDraft, type StreamTarget } from "./writer.ts";
@@ -409,14 +409,6 @@ export class Client {
     const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
     return subscribeShared(stream, open, options);
   }
-}
-
-function toPresenceUsers(users: Iterable<string>): string[] {
-  // No account has a name of more than 64 characters.
-  const names = [...new Set(users)].filter((name) => name.length <= 64);
-  if (names.length > maxPresenceUsers)
-    throw new RangeError(`cannot watch ${names.length} users; the limit is ${maxPresenceUsers}`);
-  return names.sort();
 }
 
 function toAbsoluteURL(url: string): string {

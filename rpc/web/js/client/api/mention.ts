@@ -9,6 +9,7 @@ const maxSigns = 200; // bounds the work for one text
 const maxNameLength = 256; // the longest display name
 const maxPatternLength = 32;
 const maxBatch = 100;
+const pageSize = 500;
 const maxUniqueNameLength = 64;
 const searchTimeoutMs = 2000;
 const timeoutMs = 3000;
@@ -115,7 +116,7 @@ async function* matchingMembers(client: Client, roomId: string, patterns: Set<st
   for (const pattern of patterns) {
     let pageToken = "";
     do {
-      const page = await client.rooms.listMembers({ roomId, pattern, pageSize: 500, pageToken }, options);
+      const page = await client.rooms.listMembers({ roomId, pattern, pageSize, pageToken }, options);
       for (const { name } of page.members) if (name) yield name;
       pageToken = page.nextPageToken;
     } while (pageToken);

@@ -3,14 +3,18 @@ import { NotificationLevel, type Room } from "../../gen/raftchat/v1/room_pb.ts";
 
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 
+/** The largest rooms in which ALL is the default level, and a possible level. */
+const maxMembersDefaultAll = 100;
+const maxMembersAll = 1000;
+
 /**
  * notificationLevel returns the level that is in effect. It depends on the size
  * of the room, as NotificationLevel in the schema describes.
  */
 export function notificationLevel({ notificationSettings, members, threadRoot }: Room): NotificationLevel {
   if (threadRoot) return notificationSettings?.level || ALL;
-  const level = notificationSettings?.level || (members > 100 ? MENTIONS : ALL);
-  return level === ALL && members > 1000 ? MENTIONS : level;
+  const level = notificationSettings?.level || (members > maxMembersDefaultAll ? MENTIONS : ALL);
+  return level === ALL && members > maxMembersAll ? MENTIONS : level;
 }
 
 /** muteTimeLeft returns the milliseconds until the mute of a room ends, or 0. */

@@ -1,7 +1,22 @@
 import type { Signal } from "../../gen/raftchat/v1/event_pb.ts";
+import { byteLength } from "./text.ts";
 
 /** The largest number of users whose presence one stream reports. */
 export const maxPresenceUsers = 500;
+
+/** The size of the longest name that a node accepts in a request. */
+const maxNameBytes = 256;
+
+/**
+ * toPresenceUsers sorts names and removes duplicates. It also drops names that
+ * no user can have, because they could make the request too large to send.
+ */
+export function toPresenceUsers(users: Iterable<string>): string[] {
+  const names = [...new Set(users)].filter((name) => byteLength(name) <= maxNameBytes);
+  if (names.length > maxPresenceUsers)
+    throw new RangeError(`cannot watch ${names.length} users; the limit is ${maxPresenceUsers}`);
+  return names.sort();
+}
 
 /** SignalFields are the fields of SubscribeRequest that select signals. */
 export interface SignalFields {

@@ -17,6 +17,7 @@ import { session } from "../core/session.ts";
 
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 const hour = 3600_000; // ms
+const maxMembersAll = 1000; // the largest room with the level ALL
 
 const parentOf = ({ threadRoot }: Room) => threadRoot && session.mirror.get(threadRoot.roomId)?.room;
 
@@ -49,7 +50,7 @@ export function notificationItems(from: Element, room: Room): MenuItems {
   });
   const { favorite, muteEndTime } = room.notificationSettings ?? {};
   return [
-    room.members <= 1000 && level(t("notifyAll"), ALL),
+    room.members <= maxMembersAll && level(t("notifyAll"), ALL),
     level(t("notifyMentions"), MENTIONS),
     level(t("notifyNever"), NONE),
     separator,

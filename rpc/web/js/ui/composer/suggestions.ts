@@ -14,6 +14,7 @@ const maxShown = 6;
 /** The search among the members ends when it has this many to choose from. */
 const enoughMembers = 30;
 const maxBatch = 100; // the limit of BatchGetAccounts
+const pageSize = 500;
 
 /** Each search is a call, so it waits until the user pauses. */
 const searchDelayMs = 80;
@@ -180,7 +181,7 @@ async function suggestMembers(key: string, word: string, signal: AbortSignal, sh
   const found: Account[] = [];
   let pageToken = "";
   do {
-    const request = { roomId: room.id, pattern: word, pageSize: 500, pageToken };
+    const request = { roomId: room.id, pattern: word, pageSize, pageToken };
     const page = await client.rooms.listMembers(request, { signal });
     const others = page.members.map((m) => m.name).filter((name) => name && name !== user);
     const names = others.sort((a, b) => byPrefix(a, b) || byActivity(a, b)).slice(0, maxBatch);

@@ -104,8 +104,10 @@ export async function withRoomName<T>(
   }
 }
 
-/** shorten leaves room for a suffix in the 64 bytes of a name. */
+const maxRoomNameBytes = 64;
+
+/** shorten leaves 8 bytes of a name for a suffix. */
 function shorten(name: string): string {
-  const { read } = new TextEncoder().encodeInto(name, new Uint8Array(56));
+  const { read } = new TextEncoder().encodeInto(name, new Uint8Array(maxRoomNameBytes - 8));
   return name.slice(0, read).replace(/-$/, "");
 }
