@@ -127,6 +127,20 @@ async function testLateEvents() {
   await ada.messages.markRead({ roomId: key, seq: 6n });
 }
 
+// A node omits Room.last_message if the newest 100 messages are hidden.
+async function testMassHiding() {
+  const key = await createRoom("hidden");
+  await say(key, 105);
+  const [closed, scrolled] = [await openMirror(ada), await openMirror(ada)];
+  await scrolled.loadAround(key, 1n);
+  await ada.messages.hideMessages({ roomId: key, seqs: range(6, 105).map(BigInt) });
+  for (const mirror of [closed, scrolled, await openMirror(ada)]) {
+    await until(() => assert.equal(mirror.get(key).last?.seq, 5n));
+    mirror.close();
+  }
+  await ada.messages.markRead({ roomId: key, seq: 105n });
+}
+
 // The badge also counts the rooms that the mirror has not loaded.
 async function testBadge() {
   const [a, b, c] = [await createRoom("a"), await createRoom("b"), await createRoom("c")];
@@ -167,6 +181,7 @@ async function testSharedStorage() {
 
 await testLatePage(await testWindow());
 await testLateEvents();
+await testMassHiding();
 await testBadge();
 await testSharedStorage();
 process.exit(); // the closed tabs would repeat their calls for 30 seconds

@@ -29,7 +29,7 @@ export class Badge {
 
   /** The state of the mirror for which #rest was requested. */
   #requested = "";
-  #isOutdated = false; // the answer of the running call
+  #isOutdated = false; // the response to the running call
   #countTimer?: ReturnType<typeof setTimeout>;
   #muteTimer?: ReturnType<typeof setTimeout>;
 
@@ -45,7 +45,7 @@ export class Badge {
     const loaded = this.#countLoaded();
     if (!this.#signal.aborted) {
       this.#watchMutes();
-      // While the loaded rooms alone fill the badge, a node's answer says
+      // While the loaded rooms alone fill the badge, a node's response says
       // nothing about the others.
       const state = hasMoreRooms && loaded < maxUnread ? `${this.#store.rooms.length}` : "";
       if (state && state !== this.#requested) this.#planCount(this.#requested ? countDelay : 0);
@@ -81,11 +81,11 @@ export class Badge {
       const total = BigInt(response.unread);
       // The node may have counted another state than the mirror has.
       if (this.#isOutdated || before !== this.#countLoaded()) return this.#planCount(countDelay);
-      // An answer at the limit is only a lower bound. It stays in effect, and
+      // A response at the limit is only a lower bound. It stays in effect, and
       // is asked again after the user has read something.
       const rest = total >= maxUnread ? maxUnread : total > before ? total - before : 0n;
       // The events of messages that the node has counted may be on their way.
-      // So a new share is asked again until two answers agree.
+      // So a new share is asked again until two responses agree.
       if (rest !== this.#rest) this.#planCount(countDelay);
       this.#rest = rest;
       this.#onChange();

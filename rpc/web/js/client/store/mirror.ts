@@ -17,6 +17,7 @@ import {
   canRead,
   hasEvents,
   hasSameAccess,
+  lacksLastMessage,
   mayChangeCounts,
   parseThreadKey,
   quotedSeqs,
@@ -225,7 +226,7 @@ export class Mirror {
       if (!this.#nextPage) return;
       const page = await this.#client.rooms.listRooms({ pageSize: this.#pageSize, pageToken: this.#nextPage });
       this.#nextPage = page.nextPageToken;
-      for (const room of page.rooms) if (!this.get(room.id)) this.#store.setRoom(room, true);
+      for (const room of page.rooms) if (!this.get(room.id)) this.#setRoom(room, true);
       this.#notify();
     });
   }
@@ -247,10 +248,10 @@ export class Mirror {
   }
 
   /**
-   * resolve returns the key in the mirror for the Room.key that the host
-   * program has given to a room, such as "order:4711". It waits while the
-   * cluster cannot be reached, and fails with NO_SUCH_ROOM unless the user is a
-   * member. Pass the result to {@link watch}, which loads the room.
+   * resolve returns the key in the mirror for the Room.key that the application
+   * has given to a room, such as "order:4711". It waits while the cluster
+   * cannot be reached, and fails with NO_SUCH_ROOM unless the user is a member.
+   * Pass the result to {@link watch}, which loads the room.
    */
   async resolve(roomKey: string): Promise<string> {
     const loaded = this.rooms.find(({ room }) => room.key && room.key === roomKey);
@@ -312,7 +313,7 @@ export class Mirror {
     this.#store.watched.push(key);
     if (this.#store.addThread(key)) this.#reload(key);
     const roomId = parseThreadKey(key)?.roomId ?? key;
-    // The key may come from an address, so a refusal must not end the mirror.
+    // The key may come from an address, so a rejection must not end the mirror.
     if (roomId && !this.get(roomId) && this.state !== "loading")
       void this.#exclusive(() => this.#repeatOptional(() => this.#loadRoom(roomId, true))).then(() => this.#notify());
     this.#loadReadMarkers([key]);
@@ -397,8 +398,8 @@ export class Mirror {
 
   /**
    * loadNewest moves a window that is not current to the newest messages. If
-   * the room has outgoing messages, the window shrinks to the last message at
-   * once, so that a program can show them below it without a connection.
+   * the room has outgoing messages, the window shrinks to the last message
+   * immediately, so that a program can show them below it without a connection.
    */
   loadNewest(key: string): Promise<void> {
     const old = this.get(key);
@@ -408,7 +409,7 @@ export class Mirror {
 
   /**
    * markRead moves the read marker of the user forward to a message, by default
-   * to the last one. The copy changes at once, and the cluster receives the
+   * to the last one. The copy changes immediately, and the cluster receives the
    * marker about a second later.
    *
    * A window drops old messages only when it knows where the reader is: more
@@ -444,7 +445,7 @@ export class Mirror {
       if (change.markedUnread) await this.#sendMarker(roomId);
       const notificationSettings = { ...create(NotificationSettingsSchema, old), ...change };
       const { room } = await this.#client.rooms.updateNotificationSettings({ roomId, notificationSettings });
-      this.#store.setRoom(room!, false);
+      this.#setRoom(room!, false);
       this.#notify();
     });
   }
@@ -461,8 +462,8 @@ export class Mirror {
 
   /**
    * send sends a message to a room or a thread. The message appears in
-   * {@link MirroredRoom.outgoing} at once. The mirror repeats it under one
-   * operation ID until the cluster accepts or refuses it. send throws an error
+   * {@link MirroredRoom.outgoing} immediately. The mirror retries it under one
+   * operation ID until the cluster accepts or rejects it. send throws an error
    * if the mirror does not have the room.
    *
    * mentions is a result of findRoomMentions. The message waits for it in
@@ -474,18 +475,18 @@ export class Mirror {
     this.#outbox.send(this.#require(key).key, draft, mentions);
   }
 
-  /** resend sends a refused message again, with a new operation ID. */
+  /** resend sends a rejected message again, with a new operation ID. */
   resend(m: OutgoingMessage) {
     this.#outbox.resend(m);
   }
 
-  /** discard removes a refused message from {@link MirroredRoom.outgoing}. */
+  /** discard removes a rejected message from {@link MirroredRoom.outgoing}. */
   discard(m: OutgoingMessage) {
     this.#outbox.discard(m);
   }
 
   /**
-   * listStranded returns the refused messages whose room or thread the user
+   * listStranded returns the rejected messages whose room or thread the user
    * has lost. Show them to the user, and then {@link discard} them. Until then
    * they stay in the storage, and are in {@link MirroredRoom.outgoing} again if
    * the user regains the room.
@@ -510,7 +511,7 @@ export class Mirror {
   /**
    * #exclusive runs a task after the previous task has ended.
    *
-   * An answer of the cluster could overwrite the effect of a newer event. To
+   * A response from the cluster could overwrite the effect of a newer event. To
    * prevent that, both reading from the cluster and applying an event are
    * tasks. A read thus gets a state that includes all earlier events, and later
    * events change that state. Applying an event whose effect the state already
@@ -755,7 +756,7 @@ export class Mirror {
     ]);
     this.#account = own?.account;
     this.blocked = blocked?.users ?? [];
-    for (const room of [...rooms, ...(threads ?? [])]) this.#store.setRoom(room, true);
+    for (const room of [...rooms, ...(threads ?? [])]) this.#setRoom(room, true);
     this.#nextPage = nextPageToken;
     for (const { id } of rooms) loaded.delete(id);
     for (const key of [...loaded, ...this.#store.watched]) this.#reload(key, true);
@@ -769,6 +770,15 @@ export class Mirror {
     setTimeout(async () => {
       for (const id of parents) await this.#exclusive(() => this.#loadRoots(id, this.#store.selectThreads(id)));
     }, reloadDelay);
+  }
+
+  /**
+   * #setRoom stores a room from a response. If the response lacks the last
+   * message, #loadRoom searches for it later.
+   */
+  #setRoom(room: Room, hasStaleMessages: boolean) {
+    this.#store.setRoom(room, hasStaleMessages);
+    if (lacksLastMessage(room)) this.#reload(room.id);
   }
 
   /** #reload schedules a new read of a room after reloadDelay. */
@@ -821,6 +831,10 @@ export class Mirror {
   async #loadRoom(roomId: string, withMessages: boolean) {
     const room = (await this.#client.rooms.getRoom({ roomId })).room!;
     const key = roomKey(room);
+    if (lacksLastMessage(room)) {
+      const list = () => listMessages(this.#client, key, 1, { beforeSeq: room.lastSeq + 1n });
+      room.lastMessage = (await this.#repeatOptional(list))?.messages[0];
+    }
     const old = this.get(key);
     this.#store.setRoom(room, withMessages);
     const isShown = canRead(room) && this.#store.watched.includes(key);
@@ -844,7 +858,7 @@ export class Mirror {
    */
   async #loadThreads(roomId: string) {
     const followed = (await this.#repeatOptional(() => listThreads(this.#client, roomId))) ?? [];
-    for (const thread of followed) this.#store.setRoom(thread, true);
+    for (const thread of followed) this.#setRoom(thread, true);
     const others = this.#store.selectThreads(roomId).filter((r) => !followed.some((thread) => thread.id === r.room.id));
     for (const { key } of others) this.#reload(key);
     for (const key of this.#store.watched) if (parseThreadKey(key)?.roomId === roomId) this.#reload(key, true);
@@ -998,8 +1012,8 @@ export class Mirror {
 
   /**
    * #repeatOptional is #repeat for data without which the mirror still works.
-   * It returns undefined if the call is refused, for example by the host
-   * program.
+   * It returns undefined if the call is rejected, for example by the
+   * application.
    */
   #repeatOptional<T>(call: () => Promise<T>): Promise<T | undefined> {
     return this.#repeat(call).catch(() => undefined);

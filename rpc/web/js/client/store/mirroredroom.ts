@@ -88,7 +88,7 @@ export interface OutgoingMessage {
   readonly time: Date;
 
   /**
-   * The reason why the cluster has refused the message. While it is undefined,
+   * The reason why the cluster has rejected the message. While it is undefined,
    * the mirror is still sending the message.
    */
   readonly error?: unknown;
@@ -164,6 +164,14 @@ export function createThread(parent: MirroredRoom, seq: bigint): MirroredRoom {
 }
 
 export const canRead = (room: Room) => room.role >= MemberRole.READER;
+
+/**
+ * lacksLastMessage reports whether a room may have a readable message although
+ * Room.lastMessage is not set. A node stops searching for it after 100 messages
+ * that are hidden or from blocked users.
+ */
+export const lacksLastMessage = (room: Room) =>
+  canRead(room) && !room.lastMessage && room.lastSeq > 0n && room.lastSeq >= room.firstSeq;
 
 /**
  * hasSameAccess reports whether the user can read the same messages in two

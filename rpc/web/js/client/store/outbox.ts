@@ -47,7 +47,7 @@ export class Outbox {
   #sending = new Map<string, SendRequest>(); // one request for each room
   #lookups = new WeakMap<SendRequest, Promise<void>>(); // see send
 
-  /** The operation IDs of the stored messages for which this outbox answers. */
+  /** The operation IDs of the stored messages that this outbox owns. */
   #stored = new Set<string>();
   #isSaved = true; // whether the storage has accepted the last change
 
@@ -61,7 +61,7 @@ export class Outbox {
     return this.#messages.get(key) ?? [];
   }
 
-  /** The message is shown and stored at once, and waits for its mentions. */
+  /** The message is shown and stored now, and waits for its mentions. */
   send(key: string, draft: Draft, lookup?: Promise<DraftMentions>) {
     const operationId = this.#client.newOperationId();
     const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
@@ -107,7 +107,7 @@ export class Outbox {
   /**
    * restore takes over the messages that an earlier visit or another tab has
    * stored. That tab may be sending them, too, but under the same operation
-   * IDs. A refused message stays refused until the user decides.
+   * IDs. A rejected message stays rejected until the user decides.
    */
   restore() {
     for (const { id, json, time, refusal } of this.#readStored()) {
@@ -122,7 +122,7 @@ export class Outbox {
   }
 
   /**
-   * #removeSettled removes the refused messages that the user has discarded or
+   * #removeSettled removes the rejected messages that the user has discarded or
    * sent again in another tab.
    */
   #removeSettled() {

@@ -43,7 +43,7 @@ export class ProfileCache {
     for (const wanted = this.#wanted.splice(0); wanted.length; ) {
       const names = wanted.splice(0, batchSize);
       const response = await this.#client.accounts.batchGetAccounts({ names }).catch((err) => {
-        // After a refusal, the accounts are requested again after maxAge. After
+        // After a rejection, the accounts are read again after maxAge. After
         // an outage or a failure of the token function, the next get does so.
         if (retryable(err)) for (const name of [...names, ...wanted]) this.#expire(name);
       });

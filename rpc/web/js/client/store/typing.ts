@@ -8,7 +8,8 @@ const sendInterval = 3_000;
 const showTime = 6_000;
 
 /**
- * The pause after a refused signal, as in a room that is too large for signals.
+ * The backoff after a rejected signal, as in a room that is too large for
+ * signals.
  */
 const refusalPause = 60_000;
 
