@@ -28,7 +28,7 @@ func TestAdmin(t *testing.T) {
 	a.olga.run(`globalThis.roomId = (await chat.rooms.joinRoom({ room: { case: "name", value: "lobby" } })).room.id`)
 	a.page = c.openPage(a.olga, "/")
 	a.page.sees(".connection.live", "")
-	a.page.expect(`performance.getEntriesByType("resource").some((e) => e.name.includes("admin"))`, "false")
+	a.page.expect(`performance.getEntriesByType("resource").some((e) => /admin|view-/.test(e.name))`, "false")
 	a.page.waitFor(`$("chat-app").menuItems()[1]`) // the account is loaded
 	a.page.choose(".account", "Administration")
 	a.page.sees(".notice", "no such reports")
@@ -41,6 +41,7 @@ func TestAdmin(t *testing.T) {
 	a.testRefusals()
 	a.testDeletion()
 	a.testPaging()
+	a.testEmbedded()
 	a.testCluster()
 }
 
@@ -51,17 +52,18 @@ func (a adminTest) testReports() {
 	    await chat.messages.send({ target: toRoom(roomId), text, attachments: [file, { name: %[1]q, uri: "https://evil.example/" + "x".repeat(200) }] });
 	  }`, hostile)
 	a.olga.run(`await chat.messages.reportMessage({ roomId, seq: 2n, reason: %q })`, hostile)
-	a.page.click("nav a", "Reports")
+	a.page.click("nav button", "Reports")
 	a.page.sees(".reported", "<img src=x onerror=alert(1)> https://evil.example [U+202E]gnp.exe")
 	a.page.checkAccessible("reports")
+	a.page.screenshot("admin-reports")
 	a.page.click("summary", "")
 	a.page.sees("details blockquote", "hello")
 	a.page.usePhone()
-	a.page.expect(`[document.querySelectorAll(".report :is(img, a)").length, document.documentElement.scrollWidth <= 390]`, "0,true")
+	a.page.expect(`[$$(".report :is(img, a)").length, $(".frame").scrollWidth <= 390]`, "0,true")
 
 	a.page.click(".report button", "Delete message")
 	a.page.submit("Delete message")
-	a.page.sees(".report .tag", "message deleted")
+	a.page.sees(".report .tag", "Message deleted")
 	dir := a.page.allowDownloads()
 	a.page.click(".reported button", "Save evidence.html")
 	waitUntil(a.t, "the file of the report is saved", func() bool {
@@ -76,14 +78,14 @@ func (a adminTest) testReports() {
 }
 
 func (a adminTest) testAccounts() {
-	a.page.click("nav a", "Accounts")
+	a.page.click("nav button", "Accounts")
 	a.page.click("button", "Create bot")
 	a.page.submit("Create bot", "name", "deploy")
 	a.page.submit("Create token")
 	a.page.sees("[name=token]", "")
 	a.olga.run(`globalThis.bot = new Client({ token: %q });
 	  await bot.rooms.joinRoom({ room: { case: "name", value: "lobby" } });
-	  await bot.messages.send({ target: toRoom(roomId), text: "version 2 runs" })`, eval[string](a.t, a.page, `document.querySelector("[name=token]").value`))
+	  await bot.messages.send({ target: toRoom(roomId), text: "version 2 runs" })`, eval[string](a.t, a.page, `$("[name=token]").value`))
 	a.page.click("dialog button", "Close")
 	a.act("deploy", "End sessions")
 	a.olga.expect(`bot.messages.send({ target: toRoom(roomId), text: "again" }).catch(reason)`, "UNAUTHENTICATED")
@@ -101,9 +103,10 @@ func (a adminTest) testAccounts() {
 	a.page.submit("Create account", "name", "carl", "password", "first password")
 	a.act("carl", "Reset password", "password", "second password")
 	a.act("carl", "Disable account")
-	a.page.click("nav a", "Accounts")
+	a.page.click("nav button", "Accounts")
 	a.page.sees(".tag", "disabled")
 	a.page.checkAccessible("accounts")
+	a.page.screenshot("admin-accounts")
 	const login = `new Client().login("carl", "second password").then((account) => account.name, reason)`
 	a.olga.expect(login, "ACCOUNT_DISABLED")
 	a.act("carl", "Enable account")
@@ -111,22 +114,29 @@ func (a adminTest) testAccounts() {
 }
 
 func (a adminTest) testMembers() {
-	a.page.click("nav a", "Rooms")
+	a.page.click("nav button", "Rooms")
 	a.page.click(".list button", "3 members")
 	a.page.click("button", "Add member")
 	a.page.submit("Add member", "user", "carl")
 	a.act("carl", "Change role", "role", "6")
-	a.page.sees(".list li", "carlmoderator")
+	a.page.sees(".list li", "carlModerator")
 	a.act("carl", "Ban from the room")
 	a.page.setValue(".filter", "1")
-	a.page.sees(".list li", "carlbanned")
+	a.page.sees(".list li", "carlBanned")
 	a.act("carl", "End the ban")
-	a.page.misses(".list li", "carlbanned")
+	a.page.misses(".list li", "carlBanned")
+
+	// The history of the page has the section and its selection.
+	a.page.run(`history.back()`)
+	a.page.sees(".list button", "3 members")
+	a.page.screenshot("admin-rooms")
+	a.page.run(`history.forward()`)
+	a.page.sees("h2", "Members of lobby")
 }
 
 func (a adminTest) testRetention() {
 	const times = `admin.getSettings({}).then(({ settings: s }) => [s.retention?.seconds ?? 0, s.editWindow.seconds])`
-	a.page.click("nav a", "Settings")
+	a.page.click("nav button", "Settings")
 	a.page.sees(".value", "1 day")
 	// the page must not undo it
 	a.olga.run(`await admin.updateSettings({ editWindow: { seconds: 3600n } })`)
@@ -140,6 +150,7 @@ func (a adminTest) testRetention() {
 	a.changeSetting("Largest file", "unit", "1048576", "amount", "2048")
 	a.page.sees(".value", "2 GiB")
 	a.page.checkAccessible("settings")
+	a.page.screenshot("admin-settings")
 }
 
 func (a adminTest) testGuest() {
@@ -187,7 +198,7 @@ func (a adminTest) testGuest() {
 	}
 	openMenu()
 	guest.click(".menu button", "Copy ID")
-	a.page.click("nav a", "Rooms")
+	a.page.click("nav button", "Rooms")
 	a.page.click("button", "Delete message by ID")
 	a.page.submit("Delete message by ID", "id", eval[string](a.t, guest, "copied"))
 	a.page.click("dialog button", "Close")
@@ -206,25 +217,25 @@ func (a adminTest) testRefusals() {
 	ben.sees(".notice", "Only operators")
 	ben.misses("button", "Create")
 	ben.run(`const request = fetch; globalThis.fetch = (url, o) => request(url.replace("raftchat.admin.v1.", "chat.missing.v1."), o)`)
-	ben.click("nav a", "Cluster")
+	ben.click("nav button", "Cluster")
 	ben.sees(".notice", "does not offer")
 	ben.run(`localStorage.clear(); setTimeout(() => location.reload())`)
 	ben.sees(".notice", "not logged in")
 }
 
 func (a adminTest) testDeletion() {
-	a.page.click("nav a", "Accounts")
+	a.page.click("nav button", "Accounts")
 	a.act("carl", "Delete account")
 	a.page.misses(".list li", "carl")
 	a.page.choose("[title='Actions for ben']", "Show rooms")
-	a.page.sees(".list .tag", "owner")
+	a.page.sees(".list .tag", "Owner")
 	a.act("lobby", "Delete room")
 	a.page.sees(".notice", "No rooms")
 }
 
 func (a adminTest) testPaging() {
 	a.olga.run(`await Promise.all(Array.from({ length: 50 }, (_, i) => admin.createAccount({ name: "user" + (10 + i) })))`)
-	a.page.click("nav a", "Accounts")
+	a.page.click("nav button", "Accounts")
 	a.page.click("button", "Next page")
 	a.act("user59", "Make operator")
 	a.page.sees(".list li", "user59operator")
@@ -234,8 +245,26 @@ func (a adminTest) testPaging() {
 	a.page.sees(".list li:only-child", "user59")
 }
 
+// testEmbedded puts the element into another page, which translates it.
+func (a adminTest) testEmbedded() {
+	host := a.openPage(a.olga, "/")
+	host.sees(".connection.live", "")
+	host.run(`const { addStrings } = await import("/chat/ui.js");
+	  addStrings("de", { adminAccounts: "Konten" });
+	  document.documentElement.lang = "de";
+	  $("chat-app").replaceWith(Object.assign(document.createElement("chat-admin"), { section: "accounts" }));
+	  addEventListener("chat-section", (e) => (globalThis.detail = e.detail));
+	  globalThis.address = location.href`)
+	host.sees("h2", "Konten")
+	host.sees("button", "Konto erstellen") // a text that the chat also has
+	host.sees("button", "Create bot")      // a text without a translation
+	host.choose("[title='Aktionen für ben']", "Show rooms")
+	host.sees("h2", "Rooms of ben")
+	host.expect(`[detail.section, detail.selection.user, location.href === address, $focused().localName]`, "rooms,ben,true,h2")
+}
+
 func (a adminTest) testCluster() {
-	a.page.click("nav a", "Cluster")
+	a.page.click("nav button", "Cluster")
 	a.page.sees(".health", "has a leader")
 	a.page.sees(".list li", "push")
 	for _, n := range a.nodes[1:] {
@@ -244,8 +273,8 @@ func (a adminTest) testCluster() {
 		}
 		_ = n.Wait() // reports the signal
 	}
-	a.page.click("nav a", "Accounts")
-	a.page.click(".notice a", "Show its state")
+	a.page.click("nav button", "Accounts")
+	a.page.click(".notice button", "Show cluster status")
 	waitUntil(a.t, "the page shows that there is no leader", func() bool {
 		a.page.click("button", "Check again")
 		a.waitUntilLoaded()
@@ -253,6 +282,7 @@ func (a adminTest) testCluster() {
 	})
 	a.page.sees(".tag", "critical")
 	a.page.checkAccessible("cluster")
+	a.page.screenshot("admin-cluster")
 }
 
 // act selects an item in the menu of a row, and submits its dialog.
@@ -272,7 +302,7 @@ func (a adminTest) changeSetting(title string, fields ...string) {
 
 func (a adminTest) waitUntilLoaded() {
 	a.t.Helper()
-	waitFor(a.t, a.page, `!document.querySelector("main > .loader > .waiting")`)
+	waitFor(a.t, a.page, `!$(".section > .loader > .waiting")`)
 }
 
 // submit waits for a dialog, sets fields from pairs of name and value, submits

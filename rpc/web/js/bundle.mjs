@@ -63,6 +63,7 @@ for (const [name, content] of files) writeFileSync(`${dist}/${name}`, content);
 /** useServedClient lets the components share client.js with the host's page. */
 function useServedClient(b) {
   b.onResolve({ filter: new RegExp("^chat-client$") }, () => ({ path: "../client.js", external: true }));
+  b.onResolve({ filter: new RegExp("^chat-client/admin$") }, () => ({ path: "../admin.js", external: true }));
 }
 
 /**

@@ -8,7 +8,19 @@ import { test } from "node:test";
 // the components share one copy of it.
 const layers = {
   client: ["base", "transport", "api", "store"],
-  ui: ["core", "widgets", "emoji", "media", "account", "message", "composer", "rooms", "conversation", "elements"],
+  ui: [
+    "core",
+    "widgets",
+    "emoji",
+    "media",
+    "account",
+    "message",
+    "composer",
+    "rooms",
+    "conversation",
+    "admin",
+    "elements",
+  ],
 };
 const lazyImport = "ui/core/lazy.ts imports ui/elements/extras.ts";
 const maxFiles = 20;

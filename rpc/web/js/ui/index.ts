@@ -4,10 +4,12 @@
  *
  * @module
  */
+import type { SectionDetail } from "./elements/chatadmin.ts";
 import type { TitleDetail } from "./elements/chatapp.ts";
 import type { OpenDetail } from "./rooms/roomlist.ts";
 
 export { registerCard, type Card, type CardRenderer } from "./message/cards.ts";
+export { ChatAdmin, type SectionDetail } from "./elements/chatadmin.ts";
 export { ChatApp, type TitleDetail } from "./elements/chatapp.ts";
 export { ChatRoom } from "./elements/chatroom.ts";
 export { ChatRoomList } from "./elements/chatroomlist.ts";
@@ -21,6 +23,7 @@ declare global {
   // The events bubble, so any element and the document can listen for them.
   interface GlobalEventHandlersEventMap {
     "chat-open": CustomEvent<OpenDetail>;
+    "chat-section": CustomEvent<SectionDetail>;
     "chat-title": CustomEvent<TitleDetail>;
     "chat-unread": CustomEvent<{ count: number }>;
   }

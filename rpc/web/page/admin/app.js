@@ -1,69 +1,27 @@
-import { createAdminClient } from "../admin.js";
-import { Client } from "../client.js";
-import { accountsSection } from "./accounts.js";
-import { clusterSection } from "./cluster.js";
-import { $ } from "./dom.js";
-import { membersSection } from "./members.js";
-import { reportsSection } from "./reports.js";
-import { roomsSection } from "./rooms.js";
-import { settingsSection } from "./settings.js";
+// The element <chat-admin> is the whole administration. This module adds what
+// belongs to a page: the user and the address.
+import { configure } from "../ui.js";
 
-// This page uses the session of the chat: that of the host program, or else the
-// login that <chat-app> has stored.
+// Without a user in session.json, the element uses the login of <chat-app>, or
+// the cookies of the application.
 const response = await fetch(`../session.json${location.search}`).catch(() => null);
-const session = response?.ok ? await response.json() : {};
-const { user, token } = session.user ? session : JSON.parse(localStorage.getItem("chat session") ?? "{}");
-const chat = new Client({ endpoints: session.endpoints, token, user });
-const app = { admin: createAdminClient(chat), chat, me: user, open };
+const { user, token, endpoints } = (await response?.json().catch(() => null)) ?? {};
+configure({ user, token, endpoints });
 
-/**
- * A section is a function of app and history.state that returns the content of
- * the page.
- */
-const sections = {
-  "#reports": reportsSection,
-  "#accounts": accountsSection,
-  "#rooms": (app, state) => (state.room ? membersSection : roomsSection)(app, state),
-  "#settings": settingsSection,
-  "#cluster": clusterSection,
-};
+// The texts of the element come only in English, but dates follow the region.
+if (navigator.language.startsWith("en-")) document.documentElement.lang = navigator.language;
 
-$("#chat").search = location.search;
-$("nav").onclick = (e) => {
-  if (!e.target.hash) return;
-  e.preventDefault();
-  open(e.target.hash);
-};
-addEventListener("popstate", draw);
-draw();
-readClusterClock();
+// The element connects when it enters the page, so it comes after configure.
+const template = document.querySelector("template");
+const admin = document.importNode(template.content.firstElementChild, true);
+admin.querySelector("a").search = location.search;
+readAddress();
+template.replaceWith(admin);
 
-/**
- * open shows a section. The state of the section is kept in the history and not
- * in the address. Otherwise a forged link could show one room under the name of
- * another room.
- */
-function open(hash, state) {
-  history.pushState(state, "", hash);
-  draw();
-  $("h1").focus();
-}
+addEventListener("popstate", readAddress);
+admin.addEventListener("chat-section", ({ detail }) => history.pushState(detail.selection, "", `#${detail.section}`));
 
-function draw() {
-  const hash = location.hash in sections ? location.hash : "#reports";
-  for (const a of $("nav").children) a.ariaCurrent = a.hash === hash ? "page" : null;
-  $("dialog")?.close();
-  $("main").replaceChildren(...sections[hash](app, history.state ?? {}));
-}
-
-/**
- * readClusterClock waits for the first frame of events, which contains the time
- * of the cluster. Operation IDs need that time if the clock of this device is
- * wrong.
- */
-async function readClusterClock() {
-  const live = new AbortController();
-  const events = chat.events({ signal: live.signal, onLive: () => live.abort() });
-  // If this fails, the section shows the same error.
-  await events.next().catch(() => {});
+function readAddress() {
+  admin.section = location.hash.slice(1);
+  admin.selection = history.state ?? {};
 }

@@ -1,5 +1,6 @@
 import { retry } from "./lazy.ts";
 import { session } from "./session.ts";
+import type { admin } from "./strings/admin.ts";
 import { en } from "./strings/en.ts";
 
 /**
@@ -10,7 +11,7 @@ import { en } from "./strings/en.ts";
 export type Text = string | (Partial<Record<Intl.LDMLPluralRule, string>> & { other: string });
 
 /** Strings is the table of all texts of the elements. */
-export type Strings = Record<keyof typeof en, Text>;
+export type Strings = Record<keyof typeof en | keyof typeof admin, Text>;
 
 /** The tables that come with the elements, by language. */
 const builtIn: Record<string, () => Promise<{ default: Partial<Strings> }>> = {
@@ -19,6 +20,8 @@ const builtIn: Record<string, () => Promise<{ default: Partial<Strings> }>> = {
   ja: () => retry(import("./strings/ja.ts")),
 };
 
+/** The English texts. Those of admin.ts are missing until addEnglish. */
+let english = en as Strings;
 const added = new Map<string, Partial<Strings>>();
 const rightToLeft = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/;
 
@@ -29,7 +32,7 @@ export const locale = {
   direction: "ltr" as "ltr" | "rtl",
 
   /** The table. It is replaced after each change, so caches can compare it. */
-  strings: en as Strings,
+  strings: english,
 };
 
 const formats = new Map<string, unknown>();
@@ -60,12 +63,18 @@ export function addStrings(language: string, strings: Partial<Strings>) {
   void loadStrings();
 }
 
+/** addEnglish adds the English texts of a module that is loaded on demand. */
+export function addEnglish(strings: Partial<Strings>) {
+  english = { ...strings, ...english };
+  locale.strings = { ...strings, ...locale.strings };
+}
+
 async function loadStrings() {
   const { language } = locale;
   const [base] = language.split("-");
   const table = await builtIn[base]?.().catch(() => undefined);
   if (language !== locale.language) return;
-  locale.strings = { ...en, ...table?.default, ...added.get(base), ...added.get(language) };
+  locale.strings = { ...english, ...table?.default, ...added.get(base), ...added.get(language) };
   if (globalThis.document) session.notify();
 }
 
@@ -104,6 +113,14 @@ export const formatTime = (date: Date) => formatDate(date, { hour: "numeric", mi
 
 export const formatDayAndTime = (date: Date) =>
   formatDate(date, { day: "numeric", month: "short", hour: "numeric", minute: "2-digit" });
+
+const timeUnits = Object.entries({ day: 86400, hour: 3600, minute: 60, second: 1 });
+
+/** formatDuration uses the largest unit that needs no rounding. */
+export function formatDuration(seconds: number): string {
+  const [unit, size] = timeUnits.find(([, size]) => seconds % size === 0)!;
+  return formatNumber(seconds / size, { style: "unit", unit, unitDisplay: "long" });
+}
 
 /** formatUnread formats an unread count, which the cluster stops at 100. */
 export const formatUnread = (n: number | bigint) => (n > 99 ? `${formatNumber(99)}+` : formatNumber(n));

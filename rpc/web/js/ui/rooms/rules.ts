@@ -1,12 +1,11 @@
 import { MemberRole, RoomKind, type Room, type Rules } from "chat-client";
 import { ask, type Field } from "../widgets/dialog.ts";
-import { formatNumber, t, type Strings } from "../core/locale.ts";
+import { formatDuration, t, type Strings } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 
 const { READER, MEMBER, MODERATOR, OWNER, NOBODY } = MemberRole;
 
 const [minute, hour, day] = [60, 3600, 86400];
-const units = Object.entries({ day, hour, minute, second: 1 });
 
 type Duration = { seconds: bigint } | undefined;
 type Option = [value: string, label: string];
@@ -92,9 +91,3 @@ async function describeLoss(old: Duration, wanted: Duration): Promise<string> {
 }
 
 const durationOption = (seconds: number): Option => [String(seconds), formatDuration(seconds)];
-
-/** formatDuration uses the largest unit that needs no rounding. */
-function formatDuration(seconds: number): string {
-  const [unit, size] = units.find(([, size]) => seconds % size === 0)!;
-  return formatNumber(seconds / size, { style: "unit", unit, unitDisplay: "long" });
-}

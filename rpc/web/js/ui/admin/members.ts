@@ -1,0 +1,82 @@
+import { MemberRole, RoomKind, type Member } from "chat-client";
+import { t, type Strings } from "../core/locale.ts";
+import type { Field, Question } from "../widgets/dialog.ts";
+import type { MenuItems } from "../widgets/menu.ts";
+import { PagedList } from "./loader.ts";
+import { button, heading, menuButton, row, selectField, tag, when } from "./parts.ts";
+import { askToChange, changeItem, type Section, type View } from "./section.ts";
+
+const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
+const roleKeys: Record<number, keyof Strings> = {
+  [BANNED]: "roleBanned",
+  [INVITED]: "roleInvited",
+  [READER]: "roleReader",
+  [MEMBER]: "roleMember",
+  [MODERATOR]: "roleModerator",
+  [OWNER]: "roleOwner",
+};
+
+type SetRole = (change: Record<string, any>) => Promise<void>;
+
+export const roleTag = (role: MemberRole) =>
+  when(role !== MEMBER && roleKeys[role], tag(t(roleKeys[role] ?? "roleMember"), role === BANNED ? "bad" : ""));
+
+const roleField = (role: MemberRole): Field => ({
+  name: "role",
+  type: "select",
+  label: t("adminRole"),
+  hint: t("adminRoleHint"),
+  options: [READER, MEMBER, MODERATOR, OWNER].map((r) => [String(r), t(roleKeys[r])]),
+  value: String(role),
+});
+
+export const membersSection: Section = (view, { room }) => {
+  const { id: roomId, name, kind } = room!;
+  let role = UNSPECIFIED;
+  const members = new PagedList(view, (page, o) =>
+    view.admin.listMembers({ ...page, roomId, role }, o).then((r) => [r.members, r.nextPageToken]),
+  );
+  const setRole: SetRole = ({ user, role, endBan }) =>
+    view.admin.setRole({ roomId, user, role: Number(role), endBan }).then(members.reload);
+  const renderMember = (m: Member) => {
+    const items = () => memberItems(view, kind, m, setRole);
+    return row(m.name, [roleTag(m.role)], [], menuButton(m.name, items));
+  };
+  return () => [
+    heading(
+      t("adminMembersOf", { name }),
+      button(`${t("adminAddMember")}…`, () => addMember(view, setRole), "primary"),
+    ),
+    selectField(
+      t("adminRole"),
+      [
+        [UNSPECIFIED, t("rulesMembers")],
+        [INVITED, t("adminInvitedUsers")],
+        [BANNED, t("adminBannedUsers")],
+      ],
+      (value) => ((role = Number(value)), members.restart()),
+    ),
+    members.render(renderMember, t("adminNoMembers")),
+  ];
+};
+
+function addMember(view: View, setRole: SetRole) {
+  const title = t("adminAddMember");
+  const fields = [{ name: "user", label: t("loginName"), required: true }, roleField(MEMBER)];
+  askToChange(view, { title, text: t("adminAddMemberText"), fields, action: title }, setRole);
+}
+
+function memberItems(view: View, kind: RoomKind, { name: user, role }: Member, setRole: SetRole): MenuItems {
+  const item = (key: keyof Strings, newRole: MemberRole, more?: Partial<Question>) =>
+    changeItem(view, user, { ...more, action: t(key) }, (values) =>
+      setRole({ user, role: newRole, endBan: role === BANNED, ...values }),
+    );
+  if (role === BANNED) return [item("membersUnban", NONE)];
+  if (role === INVITED) return [item("membersUninvite", NONE)];
+  const removal = { text: kind === RoomKind.PRIVATE ? t("adminLastMember") : "", danger: true };
+  return [
+    role !== OWNER && item("adminChangeRole", role, { fields: [roleField(role)] }),
+    item("membersRemove", NONE, removal),
+    item("membersBan", BANNED, removal),
+  ];
+}

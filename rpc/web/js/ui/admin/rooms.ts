@@ -1,0 +1,55 @@
+import { RoomKind, type Room } from "chat-client";
+import { t } from "../core/locale.ts";
+import { isDirect } from "../core/room.ts";
+import { ask } from "../widgets/dialog.ts";
+import { PagedList } from "./loader.ts";
+import { roleTag } from "./members.ts";
+import { button, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
+import { askToChange, changeItem, type Section, type View } from "./section.ts";
+
+/** roomsSection lists all public and private rooms, or the rooms of a user. */
+export const roomsSection: Section = (view, { user }) => {
+  let pattern = "";
+  const rooms = new PagedList(view, (page, o) =>
+    view.admin.listRooms({ ...page, user, pattern }, o).then((r) => [r.rooms, r.nextPageToken]),
+  );
+  return () => [
+    heading(
+      user ? t("adminRoomsOf", { name: user }) : t("rooms"),
+      button(`${t("adminDeleteByID")}…`, () => deleteMessageByID(view)),
+    ),
+    searchField(t("adminFindRoom"), "", (text) => ((pattern = text), rooms.restart())),
+    rooms.render((room) => renderRoom(view, room, rooms.reload), t("adminNoRooms")),
+  ];
+};
+
+function renderRoom(view: View, room: Room, reload: () => void) {
+  const { id, name, kind } = room;
+  if (isDirect(room)) return row(room.peer || t("deletedAccount"), [tag(t("adminDirect"))], [id]);
+  const members = t("memberCount", { count: room.members });
+  const deletion = { action: t("deleteRoomAction"), text: t("adminDeleteRoomText", { id, members }), danger: true };
+  return row(
+    name,
+    [
+      when(kind === RoomKind.PRIVATE, tag(t("adminPrivate"))),
+      when(room.rules?.guestsAllowed, tag(t("adminAllowsGuests"))),
+      roleTag(room.role),
+    ],
+    [id, room.displayName, room.topic],
+    button(members, () => view.open("rooms", { room: { id, name, kind } }), "link"),
+    menuButton(name, () => [
+      changeItem(view, name, deletion, () => view.admin.deleteRoom({ roomId: id }).then(reload)),
+    ]),
+  );
+}
+
+function deleteMessageByID(view: View) {
+  const fields = [{ name: "id", label: t("adminID"), required: true, hint: t("adminIDHint") }];
+  const question = { title: t("adminDeleteByID"), text: t("adminDeleteMessageText"), fields, danger: true };
+  askToChange(view, { ...question, action: t("adminDeleteMessage") }, async ({ id }) => {
+    const [, roomId, seq] = /^(\w+):(\d+)$/.exec(id) ?? [];
+    if (!seq) throw new Error(t("adminInvalidID"));
+    await view.admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
+    setTimeout(() => ask(view, { title: t("adminMessageIsDeleted", { id }) })); // after this dialog has closed
+  });
+}

@@ -1,0 +1,56 @@
+import { reason, type Room } from "chat-client";
+import type { AdminClient } from "chat-client/admin";
+import { t } from "../core/locale.ts";
+import { ask, type Question } from "../widgets/dialog.ts";
+import type { MenuItem } from "../widgets/menu.ts";
+
+/** AdminSection names a section of <chat-admin>. */
+export type AdminSection = "reports" | "accounts" | "rooms" | "settings" | "cluster";
+
+/** AdminSelection narrows a section. The history of a page can store it. */
+export interface AdminSelection {
+  /** The text in the search field of the accounts. */
+  pattern?: string;
+
+  /** The user whose rooms are listed. */
+  user?: string;
+
+  /** The room whose members are listed. */
+  room?: Pick<Room, "id" | "name" | "kind">;
+}
+
+/** View is the element that shows the sections. */
+export interface View extends HTMLElement {
+  admin: AdminClient;
+  section: AdminSection;
+  open(section: AdminSection, selection?: AdminSelection): void;
+  requestUpdate(): void;
+}
+
+/** Section starts to load a section, and returns the function that draws it. */
+export type Section = (view: View, selection: AdminSelection) => () => unknown;
+
+type Change = (values: Record<string, any>) => Promise<unknown>;
+
+/**
+ * askToChange is ask for a dialog that changes the cluster. If the outcome of
+ * the change is unknown, the dialog does not advise a retry.
+ */
+export const askToChange = (view: View, question: Question, change: Change) =>
+  ask(view, question, (values) =>
+    change(values).catch((err) => {
+      throw reason(err) === "UNKNOWN_OUTCOME" ? new Error(t("adminUnknownOutcome")) : err;
+    }),
+  );
+
+/** changeItem returns a menu item that asks before it changes an object. */
+export const changeItem = (
+  view: View,
+  name: string,
+  question: Omit<Question, "title"> & { action: string },
+  change: Change,
+): MenuItem => ({
+  label: `${question.action}…`,
+  danger: question.danger,
+  run: () => askToChange(view, { ...question, title: t("adminActionOn", { action: question.action, name }) }, change),
+});
