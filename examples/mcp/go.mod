@@ -91,6 +91,7 @@ require (
 require (
 	example.com/chat v0.0.0
 	github.com/modelcontextprotocol/go-sdk v1.9.1
+	github.com/spf13/pflag v1.1.0
 )
 
 replace example.com/chat => ../..

@@ -30,11 +30,11 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	"github.com/spf13/pflag"
 
 	"example.com/chat/examples/internal/connect"
 	"example.com/chat/rpc/client"
@@ -49,7 +49,7 @@ func main() {
 
 // run serves one agent until that agent closes the transport.
 func run(ctx context.Context, args []string, transport mcp.Transport, options ...client.Option) error {
-	flags := flag.NewFlagSet("mcp", flag.ExitOnError)
+	flags := pflag.NewFlagSet("mcp", pflag.ExitOnError)
 	var cluster connect.Flags
 	cluster.Add(flags)
 	allowSend := flags.Bool("allow-send", false, "let the agent send messages")

@@ -1,5 +1,6 @@
-// Command serve accepts incoming webhooks in the format of Slack, and sends
-// them to a cluster as one account. Package slackhook describes the requests.
+// Command slackhook accepts incoming webhooks in the format of Slack, and sends
+// them to a cluster as one account. Package rpc/slackhook describes the
+// requests.
 //
 //	./standalone admin create-account alerts --kind bot
 //	./standalone admin create-token alerts
@@ -20,13 +21,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
 	"example.com/chat/examples/internal/connect"
@@ -43,10 +44,10 @@ func main() {
 
 func run(ctx context.Context) (err error) {
 	var cluster connect.Flags
-	cluster.Add(flag.CommandLine)
-	file := flag.String("hooks", "hooks.json", "a `file` such as [{\"token\": \"SECRET\", \"room\": \"#ops\"}]")
-	address := flag.String("listen", "localhost:8090", "the `address` for the webhooks")
-	flag.Parse()
+	cluster.Add(pflag.CommandLine)
+	file := pflag.String("hooks", "hooks.json", "a `file` such as [{\"token\": \"SECRET\", \"room\": \"#ops\"}]")
+	address := pflag.String("listen", "localhost:8090", "the `address` for the webhooks")
+	pflag.Parse()
 
 	logger, err := zap.NewProduction()
 	if err != nil {

@@ -108,7 +108,7 @@ func TestAdmin(t *testing.T) {
 	a.want("list-sinks", `push-\S+ +\S+s`)
 	a.want("get-cluster", "(?s)the leader one.*voter +true")
 	a.want("list-acounts", "wrong usage: .*did you mean list-accounts")
-	a.want("", "wrong usage: .*a command before the flags")
+	a.want("", "\nAccounts:\n  list-accounts ")
 	for _, m := range adminpb.AdminService_ServiceDesc.Methods {
 		if !a.succeeded[strings.ToLower(m.MethodName)] {
 			t.Errorf("the method %s has no command, or this test does not run it", m.MethodName)

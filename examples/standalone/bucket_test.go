@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,7 +32,7 @@ func TestSetBucket(t *testing.T) {
 		{fresh, "--bucket s3:/chat", "--bucket: s3: invalid URL"},
 	} {
 		args := append(strings.Fields(c.args), "--id", "a", "--port", "1", "--data-dir", filepath.Join(c.parent, "a"))
-		f, err := parseFlags(args, io.Discard)
+		f, err := parseFlags(t, args)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,8 +22,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/ctl"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
@@ -86,7 +86,7 @@ func (c *toolCluster) want(text string, args ...string) {
 }
 
 // TestTools_Cluster runs the tools on a cluster with TLS. Then the cluster
-// loses its majority, and the error of each tool must name the next step.
+// loses its quorum, and the error of each tool must name the next step.
 func TestTools_Cluster(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
@@ -140,7 +140,7 @@ func TestTools_Cluster(t *testing.T) {
 		{"diagnose --json", `{"code":"CERTIFICATE_EXPIRES","node":"four","critical":false,`, ""},
 		{"members --json", `"id":"two","address":"` + c.addrs[1] + `"`, ""},
 		{"transfer two", "two is the leader", ""},
-		{"transfer four", "", "the command members shows which voters answer"},
+		{"transfer four", "", "the command members shows which voters respond"},
 		{"keep three", "three stays in the cluster", ""},
 		{"keep nobody", "", "the servers are four, one, three, two"},
 		{"remove nobody", "", "the servers are four, one, three, two"},
@@ -179,7 +179,7 @@ func TestTools_Cluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	var verified strings.Builder
-	if err := run(t.Context(), []string{"verify", "-"}, strings.NewReader(backup), &verified, io.Discard); err != nil || !strings.Contains(verified.String(), "no damage: backup") {
+	if err := run(t.Context(), []string{"verify", "-"}, strings.NewReader(backup), &verified, io.Discard); err != nil || !strings.Contains(verified.String(), "no corruption: backup") {
 		t.Errorf("backup --to - | verify -: %v\n%s", err, verified.String())
 	}
 	if err := run(t.Context(), []string{"verify", "-"}, strings.NewReader(backup[:len(backup)-1]), io.Discard, io.Discard); err == nil {
@@ -214,26 +214,26 @@ func TestTools_Cluster(t *testing.T) {
 	c.want("the cluster accepts no messages", "status")
 	for _, args := range []string{"members", "remove one", "remove one --yes", "change one", "keep one", "transfer", "transfer two"} {
 		if out, err := c.run(strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), "the command status shows which nodes to start") {
-			t.Errorf("%s without a majority: %v\n%s", args, err, out)
+			t.Errorf("%s without a quorum: %v\n%s", args, err, out)
 		}
 	}
-	if out, err := c.run("status"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, "next step: start ") {
-		t.Errorf("status without a majority: %v\n%s", err, out)
+	if out, err := c.run("status"); !errors.Is(err, cli.ErrReported) || !strings.Contains(out, "next step: start ") {
+		t.Errorf("status without a quorum: %v\n%s", err, out)
 	}
-	if out, err := c.run("diagnose"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, "critical NO_QUORUM") {
-		t.Errorf("diagnose without a majority: %v\n%s", err, out)
+	if out, err := c.run("diagnose"); !errors.Is(err, cli.ErrReported) || !strings.Contains(out, "critical NO_QUORUM") {
+		t.Errorf("diagnose without a quorum: %v\n%s", err, out)
 	}
-	if out, err := c.run("status", "--json"); !errors.Is(err, ctl.ErrReported) || !strings.Contains(out, `"leader":"","failures_tolerated":-1,`) {
-		t.Errorf("status --json without a majority: %v\n%s", err, out)
+	if out, err := c.run("status", "--json"); !errors.Is(err, cli.ErrReported) || !strings.Contains(out, `"leader":"","failures_tolerated":-1,`) {
+		t.Errorf("status --json without a quorum: %v\n%s", err, out)
 	}
-	if out, err := c.run("status", "--ready"); !errors.Is(err, ctl.ErrReported) || out != "" {
-		t.Errorf("status --ready without a majority: %v\n%s", err, out)
+	if out, err := c.run("status", "--ready"); !errors.Is(err, cli.ErrReported) || out != "" {
+		t.Errorf("status --ready without a quorum: %v\n%s", err, out)
 	}
 	if out, err := c.run("backup", "--to", filepath.Join(dir, "last")); err == nil || !strings.Contains(err.Error(), "copy its data") {
-		t.Errorf("backup without a majority: %v\n%s", err, out)
+		t.Errorf("backup without a quorum: %v\n%s", err, out)
 	}
 
-	// The majority is lost for good.
+	// The quorum is lost for good.
 	_ = nodes["one"].Process.Kill() // cannot fail for a running process
 	for _, id := range []string{"one", "two", "three"} {
 		_ = nodes[id].Wait() // killed
@@ -289,7 +289,7 @@ func TestTools_SecondCluster(t *testing.T) {
 	start("b", ports[1], "--join", fmt.Sprint("localhost:", ports[0]))
 	waitFor(ports[1], "SECOND_CLUSTER")
 	for _, line := range []string{"change b", "change b --yes", "remove a --yes", "admin delete-account alice --yes"} {
-		if got := call(ports[1], line); !strings.Contains(got, "has met a second cluster") {
+		if got := call(ports[1], line); !strings.Contains(got, "split brain") {
 			t.Errorf("%s: got %s", line, got)
 		}
 	}

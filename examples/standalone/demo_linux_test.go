@@ -122,7 +122,7 @@ func TestDemo(t *testing.T) {
 	if err != nil || len(secrets) != 1 {
 		t.Fatalf("secrets: %q, %v", secrets, err)
 	}
-	p.waitUntil("the tool status", func() bool { // a node may not answer yet
+	p.waitUntil("the tool status", func() bool { // a node may not respond yet
 		code, out := runProgram(t, "status", "--servers", addr, "--secret-file", secrets[0])
 		return code == 0 && strings.Contains(out, "server1")
 	})

@@ -286,7 +286,7 @@ func (d *disaster) timeInAuditLog(method string) time.Time {
 }
 
 // overloadBefore returns by how much an overloaded machine may have delayed the
-// backup before a time. The bound of two seconds assumes a bucket that answers
+// backup before a time. The bound of two seconds assumes a bucket that responds
 // within half a second, and the photos in a room show how long it took.
 func (d *disaster) overloadBefore(room string, end time.Time) (delay time.Duration) {
 	for _, s := range d.sends {

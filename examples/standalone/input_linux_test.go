@@ -42,9 +42,9 @@ func mountSmallDisk(t *testing.T, size string) string {
 	return dir
 }
 
-// checkRefused checks that a program has failed with a single error that
+// checkFailure checks that a program has failed with a single error that
 // contains words.
-func checkRefused(t *testing.T, code int, out string, words ...string) {
+func checkFailure(t *testing.T, code int, out string, words ...string) {
 	t.Helper()
 	if code != 1 || strings.Count(out, "standalone: ") != 1 || strings.Contains(out, "goroutine ") {
 		t.Errorf("exit code %d, %q", code, out)
@@ -74,7 +74,7 @@ func TestRun_ReadOnly(t *testing.T) {
 		{"--nodes", "1", "--data-dir", data},
 	} {
 		code, out := runProgram(t, args...)
-		checkRefused(t, code, out, dir, advice)
+		checkFailure(t, code, out, dir, advice)
 	}
 }
 
@@ -100,13 +100,13 @@ func fillDisk(t *testing.T, name string, free int64) {
 	}
 }
 
-// TestRun_Full checks that a node refuses messages before its disk is full. If
+// TestRun_Full checks that a node rejects messages before its disk is full. If
 // another program fills the disk, the node ends with advice, at its start and
 // later. It has all acknowledged messages after space has been freed.
 func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
-	const advice = "free some space there, and repeat this command"
-	dir := mountSmallDisk(t, "160m") // the node refuses messages below 64 MiB
+	const advice = "free some space there, and retry this command"
+	dir := mountSmallDisk(t, "160m") // the node rejects messages below 64 MiB
 	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestRun_Full(t *testing.T) {
 	fill := filepath.Join(dir, "fill")
 	fillDisk(t, fill, 0)
 	code, out := runProgram(t, node...)
-	checkRefused(t, code, out, "no space left", advice)
+	checkFailure(t, code, out, "no space left", advice)
 
 	if err := os.Remove(fill); err != nil {
 		t.Fatal(err)
@@ -164,20 +164,20 @@ func TestRun_Full(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// has no rates
+	// has no rate limits
 	operator, err := admin.Dial(ctx, admin.Options{Addresses: []string{addr}, ClusterSecret: secrets.Current})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer operator.Close()
 	fillDisk(t, fill, 0)
-	// the raft log has reserved some space, and a refused command of 1 KB fills
+	// the raft log has reserved space, and a rejected command of 1 KB fills
 	// it, too
 	for ctx.Err() == nil {
 		_, _ = operator.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
 	}
 	_, last, _ := strings.Cut(output.String(), "standalone: ")
-	checkRefused(t, cmd.ProcessState.ExitCode(), "standalone: "+last, "no space left", advice)
+	checkFailure(t, cmd.ProcessState.ExitCode(), "standalone: "+last, "no space left", advice)
 	if n := strings.Count(last, "no space left"); n != 1 {
 		t.Errorf("the error appears %d times: %s", n, last)
 	}
@@ -202,9 +202,9 @@ func TestRun_Full(t *testing.T) {
 	}
 }
 
-// TestRunNode_SilentConnection checks that a connection without a handshake
+// TestRunNode_IdleConnection checks that a connection without a handshake
 // does not prevent the shutdown of a node.
-func TestRunNode_SilentConnection(t *testing.T) {
+func TestRunNode_IdleConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
 	ports, err := demo.FreePorts(randomPort(), 1)
 	if err != nil {

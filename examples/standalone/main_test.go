@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -21,11 +20,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
-	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"example.com/chat"
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/ctl"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
@@ -156,9 +157,9 @@ func isZombie(pid int) bool {
 	return err == nil && bytes.HasPrefix(state, []byte("Z"))
 }
 
-// TestRun_Refuses checks the errors for invalid flags, configuration files,
+// TestRun_Rejects checks the errors for invalid flags, configuration files,
 // directories and ports.
-func TestRun_Refuses(t *testing.T) {
+func TestRun_Rejects(t *testing.T) {
 	heavy.OrRace(t)
 	write := func(text string) string {
 		name := filepath.Join(t.TempDir(), "config.json")
@@ -203,8 +204,9 @@ func TestRun_Refuses(t *testing.T) {
 		usage bool
 	}{
 		"unknown flag":              {[]string{"--prot", "1"}, "did you mean --port?", true},
+		"a flag with one dash":      {[]string{"-port", "1"}, "did you mean --port?", true},
 		"unknown flag of a tool":    {[]string{"replay", "--datadir", "x"}, "did you mean --data-dir?", true},
-		"unknown command":           {[]string{"bakcup"}, `did you mean "backup"?`, true},
+		"unknown command":           {[]string{"bakcup", "--to", "x"}, "did you mean backup?", true},
 		"a node without a name":     {[]string{"node", "--port", "1"}, "CHAT_ID", true},
 		"expect, no others":         {[]string{"--id", "a", "--port", port, "--expect", "3"}, "needs --join", true},
 		"leave without an id":       {[]string{"--leave"}, "--leave is for one node and needs --id", true},
@@ -224,7 +226,7 @@ func TestRun_Refuses(t *testing.T) {
 		"a typo in a key":           {[]string{"--id", "a", "--config-file", write(`{"data_dir":"x"}`)}, `did you mean "data-dir"?`, true},
 		"a key of the demo":         {[]string{"--id", "a", "--config-file", write(`{"smoke":true}`)}, "the keys are servers, ", true},
 		"an empty file":             {[]string{"--id", "a", "--config-file", write(`{}`)}, "no servers", true},
-		"a value in the file":       {[]string{"--config-file", write(`{"id":"a","port":"x"}`)}, `"port": "x"`, true},
+		"a value in the file":       {[]string{"--config-file", write(`{"id":"a","port":"x"}`)}, `key "port": invalid argument "x"`, true},
 		"a file without an id":      {[]string{"node", "--config-file", write(`{"port":1}`)}, "no --id", true},
 		"smoke with a file":         {[]string{"--smoke", "--config-file", write(`{"id":"a"}`)}, "--smoke", true},
 		"text after the object":     {[]string{"--id", "a", "--config-file", write(`{"servers":{"a":"localhost:1"}} x`)}, "unexpected data", true},
@@ -280,23 +282,12 @@ func TestRunNode_Listen(t *testing.T) {
 	}
 }
 
-// TestHelp checks that the help texts fit into 80 columns.
-func TestHelp(t *testing.T) {
-	calls := [][]string{{"--help"}, {"client", "--help"}}
-	for _, tool := range ctl.Names() {
-		calls = append(calls, []string{tool, "--help"})
-	}
-	for _, args := range calls {
-		code, out := runProgram(t, args...)
-		if code != 0 || !strings.Contains(out, "\nFlags") {
-			t.Errorf("%q: exit %d\n%s", args, code, out)
-		}
-		for line := range strings.Lines(strings.ReplaceAll(out, "    \t", "        ")) {
-			if utf8.RuneCountInString(line) > 81 { // with the line feed
-				t.Errorf("%q: too long: %s", args, line)
-			}
-		}
-	}
+// parseFlags returns the flags with which a command line would run a node or
+// the demo.
+func parseFlags(t *testing.T, args []string) (f flags, err error) {
+	root := f.newCommand(func(*cobra.Command, []string) error { return nil })
+	err = cli.Execute(t.Context(), root, args, io.Discard, io.Discard)
+	return f, err
 }
 
 // TestNodeOptions checks the conversion of flags to node options.
@@ -319,7 +310,7 @@ func TestNodeOptions(t *testing.T) {
 		"join the file": {"--id c --port 1 --config-file " + file + " --join x:1", "localhost:1", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, err := parseFlags(strings.Fields(tt.args), io.Discard)
+			f, err := parseFlags(t, strings.Fields(tt.args))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -342,24 +333,24 @@ func TestParseFlags_Environment(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`{"servers":{"f":"h:1"},"id":"f","port":7001,"host":"filehost","join":"f:1"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if f, err := parseFlags([]string{"--config-file", file, "--host", "given"}, io.Discard); err != nil || f.id != "f" || f.port != 7001 || f.host != "given" {
+	if f, err := parseFlags(t, []string{"--config-file", file, "--host", "given"}); err != nil || f.id != "f" || f.port != 7001 || f.host != "given" {
 		t.Errorf("without the environment: %+v, %v", f, err)
 	}
 	for name, value := range map[string]string{"CHAT_ID": "a", "CHAT_PORT": "8001", "CHAT_DATA_DIR": "there", "CHAT_JOIN": "b:1"} {
 		t.Setenv(name, value)
 	}
-	if f, err := parseFlags([]string{"node", "--port", "9001"}, io.Discard); err != nil || f.id != "a" || f.port != 9001 || f.dataDir != "there" || f.join != "b:1" {
+	if f, err := parseFlags(t, []string{"node", "--port", "9001"}); err != nil || f.id != "a" || f.port != 9001 || f.dataDir != "there" || f.join != "b:1" {
 		t.Errorf("got %+v, %v", f, err)
 	}
 	t.Setenv("CHAT_CONFIG_FILE", file)
-	if f, err := parseFlags([]string{"node", "--port", "9001"}, io.Discard); err != nil || f.id != "a" || f.port != 9001 || f.join != "b:1" || f.host != "filehost" || f.servers["f"] != "h:1" {
+	if f, err := parseFlags(t, []string{"node", "--port", "9001"}); err != nil || f.id != "a" || f.port != 9001 || f.join != "b:1" || f.host != "filehost" || f.servers["f"] != "h:1" {
 		t.Errorf("with a file: %+v, %v", f, err)
 	}
-	if f, err := parseFlags(nil, io.Discard); err != nil || f.id != "" || f.port != 0 {
+	if f, err := parseFlags(t, nil); err != nil || f.id != "" || f.port != 0 {
 		t.Errorf("three nodes: %+v, %v", f, err)
 	}
 	t.Setenv("CHAT_PORT", "x")
-	if _, err := parseFlags([]string{"node"}, io.Discard); err == nil || !strings.Contains(err.Error(), `CHAT_PORT="x"`) {
+	if _, err := parseFlags(t, []string{"node"}); err == nil || !strings.Contains(err.Error(), `CHAT_PORT: invalid argument "x"`) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -367,9 +358,12 @@ func TestParseFlags_Environment(t *testing.T) {
 // TestParseFlags_ThreeSources checks that each flag of a node has the same
 // effect on the command line, as a variable, and in the configuration file.
 func TestParseFlags_ThreeSources(t *testing.T) {
-	s := flag.NewFlagSet("", flag.ContinueOnError)
+	s := pflag.NewFlagSet("", pflag.ContinueOnError)
 	new(flags).addNodeFlags(s)
-	s.VisitAll(func(g *flag.Flag) {
+	s.VisitAll(func(g *pflag.Flag) {
+		if g.Name == "config-file" {
+			return
+		}
 		t.Run(g.Name, func(t *testing.T) {
 			values := []any{7, true, "7s"}
 			value := values[slices.IndexFunc(values, func(v any) bool { return g.Value.Set(fmt.Sprint(v)) == nil })]
@@ -378,7 +372,7 @@ func TestParseFlags_ThreeSources(t *testing.T) {
 				if g.Name != "id" {
 					args = append(args, "--id=a")
 				}
-				f, err := parseFlags(append([]string{"node"}, args...), io.Discard)
+				f, err := parseFlags(t, append([]string{"node"}, args...))
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/ctl"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 )
@@ -121,7 +120,7 @@ func (c *podCluster) waitForProbe(probe string, pod, status int, text string) {
 			return
 		}
 	}
-	c.t.Fatalf("%s probe of chat-%d: the last answer is %s; want %d, %q", probe, pod, last, status, text)
+	c.t.Fatalf("%s probe of chat-%d: the last response is %s; want %d, %q", probe, pod, last, status, text)
 }
 
 // checkOneCluster waits until pods are ready, and checks that all of them are
@@ -183,8 +182,8 @@ func TestManifest_Variables(t *testing.T) {
 		for _, variable := range regexp.MustCompile(`CHAT_[A-Z_]+`).FindAllString(string(text), -1) {
 			t.Run(variable, func(t *testing.T) {
 				parse := func() string {
-					f, err := parseFlags([]string{"node"}, io.Discard)
-					_, toolErr := ctl.Run(t.Context(), []string{"status"}, nil, io.Discard, io.Discard)
+					f, err := parseFlags(t, []string{"node"})
+					toolErr := run(t.Context(), []string{"status"}, nil, io.Discard, io.Discard)
 					return fmt.Sprint(f, err, toolErr)
 				}
 				without := parse()

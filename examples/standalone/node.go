@@ -24,7 +24,7 @@ const (
 	// leaveTimeout limits the time until the node has left its cluster. After
 	// this time, the other nodes finish the removal without the node.
 	leaveTimeout = 15 * time.Second
-	// stateInterval is the pause between two checks of the state of a node.
+	// stateInterval is the time between two checks of a node's state.
 	stateInterval = 100 * time.Millisecond
 	// notReadyInterval is the shortest time between two lines that say why a
 	// node is not ready.
@@ -148,7 +148,7 @@ func watchNode(ctx context.Context, node *chat.Node, failed <-chan error, dataDi
 		switch s := node.Status(); {
 		case isRemoved(s):
 			if !removed {
-				_, _ = fmt.Fprintf(out, "%[1]s was removed from its cluster and refuses clients; "+
+				_, _ = fmt.Fprintf(out, "%[1]s was removed from its cluster and rejects clients; "+
 					"stop it and delete %[2]s, or let it join again with the command keep %[1]s\n", s.NodeID, dataDir)
 			}
 			ready, removed = false, true

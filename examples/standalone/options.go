@@ -67,8 +67,8 @@ func (f flags) findSeeds() (seeds []string, expect int, err error) {
 	case f.readReplica && len(seeds) == 0:
 		return nil, 0, config.UsageErrorf("--read-replica needs --join with the address of another node")
 	case f.readReplica || f.join != "":
-		// With --join, the servers of the file must not count. They would form
-		// a second cluster while the first cluster does not answer.
+		// With --join, the servers of the file must not count. They would cause
+		// a split brain while the first cluster is unreachable.
 		return seeds, f.expect, nil
 	}
 	return seeds, max(len(f.servers), 1), nil

@@ -136,8 +136,8 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = running.Wait()
-	want(0, "no damage: backup", "verify", backup)
-	want(0, "no damage: node one", "verify", data)
+	want(0, "no corruption: backup", "verify", backup)
+	want(0, "no corruption: node one", "verify", data)
 	want(0, `"node":"one"`, "verify", data, "--json")
 	copied := filepath.Join(dir, "copy")
 	if err := errors.Join(os.CopyFS(copied, os.DirFS(data)), os.Chmod(copied, 0o700)); err != nil {
@@ -182,7 +182,7 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(1, "damaged data", "verify", backup)
-	for _, bad := range [][]string{{"verify"}, {"backup"}, {"restore", "--from", "x"}, {"recover"}, {"replay", "x"}, {"backup", "--nope"}} {
-		want(cli.ExitUsage, "usage: standalone "+bad[0], bad...)
+	for _, bad := range [][]string{{"verify"}, {"backup"}, {"restore", "--from", "x"}, {"recover"}, {"recover", "--data-dir", ""}, {"replay", "x"}, {"backup", "--nope"}} {
+		want(cli.ExitUsage, "Run 'standalone "+bad[0]+" --help'", bad...)
 	}
 }

@@ -77,7 +77,7 @@ func (s *website) newHandler() http.Handler {
 // any Host or none, and some use the method OPTIONS, so neither is checked.
 func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {}) // the process answers
+	mux.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {}) // the process responds
 	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if s := node.Status(); !s.Ready {
 			http.Error(w, s.Detail, http.StatusServiceUnavailable)
@@ -91,7 +91,7 @@ func withHealthChecks(node *chat.Node, next http.Handler) http.Handler {
 
 // checkHost protects a node in a private network against DNS rebinding. A
 // hostile web page could let its own host name lead to the node, and then
-// create an account there. So checkHost refuses each host name that is not in
+// create an account there. So checkHost rejects each host name that is not in
 // one of the URLs that known returns. It accepts IP addresses and connections
 // with TLS, because the attack works with neither.
 func checkHost(next http.Handler, known func() []string) http.Handler {

@@ -176,7 +176,7 @@ func TestDemoPage(t *testing.T) {
 }
 
 // TestRunNode_Web checks that a node serves the page, the API and events on its
-// port, that it refuses pages of unknown origins, and that it stops quickly
+// port, that it rejects pages of unknown origins, and that it stops quickly
 // although a browser receives events.
 func TestRunNode_Web(t *testing.T) {
 	t.Parallel()
@@ -226,7 +226,7 @@ func TestRunNode_Web(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = io.WriteString(conn, check+"\r\n\r\n") // an error shows in the answer
+		_, _ = io.WriteString(conn, check+"\r\n\r\n") // an error shows in the response
 		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.Contains(line, " 200 ") {
 			t.Errorf("the health check %q: %q, %v", check, line, err)
 		}
@@ -253,7 +253,7 @@ func TestRunNode_Web(t *testing.T) {
 		t.Errorf("the page with ranges: got status %d, want the whole page", code)
 	}
 	if _, text, _ := request(t, "GET", url+"/metrics", ""); strings.Contains(text, "chat_ready") {
-		t.Error("strangers can read the metrics")
+		t.Error("untrusted clients can read the metrics")
 	}
 	c := dial(t, strings.TrimPrefix(url, "http://")) // gRPC on the same port
 	if _, err := c.Login(t.Context(), "alice", "correct horse"); err != nil {
@@ -319,7 +319,7 @@ func checkReflection(t *testing.T, addr string) {
 // returns the status and the text.
 func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 	t.Helper()
-	f, err := parseFlags([]string{"--id", "x", "--tls-ca", caFile}, io.Discard)
+	f, err := parseFlags(t, []string{"--id", "x", "--tls-ca", caFile})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -345,7 +345,7 @@ func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 }
 
 // TestAwaitsVote: a node with a new disk is not ready while the loss of another
-// disk would cost the majority.
+// disk would cost the quorum.
 func TestAwaitsVote(t *testing.T) {
 	for _, tt := range []struct {
 		voters int

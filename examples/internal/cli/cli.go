@@ -8,165 +8,180 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
-	"flag"
-	"fmt"
 	"io"
 	"os"
 	"strings"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/internal/nearest"
 	"example.com/chat/rpc/client"
 )
 
-// Exit codes.
-const (
-	// exitFailed is the exit code if the cluster has refused the command or is
-	// unreachable, or if the user has interrupted the command.
-	exitFailed = 1
+const longHelp = `Chat in this terminal. Without a command, the client is interactive. With a
+command, it executes only this command, as the user of the last login.
 
-	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It
-	// is not 2, because the Go runtime ends with 2 after a crash, and a service
-	// manager must restart the program after each crash.
-	ExitUsage = 64
-)
+ID is a message, such as bob:5 or #lobby:5. TEXT is the rest of the line, so
+flags must precede the arguments of a command with a TEXT.
+
+CHAT_SERVERS, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY replace the flags of
+these names. CHAT_TOKEN has a token, as the file of --token-file does.`
+
+// switchHelp describes the flags in the parameters of commands.
+var switchHelp = map[string]string{
+	"all":       "show all results",
+	"erase":     "also erase your messages and reactions",
+	"everybody": "as a moderator, delete received messages for everybody",
+	"private":   "admit only invited users",
+	"remove":    "reverse the command",
+	"yes":       "confirm the deletion",
+}
 
 // flags contains the flags of the command line and the command after them.
 type flags struct {
+	connection  config.Connection
+	configFile  string
 	servers     []string
 	tls         *tls.Config // nil without TLS
-	program     string      // the name of the program in messages
 	session     string      // the file that stores the session between calls
 	tokenFile   string
-	json        bool
 	noDiscovery bool
 	command     []string
 }
 
-func parseFlags(program string, args []string, output io.Writer) (flags, error) {
-	f := flags{program: program}
-	var connection config.Connection
-	var file string
-	s := flag.NewFlagSet(program, flag.ContinueOnError)
-	s.SetOutput(io.Discard)
-	connection.AddFlags(s)
-	s.StringVar(&file, "config", "", "a JSON `file` with more addresses, {\"servers\":{\"ID\":\"host:port\"}}")
-	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command\n"+
-		"(default chat/session.json in the user's configuration directory)")
-	s.StringVar(&f.tokenFile, "token-file", "",
-		"a `file` with a token of the host program or of a bot, instead of a login")
-	s.BoolVar(&f.noDiscovery, "no-discovery", false,
-		"use only the given addresses, such as that of a proxy, and not those\nthat the cluster reports")
-	err := s.Parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		_, _ = fmt.Fprintf(output, "%[1]s [flags]            chat in this terminal\n"+
-			"%[1]s [flags] COMMAND    execute one command\n\nFlags:\n", program)
-		s.SetOutput(output)
-		s.PrintDefaults()
-		_, _ = fmt.Fprintf(output, "\nCHAT_SERVERS, CHAT_TLS_CA, CHAT_TLS_CERT and CHAT_TLS_KEY replace the flags of\n"+
-			"these names. CHAT_TOKEN has a token, as the file of --token-file does.\n\n%s\n%s",
-			wrapText(helpText(true), 80), strings.ReplaceAll(helpExamples, "PROGRAM", program))
-		return f, err
+// Run runs the client as a program of its own, until the client is finished or
+// ctx ends, and returns the exit code.
+func Run(ctx context.Context, program string, args []string, in *os.File, out, errOut io.Writer) int {
+	return ExitCode(ctx, program, Execute(ctx, NewCommand(program, in), args, out, errOut), errOut)
+}
+
+// NewCommand returns the client as a command with a name. If in is a terminal,
+// the command restores the state of the terminal at the end.
+func NewCommand(name string, in *os.File) *cobra.Command {
+	var f flags
+	root := &cobra.Command{Use: name, Short: "Chat in this terminal", Long: longHelp, Args: cobra.ArbitraryArgs}
+	root.RunE = func(cmd *cobra.Command, words []string) error {
+		ctx := cmd.Context()
+		err := f.resolve(cmd.Flags(), words)
+		if err == nil {
+			err = execute(ctx, f, in, cmd.OutOrStdout())
+		}
+		if err == nil {
+			return nil
+		} else if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		p := newPrinter(cmd.ErrOrStderr(), f.connection.JSON)
+		p.program = root.CommandPath() + ": "
+		p.printError(err)
+		return errors.Join(ErrReported, err)
 	}
-	if err != nil {
-		return f, usagef("%w", nearest.Flag(s, err))
+	root.Flags().SetInterspersed(false) // an unknown command matters more than its flags
+	s := root.PersistentFlags()
+	f.connection.AddFlags(s)
+	s.StringVar(&f.configFile, "config", "", "a JSON `file` with more addresses, "+`{"servers":{"ID":"host:port"}}`)
+	s.StringVar(&f.session, "session", "", "the `file` that stores the session between calls with a command "+
+		"(default chat/session.json in the user's configuration directory)")
+	s.StringVar(&f.tokenFile, "token-file", "", "a `file` with a token of the application or of a bot, instead of a login")
+	s.BoolVar(&f.noDiscovery, "no-discovery", false,
+		"use only the given addresses, such as that of a proxy, and not those that the cluster reports")
+	for _, c := range commands {
+		if !root.ContainsGroup(c.group) {
+			root.AddGroup(&cobra.Group{ID: c.group, Title: c.group + ":"})
+		}
+		if c.name != "exit" { // only for the interactive client
+			root.AddCommand(c.subcommand(root))
+		}
+	}
+	root.SetCompletionCommandGroupID("Program")
+	return root
+}
+
+// subcommand returns the form of a command for the command line.
+func (c command) subcommand(root *cobra.Command) *cobra.Command {
+	long := strings.ToUpper(c.description[:1]) + c.description[1:]
+	short, _, _ := strings.Cut(long, ";")
+	long = strings.ReplaceAll(wrapText(long+".", 80), "\n    ", "\n")
+	cmd := &cobra.Command{Use: c.usage()[1:], Short: short, Long: long, GroupID: c.group}
+	cmd.Flags().SetInterspersed(!strings.Contains(c.params, "TEXT"))
+	name, isSet := "", false
+	if _, rest, ok := strings.Cut(c.params, "[--"); ok {
+		name = strings.TrimSuffix(rest, "]")
+		cmd.Flags().BoolVar(&isSet, name, false, switchHelp[name])
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if isSet {
+			args = append(args, "--"+name)
+		}
+		return root.RunE(cmd, append([]string{c.name}, args...))
+	}
+	for alias, name := range aliases {
+		if name == c.name {
+			cmd.Aliases = append(cmd.Aliases, alias)
+		}
+	}
+	if c.name == "help" {
+		// Only the root of a program gets the help command of cobra.
+		cmd.RunE = func(_ *cobra.Command, args []string) error {
+			topic, _, err := root.Find(args)
+			topic.InitDefaultHelpFlag()
+			return cmp.Or(err, topic.Help())
+		}
+		root.SetHelpCommand(cmd)
+	}
+	return cmd
+}
+
+// resolve completes the flags with the command, the environment, and the files
+// that the flags name.
+func (f *flags) resolve(s *pflag.FlagSet, command []string) (err error) {
+	if f.command = command; len(command) > 0 {
+		if _, err := findCommand(command[0]); err != nil {
+			return err
+		}
 	}
 	// With a configuration file, CHAT_SERVERS is ignored, because it may name
 	// another cluster than the file.
-	if file == "" {
+	if f.configFile == "" {
 		err = config.SetFromEnvironment(s, "servers")
 	}
 	if err == nil {
 		err = config.SetFromEnvironment(s, "tls-ca", "tls-cert", "tls-key")
 	}
 	if err == nil {
-		f.tls, err = connection.TLS.Config()
+		f.tls, err = f.connection.TLS.Config()
 	}
 	if err == nil {
-		f.servers, err = connection.Servers()
+		f.servers, err = f.connection.Servers()
 	}
-	if err == nil && file != "" {
+	if err == nil && f.configFile != "" {
 		var c config.File
-		c, err = config.Read(file)
+		c, err = config.Read(f.configFile)
 		f.servers = append(f.servers, c.Addrs()...)
 	}
 	if err != nil {
-		return f, usagef("%w", err)
+		return usagef("%w", err)
 	}
-	f.json = connection.JSON
-	f.command = s.Args()
-	if len(f.servers) == 0 && !f.isOffline() {
-		return f, usagef("no servers; use a flag such as --servers localhost:8001,localhost:8002,localhost:8003")
+	if len(f.servers) == 0 {
+		return usagef("no servers; use a flag such as --servers localhost:8001,localhost:8002,localhost:8003")
 	}
-	return f, nil
-}
-
-// isOffline reports whether the command works without a server.
-func (f flags) isOffline() bool {
-	if len(f.command) == 0 {
-		return false
-	}
-	c, err := findCommand(f.command[0])
-	return err == nil && c.kind == offline
-}
-
-const helpExamples = `
-Examples:
-  PROGRAM --servers localhost:8001 register alice
-  PROGRAM --servers localhost:8001 login alice < password
-  PROGRAM --servers localhost:8001 send bob hello there
-  PROGRAM --servers localhost:8001 upload bob cat.jpg look at this
-  PROGRAM --servers localhost:8001 --json messages 5
-
-Completion of commands and names:
-  source <(PROGRAM completion bash)     in bash and zsh
-  PROGRAM completion fish | source      in fish
-`
-
-// Run runs the client with the arguments args, until the client is finished or
-// ctx ends, and returns the exit code. program is the name of the client in its
-// messages. If in is a terminal, Run restores the state of the terminal at the
-// end.
-func Run(ctx context.Context, program string, args []string, in *os.File, out, errOut io.Writer) int {
-	f, err := parseFlags(program, args, out)
-	if err == nil {
-		err = execute(ctx, f, in, out)
-	}
-	switch {
-	case err == nil || errors.Is(err, flag.ErrHelp):
-		return 0
-	case ctx.Err() != nil:
-		_, _ = fmt.Fprintf(errOut, "%s: interrupted\n", program)
-		return exitFailed
-	default:
-		p := newPrinter(errOut, f.json)
-		p.program = program + ": "
-		p.printError(err)
-	}
-	if errors.As(err, new(config.UsageError)) {
-		return ExitUsage
-	}
-	return exitFailed
+	return nil
 }
 
 // execute connects to the cluster, and executes the command or starts the
 // interactive client.
 func execute(ctx context.Context, f flags, in *os.File, out io.Writer) (err error) {
-	s := &session{program: f.program, servers: f.servers, out: newPrinter(out, f.json)}
+	s := &session{servers: f.servers, out: newPrinter(out, f.connection.JSON)}
 	if display, ok := out.(*os.File); ok && isTerminal(display) {
 		s.out.setWidth(display)
 	}
 	line := joinWords(f.command)
-	if f.isOffline() {
-		return s.execute(ctx, line)
-	}
 	if line != "" {
-		if _, err := findCommand(f.command[0]); err != nil {
-			return err
-		}
 		lines := bufio.NewReader(in)
 		s.readLine = func() (string, error) { return readLine(lines) }
 		s.readPassword, s.confirmPassword = newPasswordReader(ctx, in, lines, out), isTerminal(in)

@@ -40,9 +40,6 @@ const (
 	// reads marks a command that only reads. If the cluster does not answer
 	// within answerTimeout, the command runs again with the state of one node.
 	reads
-
-	// offline marks a command that needs no server.
-	offline
 )
 
 // commands contains all commands in the order of the help.
@@ -70,7 +67,7 @@ func init() {
 			"delete your account; --erase also erases its messages and reactions; " +
 				"asks for the password unless you are a guest", changes, deleteAccount},
 		{"Account", "export", "FILE",
-			"write your profile, messages, files and other data to a new ZIP archive; " +
+			"write all your data to a new ZIP archive; " +
 				"a name that ends with .jsonl gets lines of JSON without the files", changes, exportAccount},
 		{"Account", "list", "[PATTERN] [PAGE] [PER_PAGE]",
 			"find a user by name; with a public directory, list users, and * matches any text", reads, listUsers},
@@ -83,7 +80,7 @@ func init() {
 			"close the open conversation; with #ROOM, end your membership or decline an invitation",
 			changes, leaveRoom},
 		{"Conversations", "messages", "[NAME|#ROOM] [COUNT]",
-			"show the latest messages, 10 by default, of one conversation or of all", reads, showMessages},
+			"show the latest messages of one conversation or of all; 10 by default", reads, showMessages},
 		{"Conversations", "send", "NAME|#ROOM TEXT",
 			"send a message; the text - reads one message per line from standard input", changes, sendMessage},
 		{"Conversations", "upload", "NAME|#ROOM FILE [TEXT]",
@@ -112,7 +109,7 @@ func init() {
 		{"Messages", "stop", "ID", "stop an answer that a bot is still writing", changes, stopMessage},
 		{"Messages", "edit", "ID TEXT", "replace the text of your message", changes, editMessage},
 		{"Messages", "delete", "ID... [--everybody]",
-			"delete your own messages for everybody, and hide received ones for you only; " +
+			"delete messages; your own go for everybody, and received ones are hidden for you only; " +
 				"with --everybody, a moderator deletes received ones, too", changes, deleteMessages},
 		{"Messages", "hide", "ID...", "hide messages for you only", changes, hideMessages},
 		{"Messages", "react", "ID KEY [--remove]", "react with an emoji or a short text", changes, reactToMessage},
@@ -125,29 +122,29 @@ func init() {
 		{"Messages", "attachments", "NAME|#ROOM",
 			"show the messages with attachments", reads, filteredMessages(client.MessagesWithFiles)},
 		{"Messages", "download", "ID [DIR]",
-			"save the files of a message, or the file with a URI chat-file:..., in DIR or the current directory; " +
-				"never overwrites a file", changes, downloadFiles},
+			"save the files of a message in DIR or the current directory; " +
+				"ID can also be a URI chat-file:...; never overwrites a file", changes, downloadFiles},
 		{"Messages", "read", "ID...", "mark messages and earlier ones as read", changes, markRead},
 		{"Messages", "report", "ID TEXT",
 			"report a message to the operators; the text is the reason", changes, reportMessage},
 
 		{"Rooms", "rooms", "[PATTERN]",
-			"list your rooms and invitations, or find public rooms as list finds users", reads, listRooms},
+			"list your rooms and invitations; a pattern finds public rooms as list finds users", reads, listRooms},
 		{"Rooms", "archive", "NAME|#ROOM [--remove]",
-			"take a conversation out of your lists until its next message, or bring it back", changes, archiveRoom},
+			"take a conversation out of your lists until its next message; --remove brings it back", changes, archiveRoom},
 		{"Rooms", "archived", "", "list your archived conversations", reads, listArchived},
 		{"Rooms", "create", "ROOM [--private]",
-			"create a room, which users can join freely or only after an invitation", changes, createRoom},
+			"create a room; users can join freely or, with --private, only after an invitation", changes, createRoom},
 		{"Rooms", "delete_room", "ROOM [--yes]",
 			"delete a room that you own, with all messages; --yes confirms this", changes, deleteRoom},
 		{"Rooms", "members", "#ROOM",
-			"list the members of a conversation, their roles, and how far they have read", reads, listMembers},
+			"list the members, their roles, and how far they have read", reads, listMembers},
 		{"Rooms", "topic", "#ROOM TEXT", "set the topic of a room", changes, setTopic},
 		{"Rooms", "invite", "#ROOM NAME", "invite a user", changes, roleSetter(client.RoleInvited)},
 		{"Rooms", "remove", "#ROOM NAME",
 			"remove a member or an invitation; the user can join a public room again", changes, removeMember},
 		{"Rooms", "ban", "#ROOM NAME",
-			"remove a user with all reactions, and refuse to let the user join again", changes, roleSetter(client.RoleBanned)},
+			"remove a user with all reactions; the user cannot join again", changes, roleSetter(client.RoleBanned)},
 		{"Rooms", "unban", "#ROOM NAME", "end a ban, unless a higher rank has imposed it", changes, endBan},
 		{"Rooms", "role", "#ROOM NAME ROLE", "make a member a reader, member, moderator or owner", changes, setRole},
 		{"Rooms", "rules", "#ROOM [KEY=ROLE...]",
@@ -157,9 +154,7 @@ func init() {
 
 		{"Program", "status", "", "show the state of the cluster", changes, showStatus},
 		{"Program", "connect", "HOST:PORT", "switch to another node, and show the state", changes, connectToNode},
-		{"Program", "help", "[COMMAND]", "show all commands, or one of them", offline, showHelp},
-		{"Program", "completion", "SHELL",
-			"print a script with which bash, zsh or fish completes commands", offline, printCompletion},
+		{"Program", "help", "[COMMAND]", "show all commands, or one of them", changes, showHelp},
 		{"Program", "exit", "", "log out and end the program", changes, exitSession},
 	}
 }
@@ -365,9 +360,8 @@ func (s *session) execute(ctx context.Context, line string) error {
 	return c.run(client.WithConsistency(ctx, client.Local), s, in)
 }
 
-// helpText lists all commands by group. With detailed, it adds the parameters
-// and the description of each command.
-func helpText(detailed bool) string {
+// helpText lists all commands by group.
+func helpText() string {
 	var b strings.Builder
 	group := ""
 	for _, c := range commands {
@@ -375,11 +369,7 @@ func helpText(detailed bool) string {
 			group = c.group
 			fmt.Fprintf(&b, "\n%s:", group)
 		}
-		if detailed {
-			b.WriteString("\n  " + c.usage()[1:] + ": " + c.description)
-		} else {
-			b.WriteString(" " + c.name)
-		}
+		b.WriteString(" " + c.name)
 	}
 	return strings.TrimSpace(b.String())
 }
@@ -394,7 +384,7 @@ func showHelp(_ context.Context, s *session, in arguments) error {
 			"%s: %s", trustedText(c.usage()), c.description)
 		return nil
 	}
-	text := helpText(false) + "\n\n/help COMMAND explains a command.\n" +
+	text := helpText() + "\n\n/help COMMAND explains a command.\n" +
 		"/query NAME or /join ROOM opens a conversation. " +
 		"There, each line is a message, and commands begin with a slash.\n" +
 		"ID is the number of a message there, and elsewhere bob:5 or #lobby:5."

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"hash/fnv"
 	"os"
@@ -141,26 +140,3 @@ func colourName(name string) trustedText {
 // colourEnabled returns false if NO_COLOR is set or the terminal has no
 // colours.
 func colourEnabled() bool { return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" }
-
-// completionScripts contains a script for each shell, with placeholders for the
-// name of the program and the list of commands. The scripts complete commands
-// at any position, because flags may precede the command.
-var completionScripts = map[string]string{
-	"bash": "complete -W '%[2]s' %[1]s",
-	"zsh":  "_chat_%[1]s() { _arguments '*: :(%[2]s)' }\ncompdef _chat_%[1]s %[1]s",
-	"fish": "complete -c %[1]s -f -a '%[2]s'",
-}
-
-// printCompletion prints a script with which a shell completes the commands of
-// this program. The name of the program may have two words, such as "standalone
-// client".
-func printCompletion(_ context.Context, s *session, in arguments) error {
-	text, ok := completionScripts[in.args[0]]
-	if !ok {
-		return usagef("the shells are bash, zsh and fish")
-	}
-	words := strings.Fields(s.program)
-	text = fmt.Sprintf(text, words[0], strings.Join(append(words[1:], commandNames()...), " "))
-	s.out.print(map[string]any{"script": text}, "%s", trustedText(text))
-	return nil
-}

@@ -76,24 +76,6 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// TestCompletion checks that the scripts for all shells contain the commands,
-// and that the command needs no server.
-func TestCompletion(t *testing.T) {
-	for _, shell := range []string{"bash", "zsh", "fish"} {
-		var out strings.Builder
-		if code := Run(t.Context(), "cli", []string{"completion", shell}, nil, &out, io.Discard); code != 0 || !strings.Contains(out.String(), "delete_account") {
-			t.Errorf("%s: %d, %q", shell, code, out.String())
-		}
-	}
-	var out strings.Builder
-	if code := Run(t.Context(), "standalone client", []string{"completion", "bash"}, nil, &out, io.Discard); code != 0 || !strings.HasPrefix(out.String(), "complete -W 'client register ") || !strings.HasSuffix(out.String(), "' standalone\n") {
-		t.Errorf("a name of two words: %d, %q", code, out.String())
-	}
-	if code := Run(t.Context(), "cli", []string{"completion", "tcsh"}, nil, io.Discard, io.Discard); code != ExitUsage {
-		t.Errorf("tcsh: %d", code)
-	}
-}
-
 // TestColourName checks that a name always has the same colour, and that
 // NO_COLOR and TERM=dumb disable colours.
 func TestColourName(t *testing.T) {
@@ -181,7 +163,7 @@ var escapes = regexp.MustCompile("\x1b\\[[0-9]{1,2}m")
 // TestHelp_Alone checks that help for a command needs no server.
 func TestHelp_Alone(t *testing.T) {
 	var out strings.Builder
-	if code := Run(t.Context(), "cli", []string{"help", "send"}, nil, &out, io.Discard); code != 0 || !strings.Contains(out.String(), "send NAME|#ROOM TEXT: ") {
+	if code := Run(t.Context(), "cli", []string{"help", "send"}, nil, &out, io.Discard); code != 0 || !strings.Contains(out.String(), "cli send NAME|#ROOM TEXT") {
 		t.Errorf("%d, %q", code, out.String())
 	}
 }

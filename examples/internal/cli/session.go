@@ -20,7 +20,6 @@ import (
 type session struct {
 	client      *client.Client
 	dialOptions []client.Option // for further connections to single nodes
-	program     string          // the name of the program in messages
 	servers     []string        // the addresses from the command line
 
 	out    printer // prints the results of the current command

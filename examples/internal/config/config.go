@@ -7,13 +7,14 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"example.com/chat/examples/internal/nearest"
 )
@@ -117,19 +118,18 @@ func flagValue(value any) (text string, ok bool) {
 // SetFlags copies the values of the file to the flags in s, except to flags
 // that are already set. names lists the flags that a file may set. If the file
 // has another key, SetFlags fails and suggests a similar key.
-func (f File) SetFlags(s *flag.FlagSet, names []string) error {
-	given := givenFlags(s)
+func (f File) SetFlags(s *pflag.FlagSet, names []string) error {
 	for key, value := range f.Flags {
 		if !slices.Contains(names, key) {
 			keys := append([]string{servers}, names...)
 			return fmt.Errorf("unknown key %q%s", key,
 				cmp.Or(suggest(key, keys), "; the keys are "+strings.Join(keys, ", ")))
 		}
-		if given[key] {
+		if s.Changed(key) {
 			continue
 		}
 		if err := s.Set(key, value); err != nil {
-			return fmt.Errorf("%q: %q: %w", key, value, err)
+			return fmt.Errorf("key %q: %w", key, err)
 		}
 	}
 	return nil
@@ -141,11 +141,4 @@ func suggest(key string, keys []string) string {
 		return fmt.Sprintf(" (did you mean %q?)", near)
 	}
 	return ""
-}
-
-// givenFlags returns the names of the flags that have been set.
-func givenFlags(s *flag.FlagSet) map[string]bool {
-	given := map[string]bool{}
-	s.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	return given
 }

@@ -29,9 +29,9 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// TestRead_Refuses: the error describes the mistake and contains the name of
+// TestRead_Rejects: the error describes the mistake and contains the name of
 // the file.
-func TestRead_Refuses(t *testing.T) {
+func TestRead_Rejects(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"severs":{}}`:         `(did you mean "servers"?)`,
 		`{"servers":"h:1"}`:     "wrong type",

@@ -6,13 +6,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/spf13/pflag"
 )
 
 // Connection contains the flags of a program that calls nodes.
@@ -23,9 +24,9 @@ type Connection struct {
 }
 
 // AddFlags adds the flags --servers, --json and those of TLS.
-func (c *Connection) AddFlags(s *flag.FlagSet) {
-	s.StringVar(&c.servers, "servers", "", "the `addresses` of nodes, host:port, separated by commas;\n"+
-		"one that answers is enough; operators can also use URLs")
+func (c *Connection) AddFlags(s *pflag.FlagSet) {
+	s.StringVar(&c.servers, "servers", "", "the `addresses` of nodes, host:port, separated by commas; "+
+		"one that responds is enough; operators can also use URLs")
 	s.BoolVar(&c.JSON, "json", false, "print one JSON object per line")
 	c.TLS.AddFlags(s)
 }
@@ -67,7 +68,7 @@ type TLS struct {
 }
 
 // AddFlags adds the flags --tls-ca, --tls-cert and --tls-key.
-func (t *TLS) AddFlags(s *flag.FlagSet) {
+func (t *TLS) AddFlags(s *pflag.FlagSet) {
 	s.StringVar(&t.ca, "tls-ca", "", "a PEM `file` with the authority that signs the certificates of the nodes")
 	s.StringVar(&t.cert, "tls-cert", "", "a PEM `file` with the certificate of this program; nodes with TLS need it")
 	s.StringVar(&t.key, "tls-key", "", "the PEM `file` with the private key of --tls-cert")
@@ -108,9 +109,9 @@ func (t TLS) Config() (*tls.Config, error) {
 // TLSError is a mistake in the flags for TLS. Its text names the flag.
 type TLSError struct{ error }
 
-// CheckServers lets a program fail at once if no server is reachable. A client
-// would instead try again until its timeout, because servers may start later,
-// but a person at a terminal prefers an immediate error.
+// CheckServers lets a program fail immediately if no server is reachable. A
+// client would instead retry until its timeout, because servers may start
+// later, but a person at a terminal does not want to wait.
 //
 // CheckServers returns nil as soon as one server accepts a connection, with TLS
 // if c is not nil. If no server does, the error lists the reason for each
@@ -162,7 +163,7 @@ func checkServer(ctx context.Context, addr string, c *tls.Config) error {
 	case !expectsTLS && err == nil:
 		return TLSError{fmt.Errorf("%s uses TLS; add --tls-ca", addr)}
 	case ctx.Err() != nil:
-		return fmt.Errorf("%s: no answer", addr)
+		return fmt.Errorf("%s: no response", addr)
 	case !expectsTLS || err == nil:
 		return nil
 	case errors.As(err, &notTLS):
@@ -203,16 +204,15 @@ func rootCause(err error) error {
 
 // SetFromEnvironment sets the named flags from environment variables, such as
 // --data-dir from CHAT_DATA_DIR. A flag that is already set keeps its value.
-func SetFromEnvironment(s *flag.FlagSet, names ...string) error {
-	given := givenFlags(s)
+func SetFromEnvironment(s *pflag.FlagSet, names ...string) error {
 	for _, name := range names {
 		variable := "CHAT_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		value, ok := os.LookupEnv(variable)
-		if !ok || given[name] {
+		if !ok || s.Changed(name) {
 			continue
 		}
 		if err := s.Set(name, value); err != nil {
-			return fmt.Errorf("%s=%q: %w", variable, value, err)
+			return fmt.Errorf("%s: %w", variable, err)
 		}
 	}
 	return nil

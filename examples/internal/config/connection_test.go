@@ -4,23 +4,24 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"flag"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
 )
 
-// TestCheckServers checks that one server that answers is enough, and that the
-// error names the wrong flag for TLS.
+// TestCheckServers checks that one server that responds is enough, and that
+// the error names the wrong flag for TLS.
 func TestCheckServers(t *testing.T) {
 	plain, secure := httptest.NewServer(nil), httptest.NewTLSServer(nil)
 	defer plain.Close()
 	defer secure.Close()
 	trusted, unknown := &tls.Config{RootCAs: x509.NewCertPool()}, &tls.Config{RootCAs: x509.NewCertPool()}
 	trusted.RootCAs.AddCert(secure.Certificate())
-	const silent = "127.0.0.1:1"
+	const unreachable = "127.0.0.1:1"
 	plainAddr, secureAddr := plain.Listener.Addr().String(), secure.Listener.Addr().String()
 	for name, tt := range map[string]struct {
 		addrs    []string
@@ -30,9 +31,9 @@ func TestCheckServers(t *testing.T) {
 	}{
 		"no TLS":                    {[]string{plainAddr}, nil, "", false},
 		"TLS":                       {[]string{secureAddr}, trusted, "", false},
-		"one answers":               {[]string{silent, plainAddr}, nil, "", false},
-		"none answers":              {[]string{silent, "localhost:1"}, nil, "127.0.0.1:1: connection refused, localhost:1: connection refused", false},
-		"the server uses TLS":       {[]string{secureAddr, silent}, nil, "add --tls-ca", true},
+		"one responds":              {[]string{unreachable, plainAddr}, nil, "", false},
+		"none responds":             {[]string{unreachable, "localhost:1"}, nil, "127.0.0.1:1: connection refused, localhost:1: connection refused", false},
+		"the server uses TLS":       {[]string{secureAddr, unreachable}, nil, "add --tls-ca", true},
 		"only the client uses TLS":  {[]string{plainAddr}, trusted, "omit --tls-ca", true},
 		"an unknown authority":      {[]string{secureAddr}, unknown, "use the --tls-ca of the nodes", true},
 		"a certificate for another": {[]string{strings.Replace(secureAddr, "127.0.0.1", "localhost", 1)}, trusted, "an address for which their certificates are valid", true},
@@ -46,9 +47,9 @@ func TestCheckServers(t *testing.T) {
 	}
 }
 
-// TestTLS_Refuses checks the errors for files that are missing or have another
+// TestTLS_Rejects checks the errors for files that are missing or have another
 // format.
-func TestTLS_Refuses(t *testing.T) {
+func TestTLS_Rejects(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, []byte("text"), 0o600); err != nil {
 		t.Fatal(err)
@@ -61,7 +62,7 @@ func TestTLS_Refuses(t *testing.T) {
 		"--tls-cert " + file + " --tls-key " + file: "--tls-cert: tls: failed to find any PEM data",
 	} {
 		var f TLS
-		s := flag.NewFlagSet("", flag.ContinueOnError)
+		s := pflag.NewFlagSet("", pflag.ContinueOnError)
 		f.AddFlags(s)
 		if err := s.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)

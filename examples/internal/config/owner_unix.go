@@ -12,7 +12,7 @@ import (
 // checkOwner protects against other users of the machine. In a directory in
 // which everybody can create files, such as /tmp, another user could have
 // placed a secret or a data directory, and could then read all data. So
-// checkOwner refuses a path that leads through an entry of such a directory,
+// checkOwner rejects a path that leads through an entry of such a directory,
 // unless the entry belongs to this user or to root.
 func checkOwner(name string) error {
 	name, err := filepath.Abs(name)

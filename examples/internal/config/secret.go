@@ -99,7 +99,7 @@ func FindSecrets(named, standard string) (Secrets, error) {
 }
 
 // ReadSecrets reads a file with one secret, or with the current and the old
-// secret on two lines. It refuses a file that all users can access.
+// secret on two lines. It rejects a file that all users can access.
 func ReadSecrets(name string) (s Secrets, err error) {
 	info, err := os.Stat(name)
 	if err != nil {

@@ -4,10 +4,11 @@ package connect
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/client"
@@ -21,13 +22,13 @@ type Flags struct {
 }
 
 // Add adds the flag --servers and those of TLS.
-func (f *Flags) Add(s *flag.FlagSet) {
+func (f *Flags) Add(s *pflag.FlagSet) {
 	s.StringVar(&f.servers, "servers", "localhost:8001", "the `addresses` of nodes, host:port, separated by commas")
 	f.tls.AddFlags(s)
 }
 
 // Dial returns a client for the account whose token is in the environment
-// variable CHAT_TOKEN. It fails if the cluster refuses the token.
+// variable CHAT_TOKEN. It fails if the cluster rejects the token.
 func (f *Flags) Dial(ctx context.Context, options ...client.Option) (*client.Client, error) {
 	token := strings.TrimSpace(os.Getenv("CHAT_TOKEN"))
 	if token == "" {

@@ -1,12 +1,6 @@
 // Package nearest suggests corrections for mistyped names.
 package nearest
 
-import (
-	"flag"
-	"fmt"
-	"strings"
-)
-
 // Name returns the name that is most similar to a word, or "" if none is
 // similar.
 func Name(word string, names []string) (best string) {
@@ -17,21 +11,6 @@ func Name(word string, names []string) (best string) {
 		}
 	}
 	return best
-}
-
-// Flag adds the most similar flag of a set to an error of its Parse, if the
-// error is about an unknown flag.
-func Flag(s *flag.FlagSet, err error) error {
-	_, name, ok := strings.Cut(err.Error(), "not defined: -")
-	if !ok {
-		return err
-	}
-	var names []string
-	s.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
-	if near := Name(strings.TrimLeft(name, "-"), names); near != "" {
-		return fmt.Errorf("%w (did you mean --%s?)", err, near)
-	}
-	return err
 }
 
 // distance returns the Levenshtein distance: the number of letters to add,

@@ -4,7 +4,7 @@ groups:
   - name: chat
     rules:
       - alert: ChatNoLeader
-        # A cluster of which no node answers has no metrics, so the rule looks for the clusters of the last day.
+        # A cluster in which no node responds has no metrics, so the rule looks for the clusters of the last day.
         expr: |
           group by (cluster, namespace, job) (last_over_time(chat_leader[1d]))
             unless group by (cluster, namespace, job) (chat_leader == 1)

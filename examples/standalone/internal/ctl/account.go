@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
@@ -78,7 +79,7 @@ func createAccount(ctx context.Context, c *call) error {
 func updateAccount(ctx context.Context, c *call) error {
 	if c.kind == 0 && !c.password && c.operator == nil && c.disabled == nil && !c.endSessions &&
 		c.settings.QuotaBytes == nil && c.settings.FileQuotaBytes == nil {
-		return c.wrapUsage(errors.New("no flag names a change"))
+		return config.UsageErrorf("no flag names a change")
 	}
 	password, err := readPassword(ctx, c)
 	if err != nil {

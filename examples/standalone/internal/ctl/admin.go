@@ -4,15 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -20,7 +20,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/examples/internal/cli"
-	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -28,96 +27,85 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-const adminHelp = `standalone admin COMMAND
-  manage accounts, rooms, reports and settings
+const adminHelp = `Manage accounts, rooms, reports and settings.
 
-Commands:
-%s
 ROOM is an ID such as r7, a name such as '#lobby', or a key such as
 key=order:4711. MESSAGE is a room and a number, such as r7:5. PATTERN is a part
 of a name or display name, in which * matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
-Flags and arguments: standalone admin COMMAND --help
+` + connectionHelp
 
-This command makes the first operator:
-  standalone admin update-account alice --operator --servers localhost:8001
-`
+// adminCommands contains the commands of admin by their group in the help. Each
+// has the name of its method in raftchat.admin.v1.
+var adminCommands = []struct {
+	group string
+	tools []tool
+}{{"Accounts", []tool{
+	{"list-accounts", "[PATTERN]", "List accounts", listAccounts},
+	{"list-largest-accounts", "", "List the accounts that store the most", listLargestAccounts},
+	{"create-account", "NAME [--kind] [--password] [--operator]", "Create the account of a person or a bot", createAccount},
+	{"update-account", "NAME [--kind] [--password] [--operator] [--disabled] [--end-sessions] [--quota] [--file-quota]",
+		"Change or disable an account, or end its sessions", updateAccount},
+	{"create-token", "NAME [--label]", "Print a new token for a bot", createToken},
+	{"delete-account", "NAME [--erase] [--yes]", "Delete an account", deleteAccount},
+	{"release-name", "NAME", "Free the former name of an account or room early", releaseName},
+}}, {"Rooms and messages", []tool{
+	{"list-rooms", "[PATTERN] [--user]", "List public and private rooms, or the rooms of a user", listRooms},
+	{"list-members", "ROOM [--role]", "List the members of a room", listRoomMembers},
+	{"set-role", "ROOM NAME ROLE [--yes]", "Add, remove or ban a member, or change the role", setRole},
+	{"end-ban", "ROOM NAME", "Let a banned user join a room again", endBan},
+	{"delete-room", "ROOM [--yes]", "Delete a room with its messages", deleteRoom},
+	{"delete-messages", "MESSAGE... [--erase] [--yes]", "Delete messages of one room for everybody", deleteMessages},
+	{"ensure-room", "KEY [NAME]... [--display-name] [--data] [--unread]",
+		"Create or update the room with a key, and add members", ensureRoom},
+	{"remove-members", "ROOM NAME... [--yes]", "Remove members of a room", removeMembers},
+	{"post", "ROOM TEXT [--sender] [--type] [--data]", "Send a message to any room", post},
+	{"read-messages", "ROOM", "Show the last 100 messages of any room", readMessages},
+}}, {"Reports", []tool{
+	{"list-reports", "[--resolved]", "List the open reports of the last 30 days", listReports},
+	{"download-report", "REPORT [DIR]", "Save the files of a reported message", downloadReport},
+	{"resolve-report", "REPORT [--resolution]", "Mark a report as resolved", resolveReport},
+}}, {"Cluster", []tool{
+	{"get-settings", "", "Show the cluster settings", getSettings},
+	{"update-settings", "[--edit-window] [--delete-window] [--retention] [--longer-retention-allowed] " +
+		"[--guests-allowed] [--registration-closed] [--quota] [--max-file-size] [--file-quota] [--guest-file-quota] [--yes]",
+		"Change the cluster settings", updateSettings},
+	{"list-sinks", "", "Show the progress of sinks, such as push notifications", listSinks},
+	{"get-cluster", "", "Show the nodes and the findings of the cluster", getCluster},
+}}}
 
-// adminCommand is a command of the tool admin. It has the name of its method in
-// raftchat.admin.v1. The fields are those of a [tool].
-type adminCommand struct {
-	name, usage, description string
-	run                      func(context.Context, *call) error
-}
-
-// adminCommands contains all commands, in the order of the help.
-var adminCommands = []adminCommand{
-	{"list-accounts", "[PATTERN]", "list accounts", listAccounts},
-	{"list-largest-accounts", "", "list the accounts that store the most", listLargestAccounts},
-	{"create-account", "NAME [--kind KIND] [--password] [--operator]",
-		"create the account of a person or a bot", createAccount},
-	{"update-account",
-		"NAME [--kind KIND] [--password] [--operator] [--disabled] [--end-sessions] [--quota SIZE] [--file-quota SIZE]",
-		"change or disable an account, or end its sessions", updateAccount},
-	{"create-token", "NAME [--label TEXT]", "print a new token for a bot", createToken},
-	{"delete-account", "NAME [--erase] [--yes]", "delete an account", deleteAccount},
-	{"release-name", "NAME", "free the former name of an account or room early", releaseName},
-	{"list-rooms", "[PATTERN] [--user NAME]", "list public and private rooms, or the rooms of a user", listRooms},
-	{"list-members", "ROOM [--role ROLE]", "list the members of a room", listRoomMembers},
-	{"set-role", "ROOM NAME ROLE [--yes]", "add, remove or ban a member, or change the role", setRole},
-	{"end-ban", "ROOM NAME", "let a banned user join a room again", endBan},
-	{"delete-room", "ROOM [--yes]", "delete a room with its messages", deleteRoom},
-	{"delete-messages", "MESSAGE... [--erase] [--yes]", "delete messages of one room for everybody", deleteMessages},
-	{"ensure-room", "KEY [NAME]... [--display-name TEXT] [--data TEXT] [--unread N]",
-		"create or update the room with a key, and add members", ensureRoom},
-	{"remove-members", "ROOM NAME... [--yes]", "remove members of a room", removeMembers},
-	{"post", "ROOM TEXT [--sender NAME] [--type TYPE] [--data TEXT]", "send a message to any room", post},
-	{"read-messages", "ROOM", "show the last 100 messages of any room", readMessages},
-	{"list-reports", "[--resolved]", "list the open reports of the last 30 days", listReports},
-	{"download-report", "REPORT [DIR]", "save the files of a reported message", downloadReport},
-	{"resolve-report", "REPORT [--resolution TEXT]", "mark a report as resolved", resolveReport},
-	{"get-settings", "", "show the settings of the cluster", getSettings},
-	{"update-settings",
-		"[--edit-window TIME] [--delete-window TIME] [--retention TIME] " +
-			"[--longer-retention-allowed] [--guests-allowed] [--registration-closed] [--quota SIZE] " +
-			"[--max-file-size SIZE] [--file-quota SIZE] [--guest-file-quota SIZE] [--yes]",
-		"change settings of the cluster", updateSettings},
-	{"list-sinks", "", "show the progress of sinks, such as push notifications", listSinks},
-	{"get-cluster", "", "show the nodes and the findings of the cluster", getCluster},
-}
-
-// runAdmin runs the command that args[0] names, or prints the help.
-func runAdmin(ctx context.Context, args []string, in io.Reader, out io.Writer) error {
-	var names []string
-	var list strings.Builder
-	for _, c := range adminCommands {
-		if len(args) > 0 && args[0] == c.name {
-			t := tool{"admin " + c.name, c.usage, c.description, true, c.runWithTable}
-			return newCall(t, in, out).execute(ctx, args[1:])
+// newAdminCommand returns the command admin with its subcommands.
+func (c *call) newAdminCommand(all, connection *pflag.FlagSet) *cobra.Command {
+	parent := &cobra.Command{
+		Use: "admin", Short: "Manage accounts, rooms, reports and settings", Long: adminHelp, GroupID: "online",
+		Example: "  # Make the first operator.\n  standalone admin update-account alice --operator --servers localhost:8001",
+		Args:    NoCommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	parent.Flags().SetInterspersed(false) // an unknown command matters more than its flags
+	parent.PersistentFlags().AddFlagSet(connection)
+	for _, g := range adminCommands {
+		parent.AddGroup(&cobra.Group{ID: g.group, Title: g.group + ":"})
+		for _, t := range g.tools {
+			cmd := c.newCommand(tool{t.name, t.usage, t.description, t.runWithTable}, all)
+			cmd.GroupID = g.group
+			parent.AddCommand(cmd)
 		}
-		names = append(names, c.name)
-		fmt.Fprintf(&list, "  %-21s  %s\n", c.name, c.description)
 	}
-	switch {
-	case len(args) == 0 || slices.Contains([]string{"h", "help"}, strings.TrimLeft(args[0], "-")):
-		_, err := fmt.Fprintf(out, adminHelp, &list)
-		return err
-	case strings.HasPrefix(args[0], "-"):
-		return config.UsageErrorf("admin: write a command before the flags; see standalone admin --help")
-	default:
-		return config.UsageErrorf("admin: unknown command %q%s; see standalone admin --help",
-			args[0], suggestName(args[0], names))
-	}
+	return parent
 }
 
-// suggestName returns a question with the name that is most similar to a word,
-// or "" if none is similar.
-func suggestName(word string, names []string) string {
-	if near := nearest.Name(word, names); near != "" {
-		return " (did you mean " + near + "?)"
+// NoCommand is [cobra.NoArgs] with suggestions, which cobra makes only for the
+// first word of a command line.
+func NoCommand(cmd *cobra.Command, args []string) error {
+	err := cobra.NoArgs(cmd, args)
+	if cmd.SuggestionsMinimumDistance = 2; err != nil {
+		if names := cmd.SuggestionsFor(args[0]); len(names) > 0 {
+			return fmt.Errorf("%w (did you mean %s?)", err, strings.Join(names, " or "))
+		}
 	}
-	return ""
+	return err
 }
 
 // adminFlags contains the flags of the commands of admin. A pointer is nil if
@@ -134,9 +122,9 @@ type adminFlags struct {
 }
 
 // addTo defines the flags in a set.
-func (f *adminFlags) addTo(s *flag.FlagSet) {
+func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	addSwitch := func(p **bool, name, usage string) {
-		s.BoolFunc(name, usage+";\n--"+name+"=false reverses it", func(text string) error {
+		s.BoolFunc(name, usage+"; --"+name+"=false reverses it", func(text string) error {
 			on, err := strconv.ParseBool(text)
 			if *p = &on; err != nil {
 				return errors.New("want true or false")
@@ -145,7 +133,7 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 		})
 	}
 	addLimit := func(p **durationpb.Duration, name, usage string) {
-		s.Func(name, usage+",\nsuch as 15m, 24h or 30d; 0 for no limit", func(text string) (err error) {
+		s.Func(name, usage+", such as 15m, 24h or 30d; 0 for no limit", func(text string) (err error) {
 			*p, err = parseTimeLimit(text)
 			return err
 		})
@@ -170,10 +158,10 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 	s.BoolVar(&f.endSessions, "end-sessions", false,
 		"end all sessions of the account, which revokes the tokens of a bot")
 	s.BoolVar(&f.erase, "erase", false,
-		"also delete all messages and reactions of the account,\nor of senders whose accounts are deleted")
+		"also delete all messages and reactions of the account, or of senders whose accounts are deleted")
 	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
-	addSwitch(&f.disabled, "disabled", "refuse the logins of the account, and end its sessions")
+	addSwitch(&f.disabled, "disabled", "reject the logins of the account, and end its sessions")
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
 	addSwitch(&f.settings.RegistrationClosed, "registration-closed",
 		"let only operators create accounts with passwords")
@@ -183,7 +171,7 @@ func (f *adminFlags) addTo(s *flag.FlagSet) {
 			return err
 		})
 	}
-	const quotaValues = "; 0 for no limit;\nfor one account also default, which is the quota of the cluster"
+	const quotaValues = "; 0 for no limit; for one account also default, which is the quota of the cluster"
 	addSize(&f.settings.QuotaBytes, "quota", "the `size` that an account may store, such as 500MiB"+quotaValues)
 	addSize(&f.settings.FileQuotaBytes, "file-quota",
 		"the `size` of all files of an account, such as 20GiB"+quotaValues)
@@ -205,22 +193,22 @@ var adminAdvice = map[error]string{
 	client.ErrNoSuchMessage:  "nothing was deleted; admin list-reports shows the IDs of reported messages",
 	admin.ErrNoSuchReport:    "admin list-reports shows the IDs",
 	client.ErrUpgradeNeeded:  "upgrade all nodes",
-	client.ErrUnknownOutcome: "check the result before you try again",
+	client.ErrUnknownOutcome: "check the result before you retry",
 }
 
 // runWithTable runs a command, aligns the columns of its output, and adds
 // advice to its error.
-func (a adminCommand) runWithTable(ctx context.Context, c *call) error {
+func (t tool) runWithTable(ctx context.Context, c *call) error {
 	var text strings.Builder // collects the table, because tabwriter writes each cell separately
 	out, table := c.out, tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	c.out = table
-	err := a.run(ctx, c)
+	err := t.run(ctx, c)
 	c.out = out
 	_ = table.Flush() // cannot fail in memory
 	if _, err := io.WriteString(out, text.String()); err != nil {
 		return err
 	}
-	// The error has the answers of all nodes. If one node may have made the
+	// The error has the responses of all nodes. If one node may have made the
 	// change, ErrNoLeader from another node must not say that nothing was done.
 	if errors.Is(err, client.ErrUnknownOutcome) {
 		err = client.ErrUnknownOutcome
@@ -306,7 +294,10 @@ func parseEnum[E fmt.Stringer](word string, allowed ...E) (none E, err error) {
 		}
 		names = append(names, formatEnum(value))
 	}
-	return none, fmt.Errorf("want one of %s%s", strings.Join(names, ", "), suggestName(word, names))
+	if near := nearest.Name(word, names); near != "" {
+		return none, fmt.Errorf("want one of %s (did you mean %s?)", strings.Join(names, ", "), near)
+	}
+	return none, fmt.Errorf("want one of %s", strings.Join(names, ", "))
 }
 
 // formatTimestamp returns a time in the local time zone, or "never" for nil.

@@ -11,14 +11,14 @@ import (
 )
 
 const clockAdvice = "check the clock of this machine; " +
-	"the command status shows whether the time of the cluster is wrong"
+	"the command status shows whether the cluster time is wrong"
 
 // advice contains the next step of the user after an error.
 var advice = []struct {
 	cause error
 	text  string
 }{
-	{syscall.ENOSPC, "free some space there, and repeat this command: no acknowledged message is lost"},
+	{syscall.ENOSPC, "free some space there, and retry this command: no acknowledged message is lost"},
 	{syscall.EROFS, "choose a directory on a writable file system"},
 	{fs.ErrPermission, "run the program as a user with read and write permission; " +
 		"after restore or recover as root, use chown -R"},
@@ -30,7 +30,7 @@ var advice = []struct {
 }
 
 // advisedError is an error about a bucket, which names the next step itself.
-// The advice for damage is for the files of a node, and would mislead.
+// The advice for corruption is for the files of a node, and would mislead.
 type advisedError struct{ error }
 
 func (e advisedError) Unwrap() error { return e.error }

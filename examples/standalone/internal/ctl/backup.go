@@ -18,7 +18,7 @@ import (
 // input in --from and in the arguments of verify.
 const standardFile = "-"
 
-// writeBackup writes a backup. If two clusters run, it still writes the
+// writeBackup writes a backup. During a split brain, it still writes the
 // backup, but returns an error, because the backup may be of the wrong cluster.
 func writeBackup(ctx context.Context, c *call) error {
 	status, err := c.requestStatus(ctx)
@@ -29,12 +29,12 @@ func writeBackup(ctx context.Context, c *call) error {
 			"the command status shows the next step; " +
 			"to save the data of a node now, stop it and copy its data directory")
 	case c.to == standardFile:
-		err = c.cluster.Backup(ctx, c.backupWriter(c.out))
+		err = c.cluster.Backup(ctx, io.MultiWriter(c.out, &c.progress))
 	default:
 		err = writeBackupFile(ctx, c)
 	}
 	if err == nil && hasFinding(status.Findings, cluster.SecondCluster) {
-		return fmt.Errorf("the backup is from cluster %s, but a second cluster runs; "+
+		return fmt.Errorf("the backup is from cluster %s, but there is a split brain; "+
 			"the command status shows the next step", status.ClusterID)
 	}
 	return err
@@ -59,11 +59,11 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	err = errors.Join(c.cluster.Backup(ctx, c.backupWriter(f)), f.Close())
+	err = errors.Join(c.cluster.Backup(ctx, io.MultiWriter(f, &c.progress)), f.Close())
 	if err != nil {
 		return err
 	}
-	v, err := offline.Verify(ctx, f.Name(), offline.WithProgress(c.progressPrinter()))
+	v, err := offline.Verify(ctx, f.Name(), offline.WithProgress(c.progress.show))
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 // verifyData checks a backup, a bucket, or the data of a stopped node.
 func verifyData(ctx context.Context, c *call) error {
 	if (len(c.arguments) == 0) == (c.bucket == "") {
-		return c.wrapUsage(errors.New("want either PATH or --bucket"))
+		return config.UsageErrorf("want either PATH or --bucket")
 	}
 	if c.bucket != "" {
 		return verifyBucket(ctx, c)
@@ -96,19 +96,19 @@ func verifyData(ctx context.Context, c *call) error {
 			return err
 		}
 	}
-	v, err := offline.Verify(ctx, path, offline.WithProgress(c.progressPrinter()))
+	v, err := offline.Verify(ctx, path, offline.WithProgress(c.progress.show))
 	if err != nil {
 		return err
 	}
 	if v.Backup {
 		return c.print(map[string]any{"cluster": v.ClusterID, "applied": v.Applied, "records": v.Records},
-			"no damage: backup of cluster %s up to log entry %d; number of records: %d",
+			"no corruption: backup of cluster %s up to log entry %d; number of records: %d",
 			v.ClusterID, v.Applied, v.Records)
 	}
 	return c.print(map[string]any{
 		"node": v.NodeID, "cluster": v.ClusterID, "first_entry": v.FirstEntry, "last_entry": v.LastEntry,
 		"snapshots": v.Snapshots, "applied": v.Applied, "records": v.Records,
-	}, "no damage: node %s of cluster %s; log entries %d to %d; %d snapshots; "+
+	}, "no corruption: node %s of cluster %s; log entries %d to %d; %d snapshots; "+
 		"state up to log entry %d; number of records: %d",
 		v.NodeID, v.ClusterID, v.FirstEntry, v.LastEntry, v.Snapshots, v.Applied, v.Records)
 }

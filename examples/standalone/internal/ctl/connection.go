@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// connectTimeout limits the time until a node has answered. That takes two
-	// connections, and a slow name server delays each of them.
+	// connectTimeout limits the time until a node has responded. That takes two
+	// connections, and slow DNS delays each of them.
 	connectTimeout = 30 * time.Second
 	// electionTime is longer than the usual election of a leader.
 	electionTime = time.Second
-	// answerTimeout limits the time for the answers of single nodes.
-	answerTimeout = 2 * time.Second
-	// pollInterval is the pause between two requests for the status while a
-	// tool waits for a change.
+	// responseTimeout limits the time for the responses of single nodes.
+	responseTimeout = 2 * time.Second
+	// pollInterval is the time between two status requests while a tool
+	// waits for a change.
 	pollInterval = 100 * time.Millisecond
 )
 
@@ -81,10 +81,10 @@ func (c *call) requestStatus(ctx context.Context) (cluster.Status, error) {
 }
 
 // callServers marks the servers that accept no connection as not alive. Without
-// a leader, a node knows only from gossip which servers answer, and gossip is
+// a leader, a node knows only from gossip which servers respond, and gossip is
 // some seconds late.
 func (c *call) callServers(ctx context.Context, servers []cluster.Server) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	var calls sync.WaitGroup
 	for i := range servers {

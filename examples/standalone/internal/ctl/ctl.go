@@ -10,7 +10,6 @@ package ctl
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -18,15 +17,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
-
-// ErrReported is the error of a tool whose output already describes the
-// problem. The program must end with exit code 1, and print nothing more.
-var ErrReported = errors.New("the cluster has a problem")
 
 // errNotConfirmed stops a tool without --yes after it has printed its steps.
 // The tool then counts as successful.
@@ -42,97 +41,92 @@ type tool struct {
 	usage string
 
 	description string
-	online      bool // the tool connects to a running cluster
 	run         func(context.Context, *call) error
 }
 
-// tools contains all tools, in the order of the help.
-var tools = []tool{
-	{"status", "[--ready]", "show servers, tolerated failures, and problems with the next step", true, showStatus},
-	{"diagnose", "", "ask each server for its problems, and check all connections", true, diagnoseCluster},
-	{"members", "", "print one line per server, for scripts", true, listMembers},
-	{"remove", "ID... [--yes]", "remove servers; without --yes, only show the steps", true, removeServers},
-	{"change", "ID... [--yes]",
-		"remove all servers except these; without --yes, only show the steps", true, changeServers},
-	{"keep", "ID...", "cancel the removal of servers", true, keepServers},
-	{"transfer", "[ID]", "make a voter the leader; without an ID, select one", true, transferLeadership},
-	{"backup", "--to FILE", "write a backup", true, writeBackup},
-	{"take-bucket", "--bucket URL [--yes]", "make this cluster the owner of a bucket", true, takeBucket},
-	{"import", "FILE [--dry-run] [--skip-errors] [--users FILE] [--public]",
-		"import messages from lines of JSON, or from an export of Slack", true, importHistory},
-	{"admin", "COMMAND", "manage accounts, rooms, reports and settings", true, nil}, // see runAdmin
-	{"verify", "[PATH] [--bucket URL]",
-		"check a backup (- is the input), a bucket, or a stopped node's data", false, verifyData},
-	{"restore", "--id ID --port PORT --data-dir DIR [--host HOST] [--from FILE] " +
-		"[--bucket URL] [--time TIME] [--take-bucket] [--reset-time]",
-		"create the first node of a new cluster from a file or a bucket", false, restoreBackup},
-	{"recover", "--data-dir DIR [--lost ID,...]",
-		"continue with one node after the permanent loss of the majority", false, recoverNode},
-	{"replay", "--data-dir COPY", "test an upgrade on a copy of a stopped node's data directory", false, replayLog},
+// onlineTools connect to a running cluster.
+var onlineTools = []tool{
+	{"status", "[--ready]", "Show servers, fault tolerance, and problems with the next step", showStatus},
+	{"diagnose", "", "Ask each server for its problems, and check all connections", diagnoseCluster},
+	{"members", "", "Print one line per server, for scripts", listMembers},
+	{"remove", "ID... [--yes]", "Remove servers", removeServers},
+	{"change", "ID... [--yes]", "Remove all servers except these", changeServers},
+	{"keep", "ID...", "Cancel the removal of servers", keepServers},
+	{"transfer", "[ID]", "Make a voter the leader; without an ID, select one", transferLeadership},
+	{"backup", "--to FILE", "Write a backup", writeBackup},
+	{"take-bucket", "--bucket URL [--yes]", "Make this cluster the owner of a bucket", takeBucket},
+	{"import", "FILE [--dry-run] [--skip-errors] [--users] [--public]",
+		"Import messages from JSON Lines or from a Slack export", importHistory},
 }
 
-// Names returns the names of the tools.
-func Names() (names []string) {
-	for _, t := range tools {
-		names = append(names, t.name)
-	}
-	return names
+// offlineTools work on files, buckets and the data of stopped nodes.
+var offlineTools = []tool{
+	{"verify", "[PATH] [--bucket]", "Check a backup (- is stdin), a bucket, or a stopped node's data", verifyData},
+	{"restore", "--id ID --port PORT --data-dir DIR [--host] [--from] [--bucket] [--time] [--take-bucket] [--reset-time]",
+		"Create the first node of a new cluster from a file or a bucket", restoreBackup},
+	{"recover", "--data-dir DIR [--lost]", "Continue with one node after a permanent loss of quorum", recoverNode},
+	{"replay", "--data-dir COPY", "Test an upgrade on a copy of a stopped node's data directory", replayLog},
 }
 
-// Help returns the part of the program's help that lists the tools.
-func Help() string {
-	lines := map[bool]string{}
-	for _, t := range tools {
-		lines[t.online] += fmt.Sprintf("  %-8s  %s\n", t.name, t.description)
+// AddCommands adds the tools to root, in two groups.
+func AddCommands(root *cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: "online", Title: "Operate a running cluster:"},
+		&cobra.Group{ID: "offline", Title: "Work on backups and stopped nodes:"})
+	c := new(call) // a program executes only one command
+	all, connection := c.defineFlags()
+	for _, t := range onlineTools {
+		cmd := c.newCommand(t, all)
+		cmd.GroupID, cmd.Long = "online", t.description+".\n\n"+connectionHelp
+		cmd.Flags().AddFlagSet(connection)
+		root.AddCommand(cmd)
 	}
-	return "\nTools for a running cluster:\n" + lines[true] + "\nTools for files and stopped nodes:\n" + lines[false]
-}
-
-// Run runs the tool that args[0] names, with the flags and arguments that
-// follow. If args names no tool, Run does nothing, and found is false. A
-// mistake in args causes a [config.UsageError]. Long tools print their progress
-// to log.
-func Run(ctx context.Context, args []string, in io.Reader, out, log io.Writer) (found bool, err error) {
-	i := slices.IndexFunc(tools, func(t tool) bool { return len(args) > 0 && t.name == args[0] })
-	switch {
-	case i < 0:
-		return false, nil
-	case args[0] == "admin":
-		return true, runAdmin(ctx, args[1:], in, out)
+	root.AddCommand(c.newAdminCommand(all, connection))
+	for _, t := range offlineTools {
+		cmd := c.newCommand(t, all)
+		cmd.GroupID = "offline"
+		cmd.Flags().AddFlag(connection.Lookup("json"))
+		root.AddCommand(cmd)
 	}
-	c := newCall(tools[i], in, out)
-	c.log = log
-	return true, c.execute(ctx, args[1:])
 }
 
 // call is one execution of a tool.
 type call struct {
 	tool
 	flags
-	in      io.Reader
-	out     io.Writer
-	log     io.Writer     // for the progress
-	cluster *admin.Client // nil for offline tools, and for status --ready
+	in       io.Reader
+	out      io.Writer
+	progress progress
+	cluster  *admin.Client // nil for offline tools, and for status --ready
 }
 
-func newCall(t tool, in io.Reader, out io.Writer) *call {
-	c := &call{tool: t, in: in, out: out, log: io.Discard}
-	c.defineFlags()
-	return c
+// newCommand returns the command for a tool, with those flags of all that the
+// usage of the tool names.
+func (c *call) newCommand(t tool, all *pflag.FlagSet) *cobra.Command {
+	use, _, _ := strings.Cut(t.name+" "+t.usage, " [--")
+	cmd := &cobra.Command{Use: strings.TrimSpace(use), Short: t.description, Args: t.checkUsage}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c.tool, c.set, c.arguments = t, cmd.Flags(), args
+		c.in, c.out, c.progress = cmd.InOrStdin(), cmd.OutOrStdout(), progress{log: cmd.ErrOrStderr()}
+		defer c.progress.clear()
+		return c.execute(cmd.Context())
+	}
+	for word := range strings.FieldsSeq(t.usage) {
+		if name, ok := strings.CutPrefix(strings.Trim(word, "[]"), "--"); ok {
+			cmd.Flags().AddFlag(all.Lookup(name))
+		}
+	}
+	return cmd
 }
 
-// execute parses the flags and the arguments, connects to the cluster if the
-// tool needs it, and runs the tool.
-func (c *call) execute(ctx context.Context, args []string) error {
-	err := c.parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		c.printHelp()
-		return nil
+// execute connects to the cluster if the tool needs it, and runs the tool.
+func (c *call) execute(ctx context.Context) (err error) {
+	online := c.set.Lookup("servers") != nil
+	if online {
+		if err := c.resolveConnection(); err != nil {
+			return config.UsageErrorf("%w", err)
+		}
 	}
-	if err != nil {
-		return c.wrapUsage(err)
-	}
-	if c.online && !c.ready {
+	if online && !c.ready {
 		if c.cluster, err = c.connect(ctx); err != nil {
 			return err
 		}
@@ -145,13 +139,13 @@ func (c *call) execute(ctx context.Context, args []string) error {
 	case errors.Is(err, errNotConfirmed):
 		return c.print(map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
 	case errors.Is(err, client.ErrNoLeader):
-		// The original error would repeat the same answer for each node.
+		// The original error would repeat the same response for each node.
 		return fmt.Errorf("%w; the command status shows which nodes to start", client.ErrNoLeader)
 	}
 	return err
 }
 
-// checkOneCluster fails if two clusters run, and the call cannot be undone,
+// checkOneCluster fails during a split brain if the call cannot be undone,
 // because the call may have reached the wrong cluster. The tool change is also
 // checked without --yes, because it could report that nothing is to do.
 func (c *call) checkOneCluster(ctx context.Context) error {
@@ -160,7 +154,7 @@ func (c *call) checkOneCluster(ctx context.Context) error {
 	}
 	s, err := c.cluster.Status(ctx)
 	if err == nil && hasFinding(s.Findings, cluster.SecondCluster) {
-		return fmt.Errorf("nothing was done, because cluster %s has met a second cluster; "+
+		return fmt.Errorf("nothing was done, because cluster %s has detected a split brain; "+
 			"the command status shows the next step", s.ClusterID)
 	}
 	return err
@@ -168,6 +162,7 @@ func (c *call) checkOneCluster(ctx context.Context) error {
 
 // print prints a result: the formatted text or, with --json, the object.
 func (c *call) print(object any, format string, args ...any) error {
+	c.progress.clear()
 	text := fmt.Sprintf(format, args...)
 	if c.connection.JSON {
 		text = cli.JSON(object)
@@ -180,7 +175,7 @@ func (c *call) print(object any, format string, args ...any) error {
 // on the same cluster.
 func (c *call) command(words ...string) string {
 	words = append([]string{ShellCommand(os.Args[0])}, words...)
-	c.set.Visit(func(f *flag.Flag) {
+	c.set.Visit(func(f *pflag.Flag) {
 		if slices.Contains(connectionFlags, f.Name) {
 			words = append(words, "--"+f.Name, f.Value.String())
 		}

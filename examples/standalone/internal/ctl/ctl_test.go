@@ -1,11 +1,17 @@
 package ctl
 
 import (
+	"io"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"example.com/chat/examples/internal/cli"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/membership/cluster"
 )
 
@@ -27,22 +33,35 @@ func TestShellCommand(t *testing.T) {
 	}
 }
 
-// TestParse_Environment checks that variables replace the flags for the
+// runTool runs a command line with a tool, and returns its error.
+func runTool(t *testing.T, line string) error {
+	root := &cobra.Command{Use: "standalone"}
+	AddCommands(root)
+	return cli.Execute(t.Context(), root, strings.Fields(line), io.Discard, io.Discard)
+}
+
+// TestFlags_Environment checks that variables replace the flags for the
 // connection, and that the command line has priority.
-func TestParse_Environment(t *testing.T) {
+func TestFlags_Environment(t *testing.T) {
 	t.Setenv("CHAT_SERVERS", "a:1,b:2")
-	t.Setenv("CHAT_SECRET_FILE", "there")
-	tool := newCall(tools[0], nil, nil)
-	if err := tool.parse([]string{"--secret-file", "given"}); err != nil || len(tool.servers) != 2 || tool.secretFile != "given" {
-		t.Errorf("tool: %q, %q, %v", tool.servers, tool.secretFile, err)
+	t.Setenv("CHAT_SECRET_FILE", "from-variable")
+	for line, want := range map[string]string{
+		"status":                               "from-variable",
+		"status --secret-file given":           "given",
+		"admin list-rooms":                     "from-variable",
+		"admin --secret-file given list-rooms": "given",
+	} {
+		if err := runTool(t, line); err == nil || !strings.Contains(err.Error(), want+": ") {
+			t.Errorf("%s: got %v, want an error about the file %s", line, err, want)
+		}
 	}
 }
 
-// TestParse_FlagOfOtherTool checks that a tool refuses a flag that is only the
-// beginning of one of its own flags.
-func TestParse_FlagOfOtherTool(t *testing.T) {
-	if err := newCall(tool{usage: "[--data-dir DIR]"}, nil, nil).parse([]string{"--data", "x"}); err == nil {
-		t.Error("the tool accepts --data")
+// TestFlags_OfOtherTool checks that a tool rejects a flag of another tool, even
+// if that flag is the beginning of one of its own flags.
+func TestFlags_OfOtherTool(t *testing.T) {
+	if err := runTool(t, "replay --data x"); err == nil || !strings.Contains(err.Error(), "unknown flag: --data") {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -56,13 +75,25 @@ func TestStatus_NoCluster(t *testing.T) {
 	}
 }
 
-// TestAdmin_Help checks that the help of each command fits into 80 columns.
-func TestAdmin_Help(t *testing.T) {
-	for _, c := range adminCommands {
-		var out strings.Builder
-		_, err := Run(t.Context(), []string{"admin", c.name, "--help"}, nil, &out, &out)
-		if text := strings.ReplaceAll(out.String(), "\t", "    "); err != nil || regexp.MustCompile(".{81}").MatchString(text) {
-			t.Errorf("%s: %v\n%s", c.name, err, text)
+// TestProgress_Log checks that a log gets a whole line from time to time, with
+// the rate and, if the total is known, the remaining time.
+func TestProgress_Log(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		p := progress{log: &log}
+		for done := range int64(4) {
+			p.show(offline.Progress{Step: "applying", Unit: "entries", Done: 100 * done, Total: 1000})
+			time.Sleep(time.Second)
 		}
-	}
+		p = progress{log: &log}
+		for range 4 {
+			_, _ = p.Write(make([]byte, 1<<20)) // cannot fail
+			time.Sleep(time.Second)
+		}
+		p.clear()
+		want := `^applying +20% .*\(200/1000, 100 entries/s\) \[2s:8s\]\nwriting the backup \(3.0 MiB, [\d.]+ MiB/s\) \[2s\]\n$`
+		if !regexp.MustCompile(want).MatchString(log.String()) || strings.Contains(log.String(), "\r") {
+			t.Errorf("got %q, want %s", &log, want)
+		}
+	})
 }

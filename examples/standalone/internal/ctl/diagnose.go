@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -30,7 +31,7 @@ func diagnoseCluster(ctx context.Context, c *call) error {
 	case err != nil:
 		return err
 	case hasCritical(findings):
-		return ErrReported
+		return cli.ErrReported
 	case len(findings) == 0 && !c.connection.JSON:
 		return c.print(nil, "no problems were found")
 	}
@@ -66,7 +67,7 @@ type clusterFindingObject struct {
 }
 
 // getCluster prints the servers and the findings of a diagnosis. It returns
-// [ErrReported] if a finding is critical.
+// [cli.ErrReported] if a finding is critical.
 func getCluster(ctx context.Context, c *call) error {
 	status, err := c.cluster.Diagnose(ctx)
 	if err != nil {
@@ -95,7 +96,7 @@ func getCluster(ctx context.Context, c *call) error {
 	for _, f := range status.Findings {
 		c.printRow(nil, fmt.Sprintf("%s (%s): %s; %s", f.Code, cmp.Or(f.Node, "cluster"), f.Text, f.Fix))
 		if f.Critical {
-			err = ErrReported
+			err = cli.ErrReported
 		}
 	}
 	return err

@@ -9,17 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/fsm/offline"
 	"example.com/chat/rpc/admin/importer"
 	"example.com/chat/rpc/client"
 )
 
-const (
-	// progressInterval is the time between two lines with the progress.
-	progressInterval = 2 * time.Second
-	// maxShownLines is the number of line numbers that the text of a summary
-	// has for each reason.
-	maxShownLines = 10
-)
+// maxShownLines is the number of line numbers that the text of a summary has
+// for each reason.
+const maxShownLines = 10
 
 // importHistory imports a file. A skipped message cannot be added later, so it
 // checks the whole file first, and imports nothing if a line has an error.
@@ -28,8 +25,14 @@ func importHistory(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	run := func(verb string, dryRun bool) (importer.Summary, error) {
-		options := importer.Options{DryRun: dryRun, Public: c.public, Users: users, Progress: c.showProgress(verb)}
+	var size int64
+	if info, err := os.Stat(c.arguments[0]); err == nil { // Import reports the error
+		size = info.Size()
+	}
+	run := func(step string, dryRun bool) (importer.Summary, error) {
+		options := importer.Options{DryRun: dryRun, Public: c.public, Users: users, Progress: func(part float64) {
+			c.progress.show(offline.Progress{Step: step, Unit: "bytes", Done: int64(part * float64(size)), Total: size})
+		}}
 		return importer.Import(ctx, c.cluster, c.arguments[0], options)
 	}
 	start := time.Now()
@@ -52,9 +55,9 @@ func importHistory(ctx context.Context, c *call) error {
 	switch {
 	case err != nil:
 		// The error is not wrapped, because execute would drop this advice.
-		err = fmt.Errorf("the import has stopped: %s; run it again, which adds nothing twice", err.Error())
+		err = fmt.Errorf("the import has stopped: %s; run it again; the import is idempotent", err.Error())
 	case summary.Errors > 0 && !c.skipErrors:
-		err = errors.New("the cluster has refused the lines with errors; the other lines are imported")
+		err = errors.New("the cluster has rejected the lines with errors; the other lines are imported")
 	}
 	return errors.Join(c.printSummary(summary, false, start), err)
 }
@@ -72,18 +75,6 @@ func readUserNames(name string) (users map[string]string, err error) {
 		return nil, fmt.Errorf(`--users: %w; name a file with an object such as {"ada": "auth0|4711"}`, err)
 	}
 	return users, nil
-}
-
-// showProgress returns a function that prints the progress from time to time.
-func (c *call) showProgress(verb string) func(part float64) {
-	last := time.Now()
-	return func(part float64) {
-		if time.Since(last) >= progressInterval {
-			last = time.Now()
-			// The summary reports an output that fails.
-			_ = c.print(map[string]any{verb: part}, "%s: %.0f %%", verb, 100*part)
-		}
-	}
 }
 
 func (c *call) printSummary(s importer.Summary, dryRun bool, start time.Time) error {

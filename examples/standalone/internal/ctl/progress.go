@@ -1,40 +1,67 @@
 package ctl
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"os"
+	"strings"
 	"time"
+
+	"github.com/schollz/progressbar/v3"
+	"golang.org/x/term"
 
 	"example.com/chat/fsm/offline"
 )
 
-// progressPrinter returns a function that prints the progress from time to
-// time. It prints to the standard error, because the output can be a backup.
-func (c *call) progressPrinter() func(offline.Progress) {
-	last := time.Now()
-	return func(p offline.Progress) {
-		if time.Since(last) >= progressInterval {
-			last = time.Now()
-			_, _ = fmt.Fprintln(c.log, p) // the work matters more
+// progressInterval is the time between two lines of progress in a log.
+const progressInterval = 2 * time.Second
+
+// progress shows how far a tool has come, with the rate and the remaining time.
+// A terminal gets a bar, and a pipe or a file gets a line from time to time.
+type progress struct {
+	log      io.Writer // the standard error, because the output can be a backup
+	terminal bool
+	bar      *progressbar.ProgressBar // nil between steps
+	last     offline.Progress
+	logged   time.Time
+}
+
+// show updates the display. It ignores errors, because the work matters more.
+func (p *progress) show(now offline.Progress) {
+	if p.bar == nil || now.Step != p.last.Step || now.Done < p.last.Done {
+		p.clear()
+		out := io.Discard
+		if file, ok := p.log.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
+			out, p.terminal = file, true
 		}
+		unit := []progressbar.Option{progressbar.OptionShowIts(), progressbar.OptionSetItsString(now.Unit)}
+		if now.Unit == "bytes" {
+			unit = []progressbar.Option{progressbar.OptionShowBytes(true), progressbar.OptionUseIECUnits(true)}
+		}
+		p.logged, p.bar = time.Now(), progressbar.NewOptions64(cmp.Or(now.Total, -1), append(unit,
+			progressbar.OptionSetWriter(out), progressbar.OptionSetDescription(now.Step),
+			progressbar.OptionShowCount(), progressbar.OptionShowTotalBytes(now.Total > 0), progressbar.OptionSetWidth(10),
+			progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionSetSpinnerChangeInterval(0))...)
+	}
+	p.last = now
+	_ = p.bar.Set64(now.Done)
+	if !p.terminal && time.Since(p.logged) >= progressInterval {
+		p.logged = time.Now()
+		_, _ = fmt.Fprintln(p.log, strings.Trim(p.bar.String(), "\r |/-\\")) // without the spinner
 	}
 }
 
-// backupWriter returns a writer to w that prints the progress of a backup.
-func (c *call) backupWriter(w io.Writer) io.Writer {
-	return io.MultiWriter(w, &byteCounter{
-		progress: offline.Progress{Step: "writing the backup", Unit: "bytes"}, report: c.progressPrinter(),
-	})
+// clear removes the bar from the terminal, so that a result can take its line.
+func (p *progress) clear() {
+	if p.bar != nil {
+		_ = p.bar.Clear()
+		p.bar = nil
+	}
 }
 
-// byteCounter reports the number of bytes that are written to it.
-type byteCounter struct {
-	progress offline.Progress
-	report   func(offline.Progress)
-}
-
-func (w *byteCounter) Write(p []byte) (int, error) {
-	w.progress.Done += int64(len(p))
-	w.report(w.progress)
-	return len(p), nil
+// Write shows the progress of a backup that also receives b.
+func (p *progress) Write(b []byte) (int, error) {
+	p.show(offline.Progress{Step: "writing the backup", Unit: "bytes", Done: p.last.Done + int64(len(b))})
+	return len(b), nil
 }

@@ -60,7 +60,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 	lost := slices.Clone(ids)
 	if len(r.Damage) > 0 {
 		lost = append(lost, r.NodeID)
-		line("  warning: the directory is damaged, so acknowledged changes may be lost, " +
+		line("  warning: the directory is corrupt, so acknowledged changes may be lost, " +
 			"and the list of servers may be incomplete;")
 		line("  compare it with the other nodes and your newest backup; the old directory is kept")
 		line("    %s", strings.Join(r.Damage, "\n    "))
@@ -76,7 +76,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 	return c.print(map[string]any{
 		"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
 		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids,
-		"unreachable": append([]string{}, r.Unreachable...), "damage": append([]string{}, r.Damage...),
+		"unreachable": append([]string{}, r.Unreachable...), "corruption": append([]string{}, r.Damage...),
 	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), c.dataDir, strings.Join(lost, ","))
 }
 

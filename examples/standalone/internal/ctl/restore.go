@@ -30,11 +30,11 @@ func restoreBackup(ctx context.Context, c *call) error {
 		err = errors.New("--take-bucket needs --bucket")
 	}
 	if err != nil {
-		return c.wrapUsage(err)
+		return config.UsageErrorf("%w", err)
 	}
 	o := offline.RestoreOptions{
 		NodeID: c.id, DataDir: c.dataDir, Advertise: net.JoinHostPort(c.host, strconv.Itoa(c.port)),
-		ResetTime: c.resetTime, TakeBucket: c.takeBucket, Progress: c.progressPrinter(),
+		ResetTime: c.resetTime, TakeBucket: c.takeBucket, Progress: c.progress.show,
 	}
 	if c.bucket != "" {
 		if o.Bucket, err = bucketurl.Open(c.bucket); err != nil {
@@ -54,7 +54,7 @@ func restoreBackup(ctx context.Context, c *call) error {
 	}
 	object["old_cluster"], object["cluster"], object["newest"] = r.OldClusterID, r.NewClusterID, r.Newest
 	object["last_entry"], object["last_time"], object["confirmed_entry"] = r.LastEntry, r.LastTime, r.ConfirmedEntry
-	object["warnings"], object["damage"] = append([]string{}, r.Warnings...), append([]string{}, r.Damage...)
+	object["warnings"], object["corruption"] = append([]string{}, r.Warnings...), append([]string{}, r.Damage...)
 	return c.print(object, "%s%s", describeRestored(r, at), c.stepsAfterRestore(o))
 }
 
@@ -111,8 +111,8 @@ func describeRestored(r offline.Restored, at time.Time) string {
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&text, "  warning: %s\n", warning)
 	}
-	for _, damage := range r.Damage {
-		fmt.Fprintf(&text, "  warning: %s; other objects had the same data\n", damage)
+	for _, corruption := range r.Damage {
+		fmt.Fprintf(&text, "  warning: %s; other objects had the same data\n", corruption)
 	}
 	return text.String()
 }
@@ -163,13 +163,13 @@ func quoteForShell(word string) string {
 }
 
 // verifyBucket proves the continuous backup in a bucket, and prints the times
-// that can be restored. After damage, it prints the times that are left.
+// that can be restored. After corruption, it prints the times that are left.
 func verifyBucket(ctx context.Context, c *call) error {
 	b, err := bucketurl.Open(c.bucket)
 	if err != nil {
 		return err
 	}
-	v, err := offline.VerifyBucket(ctx, b, offline.WithProgress(c.progressPrinter()))
+	v, err := offline.VerifyBucket(ctx, b, offline.WithProgress(c.progress.show))
 	if len(v.Ranges) == 0 && err != nil {
 		return advisedError{err}
 	}
@@ -184,6 +184,6 @@ func verifyBucket(ctx context.Context, c *call) error {
 	return c.print(map[string]any{
 		"ranges": ranges, "cluster": v.ClusterID, "last_entry": v.LastEntry, "last_time": v.LastTime,
 		"confirmed_entry": v.ConfirmedEntry, "files": v.Files,
-	}, "no damage; %s\n%s\nthe bucket has all files of the newest state; number of files: %d",
+	}, "no corruption; %s\n%s\nthe bucket has all files of the newest state; number of files: %d",
 		text, describeState(v.LastTime, v.LastEntry, v.ConfirmedEntry), v.Files)
 }

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +27,7 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-func TestRestore_Refuses(t *testing.T) {
+func TestRestore_Rejects(t *testing.T) {
 	const restore = "restore --id a --port 1 --data-dir never "
 	for args, want := range map[string]string{
 		restore:                                 "--from or --bucket is missing",
@@ -39,7 +38,7 @@ func TestRestore_Refuses(t *testing.T) {
 		"verify":                                     "either PATH or --bucket",
 		"verify x --bucket y":                        "either PATH or --bucket",
 	} {
-		if _, err := Run(t.Context(), strings.Fields(args), nil, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+		if err := runTool(t, args); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -61,8 +62,7 @@ func findRoomID(ctx context.Context, c *call, room string) (string, error) {
 	name, isName := strings.CutPrefix(room, "#")
 	if !isName {
 		if strings.TrimRight(room, "0123456789") != "r" {
-			err := fmt.Errorf("%q is neither the ID of a room, such as r7, nor a name such as '#lobby'", room)
-			return "", c.wrapUsage(err)
+			return "", config.UsageErrorf("%q is neither the ID of a room, such as r7, nor a name such as '#lobby'", room)
 		}
 		return room, nil
 	}
@@ -99,7 +99,7 @@ func setRole(ctx context.Context, c *call) error {
 	user := c.arguments[1]
 	role, err := parseRole(c.arguments[2], chatpb.MemberRole_MEMBER_ROLE_NONE)
 	if err != nil {
-		return c.wrapUsage(fmt.Errorf("role %q: %w", c.arguments[2], err))
+		return config.UsageErrorf("role %q: %w", c.arguments[2], err)
 	}
 	room, err := findRoomID(ctx, c, c.arguments[0])
 	if err == nil && role < chatpb.MemberRole_MEMBER_ROLE_READER {
@@ -130,7 +130,7 @@ func confirmLastMember(ctx context.Context, c *call, room, user string) error {
 			return c.confirm("remove the last member of " + describeRoom(r) + ", which deletes this private room")
 		}
 	}
-	// A user of a host program may have no account yet. SetRole creates it.
+	// A user of an application may have no account yet. SetRole creates it.
 	if errors.Is(err, client.ErrNoSuchUser) {
 		return nil
 	}
@@ -163,11 +163,11 @@ func deleteMessages(ctx context.Context, c *call) error {
 		i := strings.LastIndexByte(id, ':')
 		seq, err := strconv.ParseUint(id[i+1:], 10, 64)
 		if err != nil || i < 1 {
-			return c.wrapUsage(fmt.Errorf("%q is not the ID of a message, such as r7:5 or '#lobby:5'", id))
+			return config.UsageErrorf("%q is not the ID of a message, such as r7:5 or '#lobby:5'", id)
 		}
 		// One call deletes all its messages or none, but only in one room.
 		if place != "" && place != id[:i] {
-			return c.wrapUsage(errors.New("the messages name several rooms; run the command once for each room"))
+			return config.UsageErrorf("the messages name several rooms; run the command once for each room")
 		}
 		place, seqs = id[:i], append(seqs, seq)
 	}

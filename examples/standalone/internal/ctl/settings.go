@@ -30,7 +30,7 @@ func getSettings(ctx context.Context, c *call) error {
 
 func updateSettings(ctx context.Context, c *call) error {
 	if proto.Size(&c.settings) == 0 {
-		return c.wrapUsage(errors.New("no flag names a change"))
+		return config.UsageErrorf("no flag names a change")
 	}
 	if err := confirmRetention(ctx, c); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -37,13 +38,13 @@ type backupObject struct {
 
 // serverObject is a line of members --json.
 type serverObject struct {
-	ID         string    `json:"id"`
-	Address    string    `json:"address"`
-	Role       string    `json:"role"` // leader, voter, standby or replica
-	Leaving    bool      `json:"leaving"`
-	Alive      bool      `json:"alive"`
-	LastAnswer time.Time `json:"last_answer,omitzero"`
-	Lag        uint64    `json:"lag"`
+	ID           string    `json:"id"`
+	Address      string    `json:"address"`
+	Role         string    `json:"role"` // leader, voter, standby or replica
+	Leaving      bool      `json:"leaving"`
+	Alive        bool      `json:"alive"`
+	LastResponse time.Time `json:"last_response,omitzero"`
+	Lag          uint64    `json:"lag"`
 }
 
 // findingObject is a finding in the output with --json.
@@ -75,7 +76,7 @@ func listMembers(ctx context.Context, c *call) error {
 		return err
 	}
 	for _, v := range toServerObjects(s) {
-		state := "silent"
+		state := "unreachable"
 		if v.Alive {
 			state = "alive"
 		}
@@ -109,7 +110,7 @@ func showStatus(ctx context.Context, c *call) error {
 		err = printStatus(c.out, s)
 	}
 	if err == nil && (s.Leader == "" || hasCritical(s.Findings)) {
-		err = ErrReported
+		err = cli.ErrReported
 	}
 	return err
 }
@@ -137,12 +138,12 @@ func printStatus(out io.Writer, s cluster.Status) error {
 		fmt.Fprintln(&b, describeBackup(s.Backup))
 	}
 	if !hasLeader {
-		fmt.Fprintf(&b, "%s answers, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
+		fmt.Fprintf(&b, "%s responds, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, v := range toServerObjects(s) {
 		if i == 0 {
-			_, _ = fmt.Fprintln(w, "node\taddress\trole\tlast answer\tlag")
+			_, _ = fmt.Fprintln(w, "node\taddress\trole\tlast response\tlag")
 		}
 		role, lag := v.Role, "-"
 		if v.Leaving {
@@ -151,16 +152,16 @@ func printStatus(out io.Writer, s cluster.Status) error {
 		if v.Alive && hasLeader {
 			lag = strconv.FormatUint(v.Lag, 10)
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", v.ID, cmp.Or(v.Address, "-"), role, describeLastAnswer(v), lag)
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", v.ID, cmp.Or(v.Address, "-"), role, describeLastResponse(v), lag)
 	}
 	_ = w.Flush() // a strings.Builder never fails
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
 	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SecondCluster) {
-		step := "repeat the command after some seconds, also with each other node in --servers: it may know the reason"
+		step := "retry the command after some seconds, also with each other node in --servers: it may know the reason"
 		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
-			step = "start the nodes that do not answer, and " + step
+			step = "start the nodes that do not respond, and " + step
 		}
 		fmt.Fprintln(&b, "next step:", step)
 	}
@@ -215,37 +216,37 @@ func DescribeTolerance(failures int) string {
 	}
 }
 
-// describeLastAnswer returns a text such as "26 h ago".
-func describeLastAnswer(s serverObject) string {
-	silence := max(time.Since(s.LastAnswer), 0) // the clock of the leader may be ahead
+// describeLastResponse returns a text such as "26 h ago".
+func describeLastResponse(s serverObject) string {
+	age := max(time.Since(s.LastResponse), 0) // the clock of the leader may be ahead
 	switch {
 	case s.Alive:
 		return "now"
-	case s.LastAnswer.IsZero():
-		return "no answer"
-	case silence < 2*time.Minute:
-		return fmt.Sprintf("%d s ago", silence/time.Second)
-	case silence < 2*time.Hour:
-		return fmt.Sprintf("%d min ago", silence/time.Minute)
+	case s.LastResponse.IsZero():
+		return "no response"
+	case age < 2*time.Minute:
+		return fmt.Sprintf("%d s ago", age/time.Second)
+	case age < 2*time.Hour:
+		return fmt.Sprintf("%d min ago", age/time.Minute)
 	default:
-		return fmt.Sprintf("%d h ago", silence/time.Hour)
+		return fmt.Sprintf("%d h ago", age/time.Hour)
 	}
 }
 
-// checkReady returns [ErrReported] if a node of --servers cannot serve clients.
-// It calls the nodes as a client does, and therefore needs no secret.
+// checkReady returns [cli.ErrReported] if a node of --servers cannot serve
+// clients. It calls the nodes as a client does, and therefore needs no secret.
 func (c *call) checkReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	for _, addr := range c.servers {
 		node, err := client.Dial(ctx, []string{addr}, client.WithoutDiscovery(), client.WithTLS(c.tls))
 		if err != nil {
-			return ErrReported
+			return cli.ErrReported
 		}
 		s, err := node.Status(ctx)
 		_ = node.Close() // only read
 		if err != nil || !s.Ready {
-			return ErrReported
+			return cli.ErrReported
 		}
 	}
 	return nil

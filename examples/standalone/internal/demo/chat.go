@@ -72,7 +72,7 @@ func (d *demo) chatAsGuest(ctx context.Context, addrs []string) {
 			_, err = guest.Send(ctx, client.ToRoom(guest.room.ID), client.Draft{Text: text})
 		}
 		if err != nil && ctx.Err() == nil {
-			d.report(event{Kind: "refused"}, "the message may not have been sent: %v", err)
+			d.report(event{Kind: "rejected"}, "the message may not have been sent: %v", err)
 		}
 	}
 }

@@ -199,15 +199,15 @@ func (d *demo) execute(ctx context.Context, command, text string) {
 		select {
 		case d.chatTexts <- text:
 		default:
-			d.report(event{Kind: "refused"}, "too many messages wait; try again later")
+			d.report(event{Kind: "rejected"}, "too many messages wait; try again later")
 		}
 	case text != "" || !slices.Contains([]string{"k", "p", "a"}, command):
 		// A line such as "a good idea" was meant as a message.
-		d.report(event{Kind: "refused"}, "unknown command: %s", commandHelp)
+		d.report(event{Kind: "rejected"}, "unknown command: %s", commandHelp)
 	case command == "a":
 		d.addNode(ctx)
 	case d.leader == nil:
-		d.report(event{Kind: "refused"}, "there is no leader at the moment")
+		d.report(event{Kind: "rejected"}, "there is no leader at the moment")
 	case command == "k":
 		d.killLeader()
 	case command == "p":
@@ -222,7 +222,7 @@ func (d *demo) finish(ctx context.Context) error {
 	for _, n := range d.nodes {
 		_ = n.resume() // fails if the process has exited
 	}
-	d.traffic.cancelSends() // there may be no leader who answers them
+	d.traffic.cancelSends() // there may be no leader that responds
 	err := d.traffic.finish(ctx, deliveryTimeout)
 	d.report(event{Kind: "end"}, "stopping: %v", d.traffic.currentCounts())
 	if err != nil {
@@ -232,7 +232,7 @@ func (d *demo) finish(ctx context.Context) error {
 }
 
 // event is a line of the output. It describes a change of the cluster, or
-// answers a command.
+// responds to a command.
 type event struct {
 	Time time.Time `json:"time"`
 	Kind string    `json:"event"`

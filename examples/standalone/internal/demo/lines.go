@@ -29,7 +29,7 @@ var topics = map[string]string{
 type line struct {
 	place        string // name of a room, or of the recipient
 	sender, text string
-	replyTo      uint64 // number of the message that this message answers
+	replyTo      uint64 // number of the message that this message replies to
 	threadOf     uint64 // number of the message that begins the thread
 	mentions     string // name of a user
 	reactions    []reaction

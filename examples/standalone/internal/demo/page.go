@@ -102,7 +102,7 @@ func (p *demoPage) newHandler() http.Handler {
 
 // checkHost protects the demo against hostile web pages. Such a page could call
 // the demo directly, or under a host name of its own that leads to this machine
-// (DNS rebinding). checkHost therefore refuses requests from other origins, and
+// (DNS rebinding). checkHost therefore rejects requests from other origins, and
 // all host names except those of the page.
 func (p *demoPage) checkHost(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)

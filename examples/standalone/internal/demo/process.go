@@ -125,7 +125,7 @@ func (n *nodeProcess) waitReady(ctx context.Context) error {
 }
 
 // requestStatus returns the status that the node reports, or the zero value if
-// the node does not answer within a second. Any goroutine may call it.
+// the node does not respond within a second. Any goroutine may call it.
 //
 // Each call opens a new connection, because a client that has lost its
 // connection would notice a restart of the node only after a delay.

@@ -158,7 +158,7 @@ func (c *changingCluster) remove(remaining string, ids ...string) {
 }
 
 // killLeaderUntil kills the leader when the voters begin to change. Then it
-// waits until the voters are as wanted, and all answer.
+// waits until the voters are as wanted, and all respond.
 func (c *changingCluster) killLeaderUntil(voters string) {
 	c.t.Helper()
 	c.killLeader(c.waitForStatus("the voters change", func(s cluster.Status) bool { return voterIDs(s) != c.voters }))

@@ -23,7 +23,7 @@ const (
 // watchedNode is a node, with what the demo knows about it.
 type watchedNode struct {
 	*nodeProcess
-	status  client.ClusterStatus // zero if the node has not answered the last request
+	status  client.ClusterStatus // zero if the node has not responded to the last request
 	standby bool                 // as the leader has last reported
 
 	state nodeState
@@ -82,7 +82,7 @@ func (d *demo) killLeader() {
 func (d *demo) pauseLeader() {
 	n := d.leader
 	if err := n.pause(); err != nil {
-		d.report(event{Kind: "refused"}, "cannot pause %s: %v", n.id, err)
+		d.report(event{Kind: "rejected"}, "cannot pause %s: %v", n.id, err)
 		return
 	}
 	d.startOutage(n.id + " was paused")
@@ -93,7 +93,7 @@ func (d *demo) pauseLeader() {
 func (d *demo) addNode(ctx context.Context) {
 	n, err := d.cluster.addNode()
 	if err != nil {
-		d.report(event{Kind: "refused"}, "cannot add a node: %v", err)
+		d.report(event{Kind: "rejected"}, "cannot add a node: %v", err)
 		return
 	}
 	d.watch(ctx, n).setState(starting)
@@ -134,7 +134,7 @@ func (d *demo) checkNode(n *watchedNode) {
 	case n.state == down && age > repairDelay:
 		if err := n.start(); err != nil {
 			n.setState(down) // until the next attempt
-			d.report(event{Kind: "refused", Node: n.id}, "cannot start %s: %v", n.id, err)
+			d.report(event{Kind: "rejected", Node: n.id}, "cannot start %s: %v", n.id, err)
 			return
 		}
 		n.status = client.ClusterStatus{} // it was that of the previous process
