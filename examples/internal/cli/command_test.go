@@ -40,7 +40,7 @@ func (u *testUser) enter(line, want string) {
 	ctx, cancel := context.WithTimeout(u.t.Context(), time.Minute)
 	defer cancel()
 	if line != "" {
-		if err := u.executeLine(ctx, line); err != nil {
+		if err := u.executeLine(ctx, inputLine{text: line}); err != nil {
 			u.out.printError(err)
 		}
 	}
@@ -276,12 +276,12 @@ func TestTyping(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
-		bob.sendTyping(t.Context(), "", '/')
+		bob.sendTyping("/")
 		expectPrompt(time.Second, "(alice to bob) ")
-		bob.sendTyping(t.Context(), "", 'h')
+		bob.sendTyping("h")
 		expectPrompt(time.Second, "(alice to bob, bob is typing) ")
 		expectPrompt(client.TypingTimeout, "(alice to bob) ")
-		bob.sendTyping(t.Context(), "h", 'i')
+		bob.sendTyping("hi")
 		expectPrompt(time.Second, "(alice to bob, bob is typing) ")
 		bob.enter("hi", "bob: hi")
 		expectPrompt(0, "(alice to bob) ")

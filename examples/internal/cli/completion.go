@@ -49,19 +49,13 @@ func (n *nameList) all() []string {
 	return slices.Clone(n.names)
 }
 
-// complete completes the word before the cursor position pos when the user
-// presses Tab. The first word becomes a command, and other words become names.
-// In an open conversation, the first word is a command only if it begins with a
-// slash. If there are several candidates, complete adds their common prefix.
-//
-// The results are those of term.Terminal.AutoCompleteCallback: the new line,
-// the new position, and false for all keys except Tab.
-func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
-	if key != '\t' {
-		return "", 0, false
-	}
-	before := line[:pos]
-	start := strings.LastIndexByte(before, ' ') + 1
+// complete returns the text that Tab inserts after the text before the cursor.
+// The first word becomes a command, and other words become names. In an open
+// conversation, the first word is a command only if it begins with a slash. If
+// there are several candidates, complete extends the word to their common
+// prefix.
+func (s *session) complete(before string) string {
+	start := strings.LastIndexAny(before, " \n") + 1
 	isFirst, candidates := strings.TrimSpace(before[:start]) == "", s.out.names.all()
 	if isFirst && (strings.HasPrefix(before[start:], "/") || s.open.Load() == nil) {
 		candidates = commandNames()
@@ -86,31 +80,33 @@ func (s *session) complete(line string, pos int, key rune) (string, int, bool) {
 	if matches == 1 {
 		common += " "
 	}
-	if len(common) <= len(word) {
-		// Nothing can be added. The result is still true, so that the line
-		// editor does not insert the Tab.
-		return line, pos, true
-	}
-	return before[:start] + common + line[pos:], start + len(common), true
+	return strings.TrimPrefix(common, word)
 }
 
-// history is the term.History of the line editor. It contains the typed lines,
-// except those that may contain a password.
-type history struct{ lines []string }
-
-// Add adds a line, unless it is empty or contains a password.
-func (h *history) Add(line string) {
-	if words := strings.Fields(line); len(words) == 0 || containsPassword(words) {
-		return
-	}
-	h.lines = append(h.lines[max(len(h.lines)-maxLines+1, 0):], line)
+// history contains the entered lines, except those that may contain a password.
+type history struct {
+	lines []inputLine
+	index int       // of the line in the editor, or len(lines) for the draft
+	draft inputLine // the line that the user has not entered yet
 }
 
-// Len returns the number of lines.
-func (h *history) Len() int { return len(h.lines) }
+func (h *history) add(line inputLine) {
+	if words := strings.Fields(line.text); len(words) > 0 && !containsPassword(words) {
+		h.lines = append(h.lines[max(len(h.lines)-maxLines+1, 0):], line)
+	}
+	h.index = len(h.lines)
+}
 
-// At returns a line. The latest line has index 0.
-func (h *history) At(i int) string { return h.lines[len(h.lines)-1-i] }
+// move returns the line that is step lines after the one in the editor.
+func (h *history) move(current inputLine, step int) inputLine {
+	if h.index == len(h.lines) {
+		h.draft = current
+	}
+	if h.index = min(max(h.index+step, 0), len(h.lines)); h.index == len(h.lines) {
+		return h.draft
+	}
+	return h.lines[h.index]
+}
 
 // containsPassword reports whether a line has an argument that may be a
 // password. The commands ask for passwords separately, but a user may type one

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"regexp"
@@ -36,20 +35,13 @@ func TestComplete(t *testing.T) {
 		"/sen":           "/send ",
 		"send bob @bobb": "send bob @bobby ",
 	} {
-		got, pos, ok := s.complete(line, len(line), '\t')
-		if !ok || got != want || pos != len(want) {
-			t.Errorf("%q becomes %q, %d, %v, want %q", line, got, pos, ok, want)
+		if got := line + s.complete(line); got != want {
+			t.Errorf("%q becomes %q, want %q", line, got, want)
 		}
 	}
-	if got, pos, _ := s.complete("send bobb hello", len("send bobb"), '\t'); got != "send bobby  hello" || pos != len("send bobby ") {
-		t.Errorf("within a line: %q, %d", got, pos)
-	}
-	if _, _, ok := s.complete("sen", 3, 'x'); ok {
-		t.Error("x completes")
-	}
 	s.open.Store(&conversation{})
-	if got, _, _ := s.complete("sen", 3, '\t'); got != "sen" {
-		t.Errorf("the first word of a message becomes %q", got)
+	if got := s.complete("sen"); got != "" {
+		t.Errorf("the first word of a message gains %q", got)
 	}
 	for i := range 3 * maxNames {
 		n.addFrom(map[string]any{"user": fmt.Sprint("user", i)})
@@ -63,16 +55,22 @@ func TestComplete(t *testing.T) {
 func TestHistory(t *testing.T) {
 	h := &history{}
 	for _, l := range []string{"login bob", "login bob battery-staple", " register eve  battery-staple", "delete_account battery-staple", "", "send bob hello"} {
-		h.Add(l)
+		h.add(inputLine{text: l})
 	}
-	if h.Len() != 2 || h.At(0) != "send bob hello" || h.At(1) != "login bob" {
-		t.Errorf("got %q", h.lines)
+	line := inputLine{text: "draft"}
+	for i, step := range []struct {
+		by   int
+		want string
+	}{{-1, "send bob hello"}, {-1, "login bob"}, {-1, "login bob"}, {1, "send bob hello"}, {1, "draft"}, {1, "draft"}} {
+		if line = h.move(line, step.by); line.text != step.want {
+			t.Errorf("step %d: got %q, want %q", i, line.text, step.want)
+		}
 	}
 	for i := range 3 * maxLines {
-		h.Add(fmt.Sprint(i))
+		h.add(inputLine{text: fmt.Sprint(i)})
 	}
-	if h.Len() != maxLines || h.At(0) != fmt.Sprint(3*maxLines-1) {
-		t.Errorf("%d lines, the newest %q", h.Len(), h.At(0))
+	if newest := h.move(line, -1).text; len(h.lines) != maxLines || newest != fmt.Sprint(3*maxLines-1) {
+		t.Errorf("%d lines, the newest %q", len(h.lines), newest)
 	}
 }
 
@@ -97,33 +95,6 @@ func TestColourName(t *testing.T) {
 	}
 }
 
-// TestKeyboard checks that Ctrl-C interrupts a running command, and is passed
-// on as input while no command runs.
-func TestKeyboard(t *testing.T) {
-	in, typing := io.Pipe()
-	k := newKeyboard(in)
-	write := func(text string) {
-		t.Helper()
-		if _, err := io.WriteString(typing, text); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	k.setInterrupt(cancel)
-	write("typed ahead")
-	write("\x03")
-	<-ctx.Done()
-	k.setInterrupt(nil)
-	write("\x03")
-	if err := typing.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if text, err := io.ReadAll(k); string(text) != "typed ahead\x03" || err != nil {
-		t.Errorf("got %q, %v", text, err)
-	}
-}
-
 // TestPrinter_EscapeCodes checks that escape codes in the text of other users
 // do not reach the terminal.
 func TestPrinter_EscapeCodes(t *testing.T) {
@@ -143,7 +114,6 @@ func TestPrinter_EscapeCodes(t *testing.T) {
 	}
 }
 
-// escapes matches the colours of senders.
 func TestSanitize(t *testing.T) {
 	for _, text := range []string{
 		"山田\u3000太郎", "👩\u200d💻", "می\u200cروم", "oui\u00a0!", "שלום!\u200f", "Ab\u00adteil", "\U0001faef", "\uf8ff",
@@ -158,6 +128,7 @@ func TestSanitize(t *testing.T) {
 	}
 }
 
+// escapes matches the colours of senders.
 var escapes = regexp.MustCompile("\x1b\\[[0-9]{1,2}m")
 
 // TestHelp_Alone checks that help for a command needs no server.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"example.com/chat/rpc/client"
 )
@@ -25,17 +24,16 @@ func showPresence(ctx context.Context, s *session, in arguments) error {
 }
 
 // sendTyping tells the members of the open conversation that the user is
-// typing, if the key continues a message and not a command. It sends at most
-// one signal per [client.TypingInterval], and does not wait for the result.
-func (s *session) sendTyping(ctx context.Context, line string, key rune) {
+// typing, if the line is a message and not a command. It sends at most one
+// signal per [client.TypingInterval], and does not wait for the result.
+func (s *session) sendTyping(line string) {
 	open := s.open.Load()
-	if open == nil || !unicode.IsPrint(key) || strings.HasPrefix(line+string(key), "/") ||
-		time.Since(open.typingTime) < client.TypingInterval {
+	if open == nil || strings.HasPrefix(line, "/") || time.Since(open.typingTime) < client.TypingInterval {
 		return
 	}
 	open.typingTime = time.Now()
 	go func(c *client.Client) {
-		ctx, cancel := context.WithTimeout(ctx, client.TypingInterval)
+		ctx, cancel := context.WithTimeout(context.Background(), client.TypingInterval)
 		defer cancel()
 		// A lost signal does no harm, so the error is ignored.
 		_ = c.SendSignal(ctx, client.ToRoom(open.room.ID), client.Typing, nil)

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
+	"github.com/charmbracelet/x/ansi"
 	"golang.org/x/term"
 
 	"example.com/chat/rpc/client"
@@ -37,10 +37,8 @@ type screen struct {
 	program     string // printed before each error
 	interactive bool   // commands in texts begin with a slash
 
-	mu      sync.Mutex // guards the fields below
-	w       io.Writer
-	printed int // the number of printed texts
-	entered int // the value of printed when the user pressed Enter
+	mu sync.Mutex // guards w
+	w  io.Writer
 }
 
 func newPrinter(w io.Writer, json bool) printer {
@@ -79,28 +77,6 @@ func (p printer) print(object map[string]any, format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, _ = fmt.Fprintln(p.w, line) // there is no other place to report the error
-	p.printed++
-}
-
-// recordEnter notes how many texts were printed when the user pressed Enter, so
-// that eraseTyped can tell whether another text has followed.
-func (s *screen) recordEnter() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.entered = s.printed
-}
-
-// eraseTyped erases the line that the user has typed, together with its prompt.
-// It does nothing if another text has followed the line, or if wide characters
-// make it uncertain how many rows the line has.
-func (s *screen) eraseTyped(line string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	width, least, most := s.width(), utf8.RuneCountInString(line), textWidth(line)
-	if s.printed != s.entered || width == 0 || least != most && most >= width {
-		return
-	}
-	_, _ = fmt.Fprintf(s.w, "\x1b[%dA\x1b[J", most/width+1) // up, and erase to the end
 }
 
 // hint prints text for a person, and nothing as JSON.
@@ -145,7 +121,7 @@ func wrapText(text string, width int) string {
 			column, space = 0, 0
 		}
 		for _, word := range strings.Split(line, " ") {
-			n := textWidth(word)
+			n := ansi.StringWidth(word)
 			if column > 0 && column+space+n > width {
 				b.WriteString("\n" + indent)
 				column, space = len(indent), 0
@@ -155,25 +131,6 @@ func wrapText(text string, width int) string {
 		}
 	}
 	return b.String()
-}
-
-// textWidth returns the number of columns of a text, without escape codes for
-// colours.
-func textWidth(text string) (n int) {
-	inEscape := false
-	for _, r := range text {
-		switch {
-		case r == '\x1b' || inEscape:
-			inEscape = r != 'm'
-		case r >= 0x1100:
-			// CJK characters and emoji have two columns. This overestimates
-			// some other characters, which does no harm.
-			n += 2
-		default:
-			n++
-		}
-	}
-	return n
 }
 
 // view says whether a list has the messages of one conversation or of several.

@@ -4,8 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/term"
-
 	"example.com/chat/rpc/client"
 )
 
@@ -14,16 +12,15 @@ import (
 // messages is interrupted. It is safe for concurrent use. Without a terminal,
 // it only stores its state.
 type prompt struct {
-	mu       sync.Mutex // guards the fields below
-	terminal *term.Terminal
+	editor *editor // nil without a terminal
 
-	user         string    // empty without a session
-	place        string    // name of the open conversation, or empty
-	reconnecting bool      // the subscription is interrupted
-	hidden       bool      // the prompt for a password is shown instead
-	shown        string    // the text on the screen
-	typingUser   string    // sent the last typing signal of the open conversation
-	typingEnd    time.Time // the prompt shows "typingUser is typing" until then
+	mu           sync.Mutex // guards the fields below
+	user         string     // empty without a session
+	place        string     // name of the open conversation, or empty
+	reconnecting bool       // the subscription is interrupted
+	shown        string     // the text on the screen
+	typingUser   string     // sent the last typing signal of the open conversation
+	typingEnd    time.Time  // the prompt shows "typingUser is typing" until then
 }
 
 // update changes the state with change, and draws the prompt again if its text
@@ -32,13 +29,10 @@ func (p *prompt) update(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	change()
-	text := p.text()
-	if p.terminal == nil || p.hidden || text == p.shown {
-		return
+	if text := p.text(); p.editor != nil && text != p.shown {
+		p.shown = text
+		p.editor.program.Send(func() { p.editor.prompt = text })
 	}
-	p.shown = text
-	p.terminal.SetPrompt(text)
-	_, _ = p.terminal.Write(nil) // there is no other place to report the error
 }
 
 func (p *prompt) text() string {
@@ -47,14 +41,14 @@ func (p *prompt) text() string {
 		text = "chat"
 	}
 	if p.place != "" {
-		text += " to " + sanitize(p.place)
+		text += " to " + p.place
 	}
 	if p.reconnecting {
 		text += ", reconnecting"
 	} else if time.Now().Before(p.typingEnd) {
-		text += ", " + sanitize(p.typingUser) + " is typing"
+		text += ", " + p.typingUser + " is typing"
 	}
-	return "(" + text + ") "
+	return "(" + sanitize(text) + ") "
 }
 
 func (p *prompt) setUser(user, place string) {
@@ -87,14 +81,12 @@ func (p *prompt) current() string {
 	return p.shown
 }
 
-func (p *prompt) setHidden(hidden bool) { p.update(func() { p.hidden = hidden }) }
-
 // setReconnecting records whether the subscription is interrupted. It returns
 // true if the caller must report the change, because there is no terminal in
 // which the prompt shows it.
 func (p *prompt) setReconnecting(reconnecting bool) (report bool) {
 	p.update(func() {
-		report = p.reconnecting != reconnecting && p.terminal == nil
+		report = p.reconnecting != reconnecting && p.editor == nil
 		p.reconnecting = reconnecting
 	})
 	return report
