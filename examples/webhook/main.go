@@ -37,6 +37,8 @@ import (
 	"sync"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
 	"example.com/chat"
 	"example.com/chat/rpc/client"
 )
@@ -51,10 +53,12 @@ func main() {
 func run() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	// A real program loads a secret that all nodes and the receiver share.
-	// Libraries for Standard Webhooks expect the secret in base64, with the
-	// prefix "whsec_".
-	secret := []byte(rand.Text())
+	// A real application loads a secret that all nodes and the receiver share,
+	// and passes it to NewWebhook in base64, with the prefix "whsec_".
+	secret, err := standardwebhooks.NewWebhookRaw([]byte(rand.Text()))
+	if err != nil {
+		return err
+	}
 
 	received := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(received) })

@@ -3,9 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"example.com/chat"
@@ -37,7 +35,7 @@ var httpClient = &http.Client{
 // a slow receiver does not delay the others.
 type sender struct {
 	url    string
-	secret []byte
+	secret *standardwebhooks.Webhook
 
 	// done has the cursors of the events that failed calls have delivered or
 	// skipped. The node passes these events again, but perhaps without the
@@ -45,7 +43,7 @@ type sender struct {
 	done map[string]bool
 }
 
-func newSender(url string, secret []byte) sender {
+func newSender(url string, secret *standardwebhooks.Webhook) sender {
 	return sender{url: url, secret: secret, done: map[string]bool{}}
 }
 
@@ -90,11 +88,15 @@ func (s sender) post(ctx context.Context, e *chatpb.Event) error {
 	if err != nil {
 		return errors.New("the URL of the webhook is invalid")
 	}
-	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
+	now := time.Now()
+	signature, err := s.secret.Sign(id, now, body)
+	if err != nil {
+		return err
+	}
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("Webhook-Id", id)
-	req.Header.Set("Webhook-Timestamp", timestamp)
-	req.Header.Set("Webhook-Signature", sign(s.secret, id, timestamp, body))
+	req.Header.Set(standardwebhooks.HeaderWebhookID, id)
+	req.Header.Set(standardwebhooks.HeaderWebhookTimestamp, strconv.FormatInt(now.Unix(), 10))
+	req.Header.Set(standardwebhooks.HeaderWebhookSignature, signature)
 	res, err := httpClient.Do(req)
 	if err != nil {
 		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
@@ -110,10 +112,4 @@ func (s sender) post(ctx context.Context, e *chatpb.Event) error {
 	default:
 		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, res.Status)
 	}
-}
-
-func sign(secret []byte, id, timestamp string, body []byte) string {
-	mac := hmac.New(sha256.New, secret)
-	_, _ = fmt.Fprintf(mac, "%s.%s.%s", id, timestamp, body) // never fails
-	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }

@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -23,7 +25,7 @@ import (
 
 const testURL = "http://receiver.example"
 
-var testSecret = []byte("secret")
+var testSecret, _ = standardwebhooks.NewWebhook("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")
 
 // These statuses stand for no response.
 const reset, hang = -1, -2
@@ -107,9 +109,10 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 
 // newEvent returns an event with a message.
 func newEvent(sender, text string) chat.Event {
+	cursor := rand.Text()
 	return chat.Event{
-		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: rand.Text()},
-		Proto: &chatpb.Event{Kind: &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}},
+		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: cursor},
+		Proto: &chatpb.Event{Cursor: cursor, Kind: &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}},
 	}
 }
 
@@ -152,7 +155,7 @@ func TestDeliver_AnyFailure(t *testing.T) {
 // An event that is not at fault is either accepted, or fails and is retried.
 func TestDeliver_LosesNothing(t *testing.T) {
 	events := []chat.Event{
-		newEvent("alice", "first"+strings.Repeat("x", 200)), {Proto: &chatpb.Event{}},
+		newEvent("alice", "first"+strings.Repeat("x", 200)), {Proto: &chatpb.Event{Cursor: "other"}},
 		newEvent("alice", strings.Repeat("x", 200)),
 	}
 	events[0].Time = time.Time{} // after a long outage
