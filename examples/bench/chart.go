@@ -33,8 +33,8 @@ var charts = map[string]chart{
 		{"99th percentile, ms", "send, p99 ms", true},
 	}},
 	"large": {xTitle: "million messages stored", xUnit: million, panels: []panel{
-		{"Send, processor µs", "send, processor µs", false},
-		{"Page of history, processor µs", "page of history, processor µs", false},
+		{"Send, CPU µs", "send, CPU µs", false},
+		{"Page of history, CPU µs", "page of history, CPU µs", false},
 		{"Memory of a node, MiB", "memory, MiB", false},
 		{"Restart after kill -9, s", "restart after kill -9, s", false},
 		{"Replacement of a node, s", "replacement of a node, s", false},

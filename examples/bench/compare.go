@@ -186,7 +186,7 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 }
 
 // runJob runs a job in a new directory, which it removes afterwards. It saves
-// each figure at once.
+// each figure immediately.
 func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string, repetition int) (err error) {
 	if job.Dir, err = os.MkdirTemp(c.temp, "data-"); err != nil {
 		return err

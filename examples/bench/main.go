@@ -33,7 +33,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	context.AfterFunc(ctx, stop) // a second interrupt ends the program at once
+	context.AfterFunc(ctx, stop) // a second interrupt ends the program immediately
 	c, err := parseArgs(os.Args[1:], os.Stderr)
 	if err == nil {
 		c.out = os.Stdout
@@ -133,8 +133,8 @@ func printHelp(out io.Writer, set *flag.FlagSet) {
 
 bench starts clusters of chat and of other systems on this machine, gives them
 the same load one after the other, and prints a table with the ratios.
-The defaults of each profile repeat the published figures, and the name "all"
-runs all profiles. With -save, a run replaces only the results that it repeats,
+The defaults of each profile reproduce the published figures, and the name "all"
+runs all profiles. With -save, a run replaces only the results that it measures,
 and a run without a profile only writes the tables and the charts again.
 
 Profiles:

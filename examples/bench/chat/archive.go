@@ -74,7 +74,7 @@ func openArchive(ctx context.Context, c *harness.Cluster, users int) (a *archive
 	return a, nil
 }
 
-// fill sends messages to the rooms in turn, until they have N together.
+// fill sends messages to the rooms round-robin, until they have N together.
 func (a *archive) fill(ctx context.Context) error {
 	var next atomic.Int64
 	next.Store(int64(a.messages))

@@ -130,7 +130,7 @@ func measureDuring(
 }
 
 // randomContent is an endless reader that repeats a random block, so that the
-// clients leave the processors to the nodes.
+// clients leave the CPUs to the nodes.
 type randomContent []byte
 
 func newRandomContent() randomContent {

@@ -19,12 +19,12 @@ const (
 	frameSends = 256
 
 	// frameTimeout limits the wait for the outcomes of a frame, and for each
-	// repeated send.
+	// retried send.
 	frameTimeout = 30 * time.Second
 )
 
 // frameSender sends many messages of a user. The Go client needs a goroutine
-// for each message in flight, which would take a quarter of the processor time
+// for each message in flight, which would take a quarter of the CPU time
 // of the run. So frameSender writes whole frames to a Connect stream itself.
 type frameSender struct {
 	store *store
@@ -40,7 +40,7 @@ func (s *frameSender) send(ctx context.Context, sends []*chatpb.SendRequest) err
 		return nil
 	}
 	s.closeStream()
-	return s.repeatSends(ctx, sends)
+	return s.retrySends(ctx, sends)
 }
 
 func (s *frameSender) sendFrame(ctx context.Context, sends []*chatpb.SendRequest) error {
@@ -70,9 +70,9 @@ func (s *frameSender) sendFrame(ctx context.Context, sends []*chatpb.SendRequest
 	return nil
 }
 
-// repeatSends sends the messages of a failed frame again. It uses the Go
+// retrySends sends the messages of a failed frame again. It uses the Go
 // client, which finds a working node. The operation IDs prevent duplicates.
-func (s *frameSender) repeatSends(ctx context.Context, sends []*chatpb.SendRequest) error {
+func (s *frameSender) retrySends(ctx context.Context, sends []*chatpb.SendRequest) error {
 	return harness.ForEach(ctx, len(sends), harness.SetupConcurrency, func(i int) error {
 		ctx, cancel := context.WithTimeout(ctx, frameTimeout)
 		defer cancel()

@@ -34,7 +34,7 @@ func newGateway(c *harness.Cluster, node int) (*gateway, error) {
 }
 
 // dialGRPC uses a static window, as the Go client does. With a dynamic window,
-// gRPC would answer each frame with a ping.
+// gRPC would respond to each frame with a ping.
 func dialGRPC(addr string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return grpc.NewClient(addr, append([]grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStaticStreamWindowSize(1 << 20),
@@ -63,7 +63,7 @@ func (g *gateway) Send(ctx context.Context, user int, room, text string) error {
 	return g.call(ctx, user, chatpb.MessageService_Send_FullMethodName, newSend(room, text), &chatpb.SendResponse{})
 }
 
-// call repeats a failed call, because a busy machine can cause an election.
+// call retries a failed call, because a busy machine can cause an election.
 func (g *gateway) call(ctx context.Context, user int, method string, request, response any) error {
 	return harness.Retry(withUser(ctx, harness.UserName(user)), time.Minute, func(ctx context.Context) error {
 		return g.shared.Invoke(ctx, method, request, response)

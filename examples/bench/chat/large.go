@@ -36,7 +36,7 @@ const (
 var largeStages = []int{1, 4, 10, 20}
 
 // runLarge is the profile large. Its cluster has lost a follower while a stage
-// is filled, which saves a third of the processor time.
+// is filled, which saves a third of the CPU time.
 func runLarge(ctx context.Context, c *harness.Cluster) error {
 	final := c.N
 	stages := largeStages

@@ -1,8 +1,8 @@
 //go:build unix
 
 // Command chat is the driver with which the benchmark measures this library.
-// The nodes have all features enabled except the limits on rates, and sync each
-// message to a majority of the disks before its receipt.
+// The nodes have all features enabled except rate limits, and sync each
+// message to the disks of a quorum before its receipt.
 package main
 
 import (

@@ -22,10 +22,10 @@ import (
 // These are the times of client.js, from endpoints.ts, socket.ts,
 // subscription.ts and transport.ts. The users of all protocols have them.
 const (
-	minRetryDelay, maxRetryDelay    = 20 * time.Millisecond, 5 * time.Second
-	answerTimeout, maxAnswerTimeout = 2 * time.Second, 10 * time.Second
-	reconnectSpread                 = 500 * time.Millisecond
-	handshakeTimeout                = 10 * time.Second
+	minRetryDelay, maxRetryDelay        = 20 * time.Millisecond, 5 * time.Second
+	responseTimeout, maxResponseTimeout = 2 * time.Second, 10 * time.Second
+	reconnectSpread                     = 500 * time.Millisecond
+	handshakeTimeout                    = 10 * time.Second
 )
 
 // roomSize is the number of consecutive users who share a room.
@@ -34,7 +34,7 @@ const roomSize = 10
 // stormTimeout is the time after which the clients of a storm give up.
 const stormTimeout = 90 * time.Second
 
-var errNoAnswer = errors.New("the node has not answered in time")
+var errNoResponse = errors.New("the node has not responded in time")
 
 // storm is a run of the profile storm. The node of its gateway is the follower
 // that is killed, so the other nodes have not seen the users.
@@ -43,8 +43,8 @@ type storm struct {
 	killed atomic.Pointer[time.Time]
 
 	// These count the failed attempts at live nodes.
-	refused, timedOut atomic.Int64
-	firstRefusal      sync.Once
+	rejected, timedOut atomic.Int64
+	firstRejection     sync.Once
 }
 
 // runStorm is the profile storm.
@@ -104,7 +104,7 @@ func runStorm(ctx context.Context, c *harness.Cluster) error {
 	}
 	c.AddFigure("elections", float64(g.Elections))
 	c.AddFigure("log entries", float64(g.LogEntries))
-	c.AddFigure("attempts refused by a live node", float64(s.refused.Load()))
+	c.AddFigure("attempts rejected by a live node", float64(s.rejected.Load()))
 	c.AddFigure("attempts that the client gave up", float64(s.timedOut.Load()))
 	c.AddFigure("until all have resumed, s", slices.Max(delays).Seconds())
 	c.AddPercentiles("resumption", delays)
@@ -172,7 +172,7 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 	if err := harness.Sleep(ctx, rand.N(reconnectSpread)); err != nil {
 		return nil, err
 	}
-	for timeout := answerTimeout; time.Since(*s.killed.Load()) < stormTimeout; {
+	for timeout := responseTimeout; time.Since(*s.killed.Load()) < stormTimeout; {
 		e := slices.MinFunc(endpoints, func(a, b *endpoint) int { return a.retryAt.Compare(b.retryAt) })
 		if err := harness.Sleep(ctx, max(time.Until(e.retryAt), minRetryDelay)); err != nil {
 			return nil, err
@@ -182,26 +182,26 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 		case err == nil:
 			return next, nil
 		case e.node == s.node: // the dead node does not count
-		case errors.Is(err, errNoAnswer):
+		case errors.Is(err, errNoResponse):
 			s.timedOut.Add(1)
-			timeout = min(2*timeout, maxAnswerTimeout)
+			timeout = min(2*timeout, maxResponseTimeout)
 		default:
-			s.refused.Add(1)
-			s.firstRefusal.Do(func() { s.PrintLine("%s, first refusal: %v", s.System.Title, err) })
+			s.rejected.Add(1)
+			s.firstRejection.Do(func() { s.PrintLine("%s, first rejection: %v", s.System.Title, err) })
 		}
 		e.markFailed()
 	}
 	return nil, fmt.Errorf("a user has not resumed within %v: %w", stormTimeout, err)
 }
 
-// trySubscribe fails with errNoAnswer if the first frame takes longer than
+// trySubscribe fails with errNoResponse if the first frame takes longer than
 // timeout. That time begins after the handshake, because real clients keep
 // connecting when a call times out.
 func (s *storm) trySubscribe(
 	ctx context.Context, node, user int, cursor string, timeout time.Duration,
 ) (next frameReader, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
+	timer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoResponse) })
 	conn, err := s.dial(ctx, node, user)
 	if err == nil {
 		if timer.Stop() {
@@ -210,7 +210,7 @@ func (s *storm) trySubscribe(
 		next, _, err = s.subscribeOn(conn, user, cursor)
 	}
 	if !timer.Stop() {
-		return nil, errNoAnswer
+		return nil, errNoResponse
 	}
 	if err != nil {
 		cancel(err)

@@ -111,7 +111,7 @@ func (c *Cluster) StartMissingNodes(ctx context.Context) error {
 	if err := c.launchMissingNodes(); err != nil {
 		return err
 	}
-	// A node answers its first request when it accepts clients.
+	// A node responds to its first request when it accepts clients.
 	processes := slices.Clone(c.processes)
 	return awaitNodes(ctx, len(processes), func(i int) error {
 		_, err := processes[i].requestUsage(0)
@@ -137,9 +137,9 @@ func (c *Cluster) launchMissingNodes() error {
 	return nil
 }
 
-// awaitNodes calls wait for all nodes at once, because no node becomes ready
-// alone. After an error it returns early, and the other calls end with the
-// process.
+// awaitNodes calls wait for all nodes concurrently, because no node becomes
+// ready alone. After an error it returns early, and the other calls end with
+// the process.
 func awaitNodes(ctx context.Context, nodes int, wait func(i int) error) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -222,7 +222,7 @@ func runNode(d Driver, argument string) (err error) {
 	return nil
 }
 
-// serveUsage starts the node, and then answers the requests of its parent.
+// serveUsage starts the node, and then responds to the requests of its parent.
 func serveUsage(d Driver, config NodeConfig, requests <-chan int) error {
 	describe, err := d.StartNode(config)
 	for out := json.NewEncoder(os.Stdout); err == nil; {
@@ -241,7 +241,7 @@ func (p *process) requestUsage(collections int) (u Usage, err error) {
 		err = p.out.Decode(&u)
 	}
 	if err != nil {
-		return u, fmt.Errorf("the node's process does not answer: %w", err)
+		return u, fmt.Errorf("the node's process does not respond: %w", err)
 	}
 	return u, nil
 }

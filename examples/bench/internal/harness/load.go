@@ -129,7 +129,7 @@ func (c *Cluster) runCallers(
 // operations.
 func (c *Cluster) AddCost(operation string, g Growth, count int) {
 	n := float64(max(count, 1))
-	c.AddFigure(operation+", processor µs", float64(g.nodes.Microseconds())/n)
+	c.AddFigure(operation+", CPU µs", float64(g.nodes.Microseconds())/n)
 	c.AddFigure(operation+", allocations", float64(g.allocations)/n)
 	c.AddFigure(operation+", reads and writes", float64(g.readsAndWrites)/n)
 }

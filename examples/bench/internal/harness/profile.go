@@ -61,7 +61,7 @@ var (
 	centrifuge = System{Title: "centrifuge", Driver: "centrifuge", Nodes: 1}
 )
 
-// host returns nodes of chat with an Authorizer, as most host programs have.
+// host returns nodes of chat with an Authorizer, as most applications have.
 func host(title, protocol string, nodes int) System {
 	return System{Title: title, Driver: "chat", Protocol: protocol, Nodes: nodes, Authorizer: true}
 }
@@ -77,7 +77,7 @@ func withEachProtocol(nodes int) (systems []System) {
 	return systems
 }
 
-// Profiles lists all profiles. Their defaults repeat the published figures.
+// Profiles lists all profiles. Their defaults reproduce the published figures.
 var Profiles = []Profile{
 	{
 		Name: "send",
@@ -139,8 +139,8 @@ var Profiles = []Profile{
 	},
 	{
 		Name: "failover",
-		Help: `The leader is killed n times, and a client sends at once. Before each
-			round, the killed node restarts and has -warm to catch up.`,
+		Help: `The leader is killed n times, and a client sends immediately. Before
+			each round, the killed node restarts and has -warm to catch up.`,
 		Systems: []System{chat, nats, etcd},
 		N:       []int{3}, Warm: 2 * time.Second, Repetitions: 1,
 		run: withStore(storeRun.measureFailovers),
@@ -171,13 +171,13 @@ var Profiles = []Profile{
 	},
 	{
 		Name:    "import",
-		Help:    `n messages of 1,000 senders are imported into eight rooms at once.`,
+		Help:    `n messages of 1,000 senders are imported into eight rooms concurrently.`,
 		Systems: []System{chat},
 		N:       []int{1_000_000}, Repetitions: 1,
 	},
 	{
 		Name: "files",
-		Help: `n users upload 100 MiB each through one node, all at once, into a
+		Help: `n users upload 100 MiB each through one node, concurrently, into a
 			directory beside the logs or into -s3. Four other users of that node send
 			with pauses of 10 ms: first for -for without uploads, and then during them.
 			With a -for below a second, the files have only 1 MiB.`,

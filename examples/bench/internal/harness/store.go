@@ -21,12 +21,12 @@ type Store interface {
 	Connect(ctx context.Context, node int, rooms []int) (Client, error)
 }
 
-// AnyNode selects a client that survives the loss of nodes. Its Send repeats
+// AnyNode selects a client that survives the loss of nodes. Its Send retries
 // the message, at other nodes if necessary, until the cluster confirms it.
 const AnyNode = -1
 
 // AttemptTimeout limits each attempt of a client of [AnyNode], if the system's
-// own client does not repeat calls. The failover of such a system seems slower
+// own client does not retry calls. The failover of such a system seems slower
 // by at most this time.
 const AttemptTimeout = 150 * time.Millisecond
 
@@ -219,7 +219,7 @@ func (r storeRun) measureLoad(ctx context.Context) error {
 	return nil
 }
 
-// fillRooms sends N messages to the rooms in turn.
+// fillRooms sends N messages to the rooms round-robin.
 func (r storeRun) fillRooms(ctx context.Context) error {
 	clients, err := r.connectSenders(ctx, loadRooms)
 	if err != nil {

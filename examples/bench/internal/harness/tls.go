@@ -24,5 +24,5 @@ func ServerTLS() (*tls.Config, error) {
 }
 
 // ClientTLS returns a configuration that accepts any certificate. The servers
-// are on loopback, and the check would only take processor time from them.
+// are on loopback, and the check would only take CPU time from them.
 func ClientTLS() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }

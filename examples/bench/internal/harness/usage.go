@@ -20,7 +20,7 @@ const mib = 1 << 20
 
 // Usage is what a process has used since its start.
 type Usage struct {
-	ProcessorTime time.Duration
+	CPUTime time.Duration
 
 	// Allocations counts the objects that were allocated on the heap of Go.
 	Allocations uint64
@@ -50,7 +50,7 @@ func readOwnUsage(collections int) (u Usage) {
 	}
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) == nil {
-		u.ProcessorTime = time.Duration(r.Utime.Nano() + r.Stime.Nano())
+		u.CPUTime = time.Duration(r.Utime.Nano() + r.Stime.Nano())
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
@@ -81,7 +81,7 @@ type Sample struct {
 
 // TakeSample reads the usage of all nodes. Each node first runs the given
 // number of garbage collections. They make its memory comparable, but count as
-// processor time, so pass 0 unless you measure memory.
+// CPU time, so pass 0 unless you measure memory.
 func (c *Cluster) TakeSample(collections int) (Sample, error) {
 	s := Sample{Nodes: make([]Usage, len(c.processes))}
 	for i, p := range c.processes {
@@ -106,7 +106,7 @@ type Growth struct {
 
 	// These are sums for all nodes.
 	AuthorizerCalls             uint64
-	nodes                       time.Duration // processor time
+	nodes                       time.Duration // CPU time
 	nodesMiB                    float64
 	allocations, readsAndWrites uint64
 }
@@ -135,7 +135,7 @@ func (c *Cluster) MeasureGrowth(collections int, work func() error) (g Growth, e
 		g.allocations += a.Allocations - b.Allocations
 		g.readsAndWrites += a.ReadsAndWrites - b.ReadsAndWrites
 		g.AuthorizerCalls += a.AuthorizerCalls - b.AuthorizerCalls
-		g.nodes += a.ProcessorTime - b.ProcessorTime
+		g.nodes += a.CPUTime - b.CPUTime
 		g.nodesMiB += a.ResidentMiB - b.ResidentMiB
 		g.LogEntries = max(g.LogEntries, a.LogEntries-b.LogEntries)
 		g.Elections = max(g.Elections, a.Term-b.Term)

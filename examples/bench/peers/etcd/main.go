@@ -88,14 +88,14 @@ func (s *store) Connect(_ context.Context, node int, _ []int) (harness.Client, e
 		addrs = addrs[node : node+1]
 	}
 	conn, err := dial(addrs)
-	return &client{store: s, conn: conn, repeats: node == harness.AnyNode}, err
+	return &client{store: s, conn: conn, retries: node == harness.AnyNode}, err
 }
 
 // client is a [harness.Client].
 type client struct {
 	store   *store
 	conn    *clientv3.Client
-	repeats bool // whether Send repeats a failed attempt
+	retries bool // whether Send retries a failed attempt
 }
 
 func prefix(room int) string { return fmt.Sprint("room", room, "/") }
@@ -106,7 +106,7 @@ func (c *client) Send(ctx context.Context, room int, text string) error {
 		_, err := c.conn.Put(ctx, key, text)
 		return err
 	}
-	if c.repeats {
+	if c.retries {
 		return harness.Retry(ctx, harness.AttemptTimeout, put)
 	}
 	return put(ctx)

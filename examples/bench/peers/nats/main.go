@@ -107,9 +107,9 @@ func (s *store) Connect(_ context.Context, node int, _ []int) (harness.Client, e
 }
 
 func (s *store) connect(node int) (c *client, err error) {
-	c = &client{store: s, repeats: node == harness.AnyNode}
+	c = &client{store: s, retries: node == harness.AnyNode}
 	addrs := strings.Join(s.addrs, ",")
-	if !c.repeats {
+	if !c.retries {
 		addrs = s.addrs[node]
 	}
 	// The default handler would print an error for each server that stops.
@@ -128,14 +128,14 @@ type client struct {
 	store   *store
 	conn    *nats.Conn
 	js      jetstream.JetStream
-	repeats bool // whether Send repeats a failed attempt
+	retries bool // whether Send retries a failed attempt
 }
 
 func subject(room int) string { return fmt.Sprint("chat.room", room) }
 
 func (c *client) Send(ctx context.Context, room int, text string) error {
 	id := jetstream.WithMsgID(strconv.FormatInt(c.store.lastMessageID.Add(1), 36))
-	if !c.repeats {
+	if !c.retries {
 		_, err := c.js.Publish(ctx, subject(room), []byte(text), id)
 		return err
 	}
