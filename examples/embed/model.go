@@ -72,7 +72,7 @@ func (m model) generate(ctx context.Context, w io.Writer, history []client.Messa
 	return nil
 }
 
-// toTurns converts a history. Some models refuse a conversation unless it
+// toTurns converts a history. Some models reject a conversation unless it
 // begins with the user and the roles alternate. So toTurns drops the greeting,
 // and joins consecutive messages of one role.
 func toTurns(history []client.Message) []turn {

@@ -38,7 +38,7 @@ func startModel(t *testing.T, handler http.HandlerFunc) model {
 	return model{url: server.URL + "/v1/chat/completions"}
 }
 
-// flush sends a part of a response at once.
+// flush sends a part of a response immediately.
 func flush(w http.ResponseWriter, text string) {
 	_, _ = io.WriteString(w, text) // fails if the client has seen enough
 	w.(http.Flusher).Flush()

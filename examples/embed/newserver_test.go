@@ -9,9 +9,9 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestNewServer_SilentConnection checks that a connection without a handshake
+// TestNewServer_IdleConnection checks that a connection without a handshake
 // does not delay the shutdown.
-func TestNewServer_SilentConnection(t *testing.T) {
+func TestNewServer_IdleConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, append(newTestShop().options(),
 			chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))...)

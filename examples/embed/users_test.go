@@ -8,7 +8,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-func TestCurrentUser_RefusesTokens(t *testing.T) {
+func TestCurrentUser_RejectsTokens(t *testing.T) {
 	s, later := newTestShop(), time.Now().Add(time.Hour).Unix()
 	sign := func(method jwt.SigningMethod, key any, c jwt.MapClaims) string {
 		c["sub"] = alice.ID

@@ -18,7 +18,7 @@ type page[T any] struct {
 	Items []T  `json:"items"`
 	More  bool `json:"more" jsonschema:"further items exist; call the tool again to continue"`
 
-	// The names of a host program's users are IDs, which tell an agent nothing.
+	// The names of an application's users are IDs, which tell an agent nothing.
 	DisplayNames map[string]string `json:"display_names,omitempty" jsonschema:"the display names of the users in items"`
 }
 

@@ -106,7 +106,7 @@ func (r *relay) forward(c net.Conn) {
 	go func() { _, _ = io.Copy(to, c) }()
 }
 
-// setDown closes all connections, and refuses new ones while down is true.
+// setDown closes all connections, and rejects new ones while down is true.
 func (r *relay) setDown(down bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,11 +151,11 @@ func TestRun_NoServer(t *testing.T) {
 	for _, command := range []string{"", "list"} {
 		args := append([]string{"--servers", servers, "--session", filepath.Join(t.TempDir(), "s")}, strings.Fields(command)...)
 		code, out, errs := runOnce(t, "", args...)
-		if code != 1 || out != "" || errs != "cli: no node answers ("+each+"); "+step+"\n" {
+		if code != 1 || out != "" || errs != "cli: no node responds ("+each+"); "+step+"\n" {
 			t.Errorf("%q: exit code %d, %q, %q", command, code, out, errs)
 		}
 		code, _, errs = runOnce(t, "", append([]string{"--json"}, args...)...)
-		if want := `{"error":{"message":"no node answers (` + each + `)","next":"` + step + `","reason":"NO_LEADER"}}` + "\n"; code != 1 || errs != want {
+		if want := `{"error":{"message":"no node responds (` + each + `)","next":"` + step + `","reason":"NO_LEADER"}}` + "\n"; code != 1 || errs != want {
 			t.Errorf("%q with --json: exit code %d, %s, want %s", command, code, errs, want)
 		}
 	}
@@ -164,8 +164,8 @@ func TestRun_NoServer(t *testing.T) {
 	}
 }
 
-// TestRun_DamagedSession checks that the error names the file and gives advice.
-func TestRun_DamagedSession(t *testing.T) {
+// TestRun_CorruptSession checks that the error names the file and gives advice.
+func TestRun_CorruptSession(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "session.json")
 	if err := os.WriteFile(file, []byte(`{"user":`), 0o600); err != nil {
 		t.Fatal(err)

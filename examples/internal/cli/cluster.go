@@ -13,13 +13,13 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// dialTimeout limits the time until the first answer of the cluster. It is
-// long, because the client opens two connections before that answer, and a slow
-// name server delays each of them.
+// dialTimeout limits the time until the first response of the cluster. It is
+// long, because the client opens two connections before that response, and slow
+// DNS delays each of them.
 const dialTimeout = 30 * time.Second
 
 // errNotConnected is returned if the client could not connect to any server.
-var errNotConnected = errors.New("no node answers")
+var errNotConnected = errors.New("no node responds")
 
 // withClient connects to the cluster, calls do, and closes the connection. It
 // waits up to dialTimeout for slow servers, but returns immediately if all
@@ -85,7 +85,7 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 		node, err := s.requestStatus(ctx, addr)
 		if err != nil {
 			s.out.print(map[string]any{"node": server.ID, "address": addr, "error": err.Error()},
-				"%-8s %s does not answer", cmp.Or(server.ID, "-"), addr)
+				"%-8s %s is unreachable", cmp.Or(server.ID, "-"), addr)
 			continue
 		}
 		fields := map[string]any{

@@ -34,11 +34,12 @@ type commandKind int
 
 const (
 	// changes marks a command that changes the state of the cluster or of this
-	// program, or that can take longer than answerTimeout. It runs only once.
+	// program, or that can take longer than responseTimeout. It runs only once.
 	changes commandKind = iota
 
-	// reads marks a command that only reads. If the cluster does not answer
-	// within answerTimeout, the command runs again with the state of one node.
+	// reads marks a command that only reads. If the cluster does not respond
+	// within responseTimeout, the command runs again with the state of one
+	// node.
 	reads
 )
 
@@ -46,14 +47,14 @@ const (
 var commands []command
 
 // The table is filled in init, because showHelp refers to the table, which Go
-// would refuse as an initialization cycle.
+// would reject as an initialization cycle.
 func init() {
 	commands = []command{
 		{"Account", "register", "NAME", "create an account and log in; asks for a password", changes, registerUser},
 		{"Account", "login", "NAME", "log in; asks for the password", changes, login},
 		{"Account", "guest", "[TEXT]",
 			"log in as a new guest with this display name; " +
-				"guests answer users, and join rooms that invite them or have guests_allowed=true",
+				"guests reply to users, and join rooms that invite them or have guests_allowed=true",
 			changes, loginAsGuest},
 		{"Account", "logout", "[SESSION]", "log out, or end another session", changes, logout},
 		{"Account", "password", "", "change your password, and end your other sessions", changes, changePassword},
@@ -105,7 +106,7 @@ func init() {
 			"find messages with all words; in:#lobby, in:bob and from:bob restrict the search",
 			changes, searchMessages},
 		{"Messages", "reply", "ID TEXT", "reply to a message", changes, replyToMessage},
-		{"Messages", "choose", "ID NUMBER", "reply with one of the choices of a message", changes, chooseAnswer},
+		{"Messages", "choose", "ID NUMBER", "reply with one of the choices of a message", changes, sendChoice},
 		{"Messages", "stop", "ID", "stop an answer that a bot is still writing", changes, stopMessage},
 		{"Messages", "edit", "ID TEXT", "replace the text of your message", changes, editMessage},
 		{"Messages", "delete", "ID... [--everybody]",
@@ -320,10 +321,10 @@ func cutWord(line string) (word, rest string) {
 	return line[:i], strings.TrimSpace(line[i:])
 }
 
-// answerTimeout is how long the user waits for the cluster without an
+// responseTimeout is how long the user waits for the cluster without an
 // explanation. After this time, a command that reads shows the state of one
 // node, and a send prints that it is still waiting.
-const answerTimeout = 3 * time.Second
+const responseTimeout = 3 * time.Second
 
 // execute executes a line, which begins with the name of a command.
 func (s *session) execute(ctx context.Context, line string) error {
@@ -347,14 +348,14 @@ func (s *session) execute(ctx context.Context, line string) error {
 	if c.kind != reads {
 		return c.run(ctx, s, in)
 	}
-	attempt, cancel := context.WithTimeout(ctx, answerTimeout)
+	attempt, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	err = c.run(attempt, s, in)
 	if ctx.Err() != nil || !errors.Is(err, client.ErrNoLeader) && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	s.out.print(map[string]any{"consistency": "local"},
-		"The cluster has no majority now. This is the state of one node, and may be old:")
+		"The cluster has no quorum now. This is the state of one node, and may be old:")
 	s.isStale = true
 	defer func() { s.isStale = false }()
 	return c.run(client.WithConsistency(ctx, client.Local), s, in)

@@ -201,9 +201,9 @@ func TestCommands(t *testing.T) {
 	})
 }
 
-// TestCommands_WithoutMajority checks that lists show the state of one node,
+// TestCommands_WithoutQuorum checks that lists show the state of one node,
 // and say so.
-func TestCommands_WithoutMajority(t *testing.T) {
+func TestCommands_WithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, withDirectory)
 		alice := newTestUser(t, c)
@@ -212,7 +212,7 @@ func TestCommands_WithoutMajority(t *testing.T) {
 		alice.enter("a note", "a note")
 		c.Nodes[1].Kill()
 		c.Nodes[2].Kill()
-		alice.enter("/messages", "The cluster has no majority now. This is the state of one node, and may be old:\n  1 ")
+		alice.enter("/messages", "The cluster has no quorum now. This is the state of one node, and may be old:\n  1 ")
 		alice.enter("/list", "and may be old:\nalice")
 		alice.enter("another note", "the message is not confirmed yet; Ctrl-C gives up\nanother note\nthe cluster cannot do this now")
 	})
@@ -288,8 +288,8 @@ func TestTyping(t *testing.T) {
 	})
 }
 
-// TestCommands_HostRefuses: the user sees the reason of the host program.
-func TestCommands_HostRefuses(t *testing.T) {
+// TestCommands_ApplicationDenies: the user sees the reason of the application.
+func TestCommands_ApplicationDenies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alice := newTestUser(t, chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Authorizer = func(_ context.Context, a chat.Action) error {

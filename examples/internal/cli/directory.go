@@ -21,8 +21,8 @@ const (
 	unnamedUser = "(unnamed user)"
 )
 
-// directory finds the display names of users whose names are IDs of the host
-// program. It is safe for concurrent use.
+// directory finds the display names of users whose names are IDs of the
+// application. It is safe for concurrent use.
 type directory struct {
 	read func(ids []string) ([]client.Account, error)
 
@@ -34,7 +34,7 @@ type directory struct {
 // newDirectory returns a directory that makes calls until ctx ends.
 func newDirectory(ctx context.Context, c *client.Client) *directory {
 	return &directory{read: func(ids []string) ([]client.Account, error) {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 		defer cancel()
 		return c.Accounts(ctx, ids...)
 	}}

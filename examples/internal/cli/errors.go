@@ -26,10 +26,10 @@ var explanations = []struct {
 		"check the result with /messages before you try again",
 	},
 	{
-		client.ErrNoLeader, "the cluster cannot do this now, perhaps because it has lost its majority",
+		client.ErrNoLeader, "the cluster cannot do this now, perhaps because it has lost its quorum",
 		"/status shows its nodes",
 	},
-	{context.DeadlineExceeded, "the cluster did not answer in time", "/status shows its nodes"},
+	{context.DeadlineExceeded, "the cluster did not respond in time", "/status shows its nodes"},
 	{context.Canceled, "interrupted", ""},
 	{client.ErrOverloaded, "the cluster is busy", "try again later"},
 	{client.ErrUnauthenticated, "you are not logged in", "log in first: /login NAME"},
@@ -88,7 +88,7 @@ func explain(err error) (text, next string) {
 		text, details, ok := strings.Cut(err.Error(), e.err.Error()+": ")
 		switch {
 		case ok && errors.Is(e.err, client.ErrNotAllowed):
-			// The host program or the node has given a reason, which is more
+			// The application or the node has given a reason, which is more
 			// exact than the general sentence.
 			return "not allowed: " + details, ""
 		case e.text != "":

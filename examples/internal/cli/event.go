@@ -189,7 +189,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		l.out.printMessage(e.Message, r, l.user, view, object)
 		if isOpen && e.User != l.user {
 			l.prompt.hideTyping(l.out.userName(e.User))
-			ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+			ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 			defer cancel()
 			// An error does no harm: marking the next message also marks this
 			// message.

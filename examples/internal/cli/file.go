@@ -130,8 +130,8 @@ func expandHome(path string) string {
 	return filepath.Join(home, path[1:])
 }
 
-// progress prints a line about a long transfer after each answerTimeout. It is
-// an io.Writer that counts the bytes.
+// progress prints a line about a long transfer after each responseTimeout. It
+// is an io.Writer that counts the bytes.
 type progress struct {
 	out        printer
 	label      string
@@ -149,7 +149,7 @@ func (p *progress) Write(b []byte) (int, error) {
 }
 
 func (p *progress) update(done, size int64) {
-	if p.done = done; time.Since(p.lastLine) < answerTimeout {
+	if p.done = done; time.Since(p.lastLine) < responseTimeout {
 		return
 	}
 	if p.lastLine = time.Now(); size == 0 {

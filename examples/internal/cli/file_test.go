@@ -63,7 +63,7 @@ func TestFiles(t *testing.T) {
 
 		p := bob.newProgress("downloading a", 0)
 		p.update(1, 100)
-		time.Sleep(answerTimeout)
+		time.Sleep(responseTimeout)
 		p.update(25<<20, 100<<20)
 		bob.enter("", "downloading a: 25% of 100 MiB\n")
 	})

@@ -51,7 +51,7 @@ func (s *session) findTarget(ctx context.Context, name string) (to client.Target
 func (s *session) send(ctx context.Context, to client.Target, name string, d client.Draft) error {
 	if s.interactive {
 		out := s.out
-		slow := time.AfterFunc(answerTimeout, func() { out.hint("the message is not confirmed yet; Ctrl-C gives up") })
+		slow := time.AfterFunc(responseTimeout, func() { out.hint("the message is not confirmed yet; Ctrl-C gives up") })
 		defer slow.Stop()
 	}
 	d.Mentions, d.MentionsEveryone = s.client.FindMentions(ctx, to, d.Text)

@@ -78,7 +78,7 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 const maxSearchedRooms = 5000
 
 // findInList returns the room of a list with a name or an ID, or the zero Room.
-// Case counts only in the IDs and the keys of the host program.
+// Case counts only in the IDs and the keys of the application.
 func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (client.Room, error) {
 	var list []client.Room
 	for r, err := range rooms {

@@ -127,7 +127,7 @@ func loadSession(file string) (savedSession, error) {
 		return k, err
 	}
 	if err := json.Unmarshal(text, &k); err != nil {
-		return k, fmt.Errorf("the session in %s is damaged; delete the file and log in again", file)
+		return k, fmt.Errorf("the session in %s is corrupt; delete the file and log in again", file)
 	}
 	return k, nil
 }

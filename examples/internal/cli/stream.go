@@ -14,8 +14,8 @@ func stopMessage(ctx context.Context, s *session, in arguments) error {
 	})
 }
 
-// chooseAnswer sends one of the choices of a message as a reply.
-func chooseAnswer(ctx context.Context, s *session, in arguments) error {
+// sendChoice sends one of the choices of a message as a reply.
+func sendChoice(ctx context.Context, s *session, in arguments) error {
 	room, seq, err := s.findMessage(ctx, in.args[0])
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (f flags) readToken(context.Context) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// executeWithToken is execute for the user of a token from the host program, or
+// executeWithToken is execute for the user of a token from the application, or
 // for a bot. It does not use the file with the session.
 func executeWithToken(ctx context.Context, s *session, f flags, in *os.File, out io.Writer) error {
 	if _, err := f.readToken(ctx); err != nil {
@@ -41,7 +41,7 @@ func executeWithToken(ctx context.Context, s *session, f flags, in *os.File, out
 		switch {
 		case errors.Is(err, client.ErrUnauthenticated):
 			// The error is not wrapped, because its advice would be to log in.
-			return fmt.Errorf("the cluster has refused the token in %s; get a new one", cmp.Or(f.tokenFile, tokenVariable))
+			return fmt.Errorf("the cluster has rejected the token in %s; get a new one", cmp.Or(f.tokenFile, tokenVariable))
 		case err != nil:
 			return err
 		case len(f.command) == 0:
@@ -61,7 +61,7 @@ func (s *session) useToken(ctx context.Context) error {
 	return err
 }
 
-// checkToken refuses the commands that would replace the user of a token.
+// checkToken rejects the commands that would replace the user of a token.
 func (s *session) checkToken(commandName string) error {
 	if s.hasToken && slices.Contains([]string{"login", "register", "guest"}, commandName) {
 		return usagef("the token determines the user; start without %s and --token-file to log in", tokenVariable)

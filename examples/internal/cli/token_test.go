@@ -90,7 +90,7 @@ func TestRun_Token(t *testing.T) {
 		t.Errorf("a path with a space: got %q, want an error with the whole path", errs)
 	}
 	t.Setenv(tokenVariable, "wrong")
-	expect("", "profile", "refused the token in CHAT_TOKEN")
+	expect("", "profile", "rejected the token in CHAT_TOKEN")
 	expect("", "--token-file "+file+" profile", "alice")
 	expect("", "--token-file "+session+" profile", "--token-file: open")
 }
