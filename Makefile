@@ -71,9 +71,10 @@ RACE = $(GO) test -race -cpu 1 -timeout 1h
 # These tests of the replica move megabytes or start hundreds of nodes, so only long-race runs them.
 SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover)$$
 race:
-	$(RACE) -skip '$(SLOW_WITH_RACE)' ./internal/replica
-	$(RACE) ./rpc/... ./membership ./internal/peer ./internal/replication ./internal/fanout ./internal/signals ./internal/guard ./internal/base/limit \
-		./internal/base/grpcdial ./internal/admission ./internal/clock ./internal/maintenance ./internal/operator ./internal/bucketowner ./fsm/bucket/...
+	$(RACE) -skip '$(SLOW_WITH_RACE)' ./fsm/internal/replica
+	$(RACE) ./rpc/client ./rpc/web ./rpc/chattest ./rpc/internal/handler ./rpc/internal/presence ./rpc/internal/guard ./membership \
+		./internal/peer ./fsm/internal/replica/rafttransport ./internal/fanout ./internal/base/connlimit ./internal/base/limit \
+		./internal/base/grpcdial ./fsm/internal/replica/admission ./fsm/internal/replica/clock ./fsm/internal/maintenance ./rpc/internal/operator ./fsm/internal/fencing ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
 long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
@@ -81,7 +82,7 @@ long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
 long-test:
 	$(GO) test -tags long -timeout 1h ./...
 	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
-	$(GO) test ./internal/dev/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
+	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
 
 long-race:
 	$(RACE) ./...

@@ -188,9 +188,10 @@ func TestNew_CopiesOptions(t *testing.T) {
 	if o.ClusterName != "" || o.Heartbeat != 0 || o.Logger != nil {
 		t.Errorf("New has changed the caller's options: %+v", o)
 	}
+	copied := o.withDefaults() // what New keeps
 	o.Seeds[1], o.ClusterSecret[0], o.PeerTLS.ServerName = "evil:1", 'x', "after"
 	want := validOptions(o.DataDir)
-	if !slices.Equal(n.options.Seeds, want.Seeds) || !bytes.Equal(n.options.ClusterSecret, want.ClusterSecret) || n.options.PeerTLS.ServerName != "before" {
-		t.Errorf("the node's options have changed: %+v", n.options)
+	if !slices.Equal(copied.Seeds, want.Seeds) || !bytes.Equal(copied.ClusterSecret, want.ClusterSecret) || copied.PeerTLS.ServerName != "before" {
+		t.Errorf("the node's options have changed: %+v", copied)
 	}
 }

@@ -1,336 +1,235 @@
-// Package fsm connects raft to the replicated state. Host programs do not need
-// this package, and its API can change in any version.
+// Package fsm replicates and stores the chat. Applications do not need this
+// package, because package chat sets it up for them, and its API can change in
+// any version. The packages bucket and offline below it are for applications.
 //
-// An [FSM] applies the entries of the raft log to package state in batches, and
-// publishes the events that they cause. [Snapshots] stores the snapshots of the
-// state, and sends and receives them. DESIGN.md describes the files, and what
-// happens after a crash. Package fsm/offline works on the data of stopped
-// nodes.
+// [Storage] is the data directory, with the raft log and the state. [Machine]
+// runs raft on that storage, and uploads the continuous backup. README.md lists
+// the parts.
 package fsm
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/maintenance"
+	"example.com/chat/fsm/internal/replica"
+	"example.com/chat/fsm/internal/replica/admission"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
-	"example.com/chat/internal/files"
-	"example.com/chat/internal/state"
+	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/base/metrics"
+	"example.com/chat/internal/base/zaplog"
+	"example.com/chat/internal/fanout"
+	"example.com/chat/internal/peer"
+	"example.com/chat/membership"
 )
 
-const (
-	// flushTimeout is how long Close waits for memtables to be written to disk.
-	// Entries that are not written are replayed from raft's log.
-	flushTimeout = 10 * time.Second
-	// flushStore checks every flushPollInterval, at most maxFlushPolls times,
-	// whether a running flush is finished.
-	flushPollInterval, maxFlushPolls = 5 * time.Millisecond, 100
-	// closeTimeout limits how long Close waits after a fault, because the disk
-	// may hang.
-	closeTimeout = 5 * time.Second
-)
+// ProposeTimeout is how long a command waits for a leader and for its commit.
+const ProposeTimeout = replica.ProposeTimeout
 
-// Options configures an FSM. FS, MaxLevel and ObserveApply are optional.
+// StorageOptions configure [Open]. chat.Options describes NodeID, DataDir and
+// Logger, and testknobs.Knobs describes Disk and Level, which are optional.
+type StorageOptions struct {
+	NodeID, DataDir string
+	Logger          *zap.Logger
+	Metrics         *metrics.Metrics
+
+	Disk  *memdisk.Disk
+	Level uint32
+}
+
+// Storage is the locked data directory of a node, and the state in it.
+type Storage struct {
+	dir    *datadir.Dir
+	state  *store.FSM
+	events *fanout.Hub
+
+	// onFault is nil until a Machine starts, which then finds earlier faults.
+	onFault atomic.Pointer[func(error)]
+}
+
+// Open locks the data directory and opens the state. After an error, nothing is
+// left open.
+func Open(o StorageOptions) (_ *Storage, err error) {
+	s := &Storage{events: fanout.NewHub()}
+	if o.Disk != nil {
+		s.dir, err = datadir.OpenMemory(o.Disk, o.NodeID)
+	} else {
+		s.dir, err = datadir.Open(o.DataDir, o.NodeID)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.state, err = store.Open(store.Options{
+		Dir: s.dir.StateDir(), FS: s.dir.FS(), MaxLevel: o.Level,
+		Publish: s.events.Publish, Skipped: s.events.Skipped, Fault: s.reportFault,
+		Logger: o.Logger.Named("fsm"), ObserveApply: o.Metrics.ObserveApply,
+	})
+	if err != nil {
+		return nil, errors.Join(err, s.dir.Close())
+	}
+	if dirID, stateID := s.ClusterID(), s.state.ClusterID(); stateID != "" && stateID != dirID {
+		return nil, errors.Join(fmt.Errorf("%s: the state is from cluster %q, but the directory is from cluster %q: %w",
+			o.DataDir, stateID, dirID, chaterr.ErrOtherCluster), s.Close())
+	}
+	return s, nil
+}
+
+func (s *Storage) reportFault(err error) {
+	if handle := s.onFault.Load(); handle != nil {
+		(*handle)(err)
+	}
+}
+
+// ServerID returns the node's ID in the raft configuration, which differs for
+// each data directory.
+func (s *Storage) ServerID() string { return s.dir.ServerID() }
+
+// ClusterID returns the ID of the node's cluster, or "" if it has none yet.
+func (s *Storage) ClusterID() string { return s.dir.Cluster().ID }
+
+// Close closes the state and unlocks the directory. Close the [Machine] first.
+func (s *Storage) Close() error {
+	s.events.Close()
+	return errors.Join(s.state.Close(), s.dir.Close())
+}
+
+// Rates are the rate limits of an account, which the leader enforces.
+type Rates = admission.Rates
+
+// Options configure a [Machine].
 type Options struct {
-	// Dir contains the state and the snapshots. The directory must exist, and
-	// no other FSM may use it.
-	Dir    string
-	Logger *zap.Logger
-	// FS is the file system that contains Dir. nil means the file system of the
-	// machine.
-	FS vfs.FS
-	// MaxLevel is the highest feature level that the node supports. 0 means
-	// [state.CurrentLevel]. Only tests of upgrades set another level.
-	MaxLevel uint32
-	// Publish receives the events of each batch, in log order. It is not called
-	// for a batch without events. It runs on raft's goroutine and must not
-	// block. After a restart, entries are applied again, so Publish may receive
-	// their events again.
-	Publish func([]state.Event)
-	// Skipped is called after a snapshot has replaced the state. Publish never
-	// receives the events of the entries that the snapshot has skipped.
-	Skipped func()
-	// Fault is called, perhaps more than once, when the FSM stops because of an
-	// error: the disk failed, data is damaged, or a newer version wrote the
-	// log. It must not block.
-	Fault func(error)
-	// ObserveApply receives the time that each batch of entries took to apply.
-	ObserveApply func(time.Duration)
+	Storage *Storage
+	Peers   *peer.Network
+	Metrics *metrics.Metrics
+
+	// Addresses has the current address of each node.
+	Addresses *membership.AddressBook
+
+	// StallTimeout is how long a leader may commit nothing before it steps down.
+	StallTimeout time.Duration
+
+	// chat.Options and chat.Limits describe the fields of this group.
+	NodeID, Advertise      string
+	Heartbeat, DiskTimeout time.Duration
+	MinFreeDisk            int64
+	Bucket                 bucket.Bucket
+	BackupWindow           time.Duration
+	Rates                  Rates
+	Logger                 *zap.Logger
+
+	// testknobs.Knobs describes the fields of this group, which are optional.
+	WallClock func() time.Time
+	LogBytes  uint64
 }
 
-// FSM is the state machine that raft drives. It implements [raft.BatchingFSM].
-// Only raft calls [FSM.Apply], [FSM.ApplyBatch], [FSM.Snapshot] and
-// [FSM.Restore]. All other methods are safe for concurrent use, unless their
-// comment requires that raft is not running. An FSM has no background
-// goroutines except those of Pebble.
-//
-// A fault is an error after which the state cannot be trusted or cannot
-// continue, such as a failed disk, damaged data, or an entry of a newer
-// version. After the first fault, the FSM applies no entries and returns no
-// views or snapshots. [FSM.Err] returns this fault.
-type FSM struct {
-	options    Options
-	fs         files.FS
-	snapshots  *Snapshots
-	state      *state.State // used only by raft's goroutine
-	applied    progress
-	timeMS     atomic.Int64
-	clusterID  atomic.Pointer[string]
-	comparison atomic.Pointer[state.Comparison]
-	fault      atomic.Pointer[firstFault]
+// Machine is the replicated state machine of a node. Package rpc serves clients
+// and operators from its parts, which are safe for concurrent use.
+type Machine struct {
+	Dir     *datadir.Dir          // the identity of the node, and its disk
+	State   *store.FSM            // applies the log
+	Events  *fanout.Hub           // publishes what State has applied
+	Replica *replica.Replica      // runs raft: proposals and linearizable reads
+	Bucket  *fencing.Bucket       // the bucket, while this cluster owns it
+	Backup  *backup.Uploader      // the continuous backup
+	Jobs    *maintenance.Services // retention, erasure and consistency checks
 
-	mu     sync.Mutex // guards the fields below
-	store  *store     // nil after Close
-	stores []*store   // store, and replaced stores that may still have views
+	storage    *Storage
+	stopBackup context.CancelFunc
 }
 
-var (
-	_ raft.FSM         = (*FSM)(nil)
-	_ raft.BatchingFSM = (*FSM)(nil)
-)
+// NewMachine returns a Machine that does nothing before [Machine.Start].
+func NewMachine(o Options) *Machine {
+	dir, state := o.Storage.dir, o.Storage.state
+	raft := replica.New(replica.Options{
+		NodeID: o.NodeID, ServerID: dir.ServerID(), Dir: dir, FSM: state, Peers: o.Peers.Calls,
+		Transport: func() replica.Transport {
+			log := zaplog.NewHCDebug(o.Logger.Named("raft"))
+			return peer.NewRaftTransport(o.Peers.Tunnels, o.Advertise, o.Addresses.Addr, o.Heartbeat, log)
+		},
+		Heartbeat: o.Heartbeat, DiskTimeout: o.DiskTimeout, StallTimeout: o.StallTimeout, Rates: o.Rates,
+		WallClock: o.WallClock, SnapshotBytes: o.LogBytes, TrailingBytes: o.LogBytes,
+		Logger: o.Logger, ObserveProposal: o.Metrics.ObserveProposal,
+		// Pebble may retry failed operations without backoff until it is closed.
+		OnFailure: func() { _ = state.Close() },
+	})
+	raft.OnLogWrite(o.Metrics.ObserveLogWrite)
 
-// Open opens the state in o.Dir, or creates an empty state. It fails with
-// [chaterr.ErrUpgradeNeeded] if a newer version has written the directory.
-//
-// A process can die after it has received a snapshot, and before it has
-// installed the snapshot. Raft would not notice that: with
-// NoSnapshotRestoreOnStart, it assumes that the entries of the newest snapshot
-// are applied (restoreSnapshot in raft's api.go). So Open installs the newest
-// snapshot if the state is behind it.
-func Open(o Options) (*FSM, error) {
-	o.MaxLevel = cmp.Or(o.MaxLevel, state.CurrentLevel)
-	f := &FSM{options: o, fs: files.FS{FS: cmp.Or[vfs.FS](o.FS, files.Disk)}}
-	f.fault.Store(newFirstFault())
-	var err error
-	if f.snapshots, err = openSnapshots(f.fs, o, f.Fail); err != nil {
-		return nil, err
+	fenced := fencing.New(fencing.Options{
+		Bucket: o.Bucket, NodeID: o.NodeID, Replica: raft, Logger: o.Logger.Named("bucket"),
+	})
+	jobs := maintenance.New(maintenance.Options{
+		Replica: raft, Peers: o.Peers.Calls, Dir: dir, FSM: state, Logger: o.Logger,
+		ServerID: dir.ServerID(), MinFreeDisk: o.MinFreeDisk, Bucket: fenced, BackupWindow: o.BackupWindow,
+	})
+	raft.OnBackup(jobs.Cleanup.PrepareBackup)
+
+	uploader := backup.NewUploader(backup.Options{
+		Window: o.BackupWindow, Bucket: fenced, Replica: raft, State: state, Logger: o.Logger.Named("backup"),
+		BeforeBase: jobs.Cleanup.PrepareBackup, LowDisk: jobs.Disk.Low,
+	})
+	raft.RetainLog(uploader.Hold)
+
+	return &Machine{
+		Dir: dir, State: state, Events: o.Storage.events, Replica: raft, Bucket: fenced, Backup: uploader, Jobs: jobs,
+		storage: o.Storage, stopBackup: func() {},
 	}
-	dir, err := newestStateDir(f.fs, o.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.openState(dir); err != nil {
-		return nil, err
-	}
-	if err := f.InstallNewestSnapshot(); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
 }
 
-// InstallNewestSnapshot replaces the state with the newest snapshot if the
-// state is behind it. raft must not be running.
-func (f *FSM) InstallNewestSnapshot() error {
-	newest, ok := f.snapshots.newest()
-	if !ok || f.state.Applied() >= newest.manifest.AppliedIndex {
-		return nil
-	}
-	if err := f.replaceState(newest, removeWhenUnused); err != nil {
+// NewMembership returns the Membership that makes this machine a server of its
+// cluster. It fills in the options that describe the machine.
+func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
+	o.Self.ServerID, o.Self.Level = m.Dir.ServerID(), m.State.MaxLevel()
+	o.Raft, o.Store = m.Replica, m.Dir
+	o.CheckNoCluster, o.LowDisk = m.Bucket.CheckNoOwner, m.Jobs.Disk.UsageLimit
+	o.Backup, o.LeaderBackup = m.Backup.Progress, m.Backup.Follow
+	return membership.New(o)
+}
+
+// Start starts raft and the background jobs. check receives the number of
+// servers in the stored configuration, and its error ends the start. After an
+// error, call Close.
+func (m *Machine) Start(check func(servers int) error) error {
+	m.storage.onFault.Store(new(m.Replica.HandleFSMFault))
+	if err := m.State.Err(); err != nil {
 		return err
 	}
-	f.options.Skipped()
+	if err := m.Replica.Start(); err != nil {
+		return err
+	}
+	servers, _, _ := m.Replica.Servers() // none if the node has failed, which Err reports
+	if err := check(len(servers)); err != nil {
+		return err
+	}
+	m.Jobs.Start()
+	var ctx context.Context
+	ctx, m.stopBackup = context.WithCancel(context.Background())
+	m.Backup.Start(ctx)
 	return nil
 }
 
-// openState opens the state in dir and makes it the current one.
-func (f *FSM) openState(dir string) error {
-	s, err := openStore(f.fs, dir, false, f.options.Logger, f.Fail)
-	if err != nil {
-		return err
-	}
-	st, err := state.Open(s.db, f.options.MaxLevel)
-	if err == nil {
-		err = planFirstPurge(s, st.Applied() == 0)
-	}
-	if err != nil {
-		s.release()
-		return fmt.Errorf("state in %s: %w", dir, err)
-	}
-	s.beforeClose = st.ShareSnapshots()
-	f.mu.Lock()
-	f.state, f.store = st, s
-	f.stores = append(slices.DeleteFunc(f.stores, (*store).isClosed), s)
-	f.mu.Unlock()
-	f.publishStatus()
-	return nil
-}
+// Done returns a channel that is closed when the machine has failed
+// permanently.
+func (m *Machine) Done() <-chan struct{} { return m.Replica.Done() }
 
-// publishStatus updates the values that ClusterID, Comparison, TimeMS and
-// Applied return, and wakes callers of WaitApplied.
-func (f *FSM) publishStatus() {
-	f.timeMS.Store(f.state.TimeMS())
-	if id := f.state.ClusterID(); id != f.ClusterID() {
-		f.clusterID.Store(&id)
-	}
-	a := f.state.Comparison()
-	f.comparison.Store(&a)
-	f.applied.advance(f.state.Applied())
-}
+// Err returns the fault of the machine, or nil.
+func (m *Machine) Err() error { return m.Replica.Err() }
 
-// Comparison returns the data for comparing this state with those of other
-// nodes, as of the last applied entry.
-func (f *FSM) Comparison() state.Comparison { return *f.comparison.Load() }
-
-// MaxLevel returns the highest feature level that the node supports.
-func (f *FSM) MaxLevel() uint32 { return f.options.MaxLevel }
-
-// ClusterID returns the ID of the cluster. It is empty until the first command
-// of the cluster is applied.
-func (f *FSM) ClusterID() string {
-	if id := f.clusterID.Load(); id != nil {
-		return *id
-	}
-	return ""
-}
-
-// removeWhenUnused closes a store and removes its directory as soon as it has
-// no views.
-func removeWhenUnused(s *store) { s.retire("") }
-
-// replaceState replaces the current state with a copy of the state in a
-// snapshot. Then it calls retireOld with the old store.
-func (f *FSM) replaceState(from *storedSnapshot, retireOld func(*store)) error {
-	ownCluster, otherCluster := f.ClusterID(), from.manifest.ClusterId
-	if ownCluster != "" && otherCluster != ownCluster {
-		return fmt.Errorf("a snapshot of cluster %q cannot replace the state of cluster %q: %w",
-			otherCluster, ownCluster, chaterr.ErrOtherCluster)
-	}
-	old := f.store
-	dir := nextStateDir(old.dir)
-	if err := linkState(f.fs, from, dir, f.options.MaxLevel, f.options.Logger); err != nil {
-		err = fmt.Errorf("install the state in %s: %w", from.stateDir(), err)
-		return errors.Join(err, f.fs.RemoveAll(dir+tempSuffix))
-	}
-	if err := f.openState(dir); err != nil {
-		// The next attempt uses the same name, so the directory must not stay.
-		return errors.Join(err, f.fs.RemoveAll(dir))
-	}
-	retireOld(old)
-	return nil
-}
-
-// Snapshots returns the snapshot store for raft.
-func (f *FSM) Snapshots() *Snapshots { return f.snapshots }
-
-// View returns a view of the current state. The caller must close the view.
-// View fails with [chaterr.ErrClosed] after [FSM.Close], and with the error of
-// [FSM.Err] after a fault.
-func (f *FSM) View() (*state.View, error) {
-	if err := f.Err(); err != nil {
-		return nil, err
-	}
-	f.mu.Lock()
-	s, st := f.store, f.state
-	ok := s != nil && s.acquire()
-	f.mu.Unlock()
-	if !ok {
-		return nil, chaterr.ErrClosed
-	}
-	return st.NewView(s.release)
-}
-
-// TimeMS returns the latest time of all applied entries, in milliseconds
-// since 1970.
-func (f *FSM) TimeMS() int64 { return f.timeMS.Load() }
-
-// Applied returns the index of the last command that the state contains. raft's
-// own AppliedIndex may be higher: it also counts entries that the FSM has not
-// applied yet.
-func (f *FSM) Applied() uint64 { return f.applied.get() }
-
-// WaitApplied waits until the state contains the log entry at index. If ctx
-// ends first, it returns the cause of ctx. If a fault occurs first, it returns
-// the error of [FSM.Err].
-func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
-	return f.applied.wait(ctx, index, f.fault.Load().occurred, f.Err)
-}
-
-// Err returns the first fault, wrapped in [chaterr.ErrFault], or nil if there
-// was none.
-func (f *FSM) Err() error { return f.fault.Load().err() }
-
-// Fail records a fault, which may have been found elsewhere, for example in the
-// raft log. From then on the FSM applies nothing and returns no views and
-// snapshots. Fail does not block.
-func (f *FSM) Fail(err error) {
-	f.fault.Load().set(err)
-	f.options.Fault(err)
-}
-
-// flushStore writes the memtables of s to disk. It returns the first fault, if
-// there is one: after a fault, Pebble reports success for writes that were
-// discarded (see files.OpenPebble).
-//
-// If Pebble is already writing a full memtable, flushStore first waits for
-// that, for a limited time. Pebble has only two memtables, so a second flush at
-// the same time would block all writes.
-func (f *FSM) flushStore(s *store, timeout <-chan time.Time) error {
-	waitFor := func(done <-chan struct{}) error {
-		select {
-		case <-done:
-			return nil
-		case <-timeout:
-			return fmt.Errorf("the state in %s was not written within %v", s.dir, flushTimeout)
-		case <-f.fault.Load().occurred:
-			return f.Err()
-		}
-	}
-	for n := 0; n < maxFlushPolls && s.db.Metrics().Flush.NumInProgress > 0; n++ {
-		pause := make(chan struct{})
-		time.AfterFunc(flushPollInterval, func() { close(pause) })
-		if err := waitFor(pause); err != nil {
-			return err
-		}
-	}
-	done, err := s.db.AsyncFlush()
-	if err != nil {
-		return err
-	}
-	return waitFor(done)
-}
-
-// Close writes the state to disk, so that the next start need not replay
-// entries, and then closes the state. Shut raft down first. Close waits until
-// all views are closed. After a fault, and if the disk hangs, it waits only
-// some seconds and then returns an error.
-func (f *FSM) Close() error {
-	f.mu.Lock()
-	s, stores := f.store, f.stores
-	f.store, f.stores = nil, nil
-	f.mu.Unlock()
-	if s == nil {
-		return nil
-	}
-	var err error
-	var timeout <-chan time.Time // without a fault there is no timeout
-	healthy := f.Err() == nil
-	if healthy {
-		err = cmp.Or(f.flushStore(s, time.After(flushTimeout)), f.Err())
-	}
-	if f.Err() != nil || err != nil {
-		timeout = time.After(closeTimeout)
-	}
-	// release does not return if the disk hangs.
-	go s.release()
-	for _, s := range stores {
-		select {
-		case <-s.closed:
-			err = errors.Join(err, s.closeErr)
-		case <-timeout:
-			return fmt.Errorf("the state in %s did not close within %v: %w", s.dir, closeTimeout, cmp.Or(f.Err(), err))
-		}
-	}
-	if healthy && err == nil {
-		return f.Err() // a write may have failed while Pebble closed
-	}
+// Close stops raft and the background jobs, and waits for their goroutines.
+func (m *Machine) Close() error {
+	m.stopBackup() // or it would report the closed parts as failures
+	m.Bucket.Close()
+	m.Jobs.Close()
+	err := m.Replica.Close()
+	m.Backup.Close()
 	return err
 }

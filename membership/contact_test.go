@@ -59,12 +59,12 @@ func TestUsageLimit(t *testing.T) {
 func TestCheckSpaceAfter(t *testing.T) {
 	servers := []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
 	steps := []cluster.Step{{Action: cluster.BecomeVoter, Server: "b"}, {Action: cluster.LeaveCluster, Server: "a"}}
-	for low, refused := range map[string]bool{"": false, "a": false, "b": true, "ab": false} {
+	for low, rejected := range map[string]bool{"": false, "a": false, "b": true, "ab": false} {
 		contacts := map[string]contact{}
 		for _, id := range low {
 			contacts[string(id)] = contact{info: nodeinfo.Info{LowDisk: true}}
 		}
-		if err := checkSpaceAfter(steps, servers, contacts); (err != nil) != refused {
+		if err := checkSpaceAfter(steps, servers, contacts); (err != nil) != rejected {
 			t.Errorf("with little space on %q: %v", low, err)
 		}
 	}

@@ -150,13 +150,13 @@ func (m *Membership) gossipLoop() {
 	}
 }
 
-// reportOtherCluster calls Options.OtherCluster if a connection has failed
+// reportOtherCluster calls onOtherCluster if a connection has failed
 // because the node at addr belongs to another cluster.
 func (m *Membership) reportOtherCluster(addr string, err error) {
-	if m.options.OtherCluster != nil && strings.Contains(err.Error(), nodeinfo.BelongsToCluster) {
+	if m.onOtherCluster != nil && strings.Contains(err.Error(), nodeinfo.BelongsToCluster) {
 		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 		defer cancel()
-		m.options.OtherCluster(ctx, addr)
+		m.onOtherCluster(ctx, addr)
 	}
 }
 

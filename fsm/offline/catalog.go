@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/backup"
-	"example.com/chat/internal/bucketowner"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
 )
 
 // TimeRange is a range of times that [RestoreAt] accepts.
@@ -47,7 +47,7 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 	if err != nil {
 		return nil, err
 	}
-	if c.owner, err = bucketowner.Owner(ctx, b); err != nil {
+	if c.owner, err = fencing.Owner(ctx, b); err != nil {
 		return nil, err
 	}
 	for _, id := range ids {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/backup"
-	"example.com/chat/internal/bucketowner"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/state"
 )
 
@@ -42,8 +42,8 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 				must(0, b.Put(ctx, s.Prefix()+"part-00000000", strings.NewReader(""), 0))
 				continue
 			}
-			must(backup.WriteBase(ctx, b, cluster, s.Start, func(io.Writer) (fsm.Position, error) {
-				return fsm.Position{Index: first}, nil
+			must(backup.WriteBase(ctx, b, cluster, s.Start, func(io.Writer) (store.Position, error) {
+				return store.Position{Index: first}, nil
 			}))
 		case '-':
 			var entries []*raft.Log
@@ -57,7 +57,7 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 			must(backup.WriteLog(ctx, b, cluster, end, entries))
 		default:
 			if cluster = word[:1]; suffix == '!' {
-				must(0, bucketowner.Take(ctx, b, cluster))
+				must(0, fencing.Take(ctx, b, cluster))
 			}
 		}
 	}

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/backup"
+	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/internal/base/wait"
 )
 
 // One attempt to download an object may take downloadTimeout. The pause between
-// two attempts doubles from a second up to maxDownloadPause.
-const downloadTimeout, maxDownloadPause = 5 * time.Minute, 16 * time.Second
+// two attempts doubles from a second up to maxDownloadBackoff.
+const downloadTimeout, maxDownloadBackoff = 5 * time.Minute, 16 * time.Second
 
 // retryingBucket repeats downloads that fail or hang, because a restore can
 // take hours and make a million requests.
@@ -27,7 +27,7 @@ func (b retryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser
 		data, err := b.download(ctx, key)
 		if err == nil {
 			return downloaded{bytes.NewReader(data)}, nil
-		} else if errors.Is(err, fs.ErrNotExist) || pause > maxDownloadPause {
+		} else if errors.Is(err, fs.ErrNotExist) || pause > maxDownloadBackoff {
 			return nil, err
 		}
 		wait.Sleep(ctx, pause)

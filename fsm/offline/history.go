@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/backup"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
 )
 
@@ -37,7 +37,7 @@ type history struct {
 	startMS, endMS int64  // of the first and the last upload
 	lastEntry      uint64 // of all objects
 
-	damage []error // why objects were forgotten
+	corruption []error // why objects were forgotten
 }
 
 // base is a complete base, and how far the log continues it.
@@ -157,8 +157,8 @@ func (h *history) explain(timeMS int64) error {
 				h.explainEnd(s), formatTime(time.UnixMilli(s.untilMS)))
 		}
 	}
-	if len(h.damage) > 0 {
-		return errors.Join(append(slices.Clone(h.damage), reason)...)
+	if len(h.corruption) > 0 {
+		return errors.Join(append(slices.Clone(h.corruption), reason)...)
 	}
 	return reason
 }
@@ -194,7 +194,7 @@ func (h *history) forgetBase(s base, err error) error {
 	if !errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	h.damage = append(h.damage, err)
+	h.corruption = append(h.corruption, err)
 	h.bases = slices.DeleteFunc(h.bases, func(other base) bool { return other.Base == s.Base })
 	h.measure()
 	return errUnusableBase
@@ -204,7 +204,7 @@ func (h *history) forgetBase(s base, err error) error {
 // entry last, or up to the first entry whose time is not before timeMS. It also
 // stops where the log ends, which damage can make earlier than expected. loaded
 // is called between the two steps.
-func (h *history) load(ctx context.Context, f *fsm.FSM, s base, last uint64, timeMS int64, loaded func()) error {
+func (h *history) load(ctx context.Context, f *store.FSM, s base, last uint64, timeMS int64, loaded func()) error {
 	next, stop := iter.Pull2(backup.ReadBase(ctx, h.bucket, s.Base))
 	r := &partReader{next: next}
 	err := importState(f, h.progress.stateReader(ctx, r, s.Size))
@@ -219,7 +219,7 @@ func (h *history) load(ctx context.Context, f *fsm.FSM, s base, last uint64, tim
 }
 
 // replay is the second step of load. The state contains the entry after.
-func (h *history) replay(ctx context.Context, f *fsm.FSM, after, last uint64, timeMS int64) error {
+func (h *history) replay(ctx context.Context, f *store.FSM, after, last uint64, timeMS int64) error {
 	var objects []backup.LogObject
 	for o := range h.logAfter(after) {
 		if objects = append(objects, o); o.Last > last || o.Time.UnixMilli() >= timeMS {
@@ -234,16 +234,16 @@ func (h *history) replay(ctx context.Context, f *fsm.FSM, after, last uint64, ti
 		return backup.ReadLog(ctx, h.bucket, objects[i])
 	}
 	end, i := after, 0
-	var damage error
+	var corruption error
 	for entries, err := range backup.Prefetch(ctx, len(objects), parallelDownloads, read) {
 		if errors.Is(err, ErrCorrupt) {
-			damage = err
+			corruption = err
 			break
 		} else if err != nil {
 			return err
 		}
 		if n := slices.IndexFunc(entries, func(e *raft.Log) bool {
-			return e.Index > last || e.Type == raft.LogCommand && fsm.EntryTimeMS(e.Data) >= timeMS
+			return e.Index > last || e.Type == raft.LogCommand && store.EntryTimeMS(e.Data) >= timeMS
 		}); n >= 0 {
 			entries = entries[:n]
 		}
@@ -253,11 +253,11 @@ func (h *history) replay(ctx context.Context, f *fsm.FSM, after, last uint64, ti
 		end, i = objects[i].Last, i+1
 		report(int64(end - after))
 	}
-	if damage == nil {
+	if corruption == nil {
 		return nil
 	}
 	// The object of another leader may have the same entries.
-	h.damage = append(h.damage, damage)
+	h.corruption = append(h.corruption, corruption)
 	h.log = slices.DeleteFunc(h.log, func(o backup.LogObject) bool { return o == objects[i] })
 	h.measure()
 	return h.replay(ctx, f, end, last, timeMS)

@@ -19,7 +19,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
 )
@@ -65,8 +65,8 @@ var (
 )
 
 // openState opens the state machine in dir without a running node.
-func openState(dir string) (*fsm.FSM, error) {
-	return fsm.Open(fsm.Options{
+func openState(dir string) (*store.FSM, error) {
+	return store.Open(store.Options{
 		Dir: dir, Logger: zap.NewNop(), Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
 	})
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm"
-	"example.com/chat/internal/datadir"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/peer/nodeinfo"
-	"example.com/chat/internal/raftlog"
 	"example.com/chat/membership/cluster"
 )
 
@@ -58,7 +58,7 @@ type Recovery struct {
 	// Damage describes the damaged or missing parts of the data directory. If
 	// there are any, acknowledged changes may be lost, and Removed may be
 	// incomplete.
-	Damage []string
+	Corruption []string
 }
 
 // serverDialTimeout is how long Recover waits for a connection to another
@@ -132,13 +132,13 @@ func (r *Recovery) createDir(ctx context.Context, d *datadir.Dir, unreadable []s
 		id: r.NewClusterID, nodeID: r.NodeID,
 		// The node corrects an unknown address when it starts.
 		addr:      nodeinfo.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(),
-		copyState: func(stateDir string) error { return fsm.CopyDir(d.StateDir(), stateDir, unreadable...) },
-		fillState: func(f *fsm.FSM) (term uint64, err error) {
+		copyState: func(stateDir string) error { return store.CopyDir(d.StateDir(), stateDir, unreadable...) },
+		fillState: func(f *store.FSM) (term uint64, err error) {
 			if err := replayLog(ctx, d, f); err != nil {
 				return 0, err
 			}
 			term, err = raftlog.Term(d.Log())
-			return term, r.addDamage(err) // the term of the state is sufficient for a new cluster
+			return term, r.addCorruption(err) // the term of the state is sufficient for a new cluster
 		},
 	}
 	return c.createDir(d.Path())
@@ -149,9 +149,9 @@ func (r *Recovery) createDir(ctx context.Context, d *datadir.Dir, unreadable []s
 func (r *Recovery) plan(d *datadir.Dir) (unreadable []string, err error) {
 	id := d.Identity()
 	r.NodeID, r.OldClusterID = id.NodeID, id.ClusterID
-	err = r.addDamage(id.CheckNotOutdated(d.Path()))
-	report := func(problem error) { err = errors.Join(err, r.addDamage(problem)) }
-	checked := fsm.Check(d.StateDir(), zap.NewNop(), report, func(int64) {})
+	err = r.addCorruption(id.CheckNotOutdated(d.Path()))
+	report := func(problem error) { err = errors.Join(err, r.addCorruption(problem)) }
+	checked := store.Check(d.StateDir(), zap.NewNop(), report, func(int64) {})
 	if err != nil {
 		return nil, err
 	}
@@ -187,29 +187,29 @@ func (r *Recovery) setServers(c raft.Configuration, self string) {
 
 // checkRecoverable returns an error with the next step for the operator if a
 // recovery of d is impossible or unnecessary.
-func (r *Recovery) checkRecoverable(d *datadir.Dir, checked fsm.CheckResult) error {
+func (r *Recovery) checkRecoverable(d *datadir.Dir, checked store.CheckResult) error {
 	others := strings.Join(r.lostIDs(), ", ")
 	voters := slices.ContainsFunc(r.Removed, func(s cluster.Server) bool { return s.Role == cluster.Voter })
 	empty := checked.Applied == 0 && checked.Snapshot == 0 && d.LastEntryTimeMS() == 0
 	switch {
 	case r.OldClusterID == "":
 		return fmt.Errorf("node %q does not belong to a cluster yet: start it", r.NodeID)
-	case empty && len(r.Damage) > 0:
+	case empty && len(r.Corruption) > 0:
 		return fmt.Errorf("node %q has no readable data (%s): "+
 			"keep its directory, and use that of another node, or restore a backup",
-			r.NodeID, strings.Join(r.Damage, "; "))
+			r.NodeID, strings.Join(r.Corruption, "; "))
 	case empty && r.Address == "":
 		return fmt.Errorf("node %q has no data of cluster %q: "+
 			"use the data directory of one of its servers, %s, or restore a backup",
 			r.NodeID, r.OldClusterID, others)
-	case !voters && len(r.Damage) == 0:
+	case !voters && len(r.Corruption) == 0:
 		return fmt.Errorf("node %q needs no other node for a majority: start it as before", r.NodeID)
 	}
 	return nil
 }
 
 // setPosition sets the fields of r that say how new the data in d is.
-func (r *Recovery) setPosition(d *datadir.Dir, checked fsm.CheckResult) error {
+func (r *Recovery) setPosition(d *datadir.Dir, checked store.CheckResult) error {
 	lastEntry, err := d.Log().LastIndex()
 	if err != nil {
 		return err
@@ -228,17 +228,17 @@ func (r *Recovery) setPosition(d *datadir.Dir, checked fsm.CheckResult) error {
 
 // newestConfiguration returns the newest readable raft configuration in the
 // log, in the snapshots, or else in node.json.
-func (r *Recovery) newestConfiguration(d *datadir.Dir, checked fsm.CheckResult) (c raft.Configuration, err error) {
+func (r *Recovery) newestConfiguration(d *datadir.Dir, checked store.CheckResult) (c raft.Configuration, err error) {
 	first, _ := d.Log().FirstIndex() // limitLog handles the errors
 	last, _ := d.Log().LastIndex()
 	var unreadable error
-	defer func() { err = errors.Join(err, r.addDamage(unreadable)) }()
+	defer func() { err = errors.Join(err, r.addCorruption(unreadable)) }()
 	for i := last; i >= first && i > 0; i-- {
 		var entry raft.Log
 		if err := d.Log().GetLog(i, &entry); err != nil {
 			unreadable = fmt.Errorf("log entry %d: %w", i, err)
 		} else if entry.Type == raft.LogConfiguration {
-			return fsm.DecodeConfiguration(entry.Data)
+			return store.DecodeConfiguration(entry.Data)
 		}
 	}
 	if len(checked.Configuration.Servers) > 0 {
@@ -280,7 +280,7 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 		}
 	}
 	servers := r.lostIDs()
-	if len(r.Damage) > 0 { // the only server of a cluster needs a confirmation, too
+	if len(r.Corruption) > 0 { // the only server of a cluster needs a confirmation, too
 		servers = append(servers, r.NodeID)
 	}
 	for _, id := range named {

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/datadir"
+	"example.com/chat/fsm/internal/datadir"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -94,9 +94,9 @@ func TestRecover_Unreachable(t *testing.T) {
 	}
 }
 
-// TestRecover_Refuses: the error of a directory that cannot be recovered names
+// TestRecover_Rejects: the error of a directory that cannot be recovered names
 // the next step.
-func TestRecover_Refuses(t *testing.T) {
+func TestRecover_Rejects(t *testing.T) {
 	removed, _ := newStoppedNode(t, true, raft.Server{ID: "b/1", Address: "b:1"}, raft.Server{ID: "c/1", Address: "c:1"})
 	alone, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: "b:1", Suffrage: raft.Nonvoter})
 	for dir, want := range map[string]string{
@@ -110,10 +110,10 @@ func TestRecover_Refuses(t *testing.T) {
 	}
 }
 
-// TestRecover_DamagedSnapshot: the only snapshot may be the only place that
+// TestRecover_CorruptSnapshot: the only snapshot may be the only place that
 // names the other servers. Recover must check them even if a table is damaged,
 // or it would start a second cluster beside a healthy one.
-func TestRecover_DamagedSnapshot(t *testing.T) {
+func TestRecover_CorruptSnapshot(t *testing.T) {
 	addr, _ := listen(t)
 	dir, _ := newStoppedNode(t, false)
 	d, err := datadir.OpenExisting(dir)

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/files"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/diskfs"
 )
 
 // createReplacement creates an empty directory that can later get the name dir.
@@ -56,5 +56,5 @@ func renameDir(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return files.FS{FS: files.Disk}.SyncDir(filepath.Dir(filepath.Clean(to)))
+	return diskfs.FS{FS: diskfs.Disk}.SyncDir(filepath.Dir(filepath.Clean(to)))
 }

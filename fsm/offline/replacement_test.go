@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/files"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -70,9 +70,9 @@ func TestRestore_InvalidOptions(t *testing.T) {
 
 // A restored directory and its new parents survive a power loss.
 func TestReplacement_Durable(t *testing.T) {
-	disk, durable := files.Disk, map[string]bool{}
-	defer func() { files.Disk = disk }()
-	files.Disk = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	disk, durable := diskfs.Disk, map[string]bool{}
+	defer func() { diskfs.Disk = disk }()
+	diskfs.Disk = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind != errorfs.OpFileSync {
 			return nil
 		}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/fsm"
-	"example.com/chat/internal/datadir"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/store"
 )
 
 // Replayed is the result of [Replay]. If two nodes of a cluster have applied
@@ -56,7 +56,7 @@ func Replay(ctx context.Context, dir string) (r Replayed, err error) {
 	if err := os.RemoveAll(copied); err != nil { // left by an interrupted call
 		return r, err
 	}
-	if err := fsm.CopyDir(d.StateDir(), copied); err != nil {
+	if err := store.CopyDir(d.StateDir(), copied); err != nil {
 		return r, err
 	}
 	f, err := openState(copied)
@@ -74,7 +74,7 @@ func Replay(ctx context.Context, dir string) (r Replayed, err error) {
 }
 
 // replayLog applies all log entries that the state does not contain yet.
-func replayLog(ctx context.Context, d *datadir.Dir, f *fsm.FSM) error {
+func replayLog(ctx context.Context, d *datadir.Dir, f *store.FSM) error {
 	log := d.Log()
 	first, err := log.FirstIndex()
 	if err != nil {
@@ -114,7 +114,7 @@ func replayLog(ctx context.Context, d *datadir.Dir, f *fsm.FSM) error {
 
 // applyEntries applies entries as raft does, and skips those that the state
 // already contains. It overwrites the slice.
-func applyEntries(f *fsm.FSM, entries []*raft.Log) error {
+func applyEntries(f *store.FSM, entries []*raft.Log) error {
 	// Raft passes only these two types to a state machine.
 	entries = slices.DeleteFunc(entries, func(e *raft.Log) bool {
 		return e.Type != raft.LogCommand && e.Type != raft.LogConfiguration
@@ -126,7 +126,7 @@ func applyEntries(f *fsm.FSM, entries []*raft.Log) error {
 }
 
 // hashRecords returns the SHA-256 of all records in the state.
-func hashRecords(f *fsm.FSM) (sum [32]byte, err error) {
+func hashRecords(f *store.FSM) (sum [32]byte, err error) {
 	view, err := f.View()
 	if err != nil {
 		return sum, err

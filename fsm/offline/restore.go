@@ -10,12 +10,12 @@ import (
 	"os"
 	"time"
 
-	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/bucketowner"
-	"example.com/chat/internal/datadir"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/peer/nodeinfo"
-	"example.com/chat/internal/raftlog"
 	"example.com/chat/internal/state"
 )
 
@@ -93,7 +93,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 	if err != nil {
 		return err
 	}
-	_, err = o.restore(ctx, dir, func(f *fsm.FSM) error {
+	_, err = o.restore(ctx, dir, func(f *store.FSM) error {
 		err := importState(f, progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
 		return cmp.Or(context.Cause(ctx), err) // a canceled read is no damage
 	})
@@ -111,7 +111,7 @@ func fileSize(r io.Reader) int64 {
 }
 
 // importState fills an empty state from a backup.
-func importState(f *fsm.FSM, backup io.Reader) error {
+func importState(f *store.FSM, backup io.Reader) error {
 	if err := f.Snapshots().Import(backup); err != nil {
 		return err
 	}
@@ -140,10 +140,10 @@ func (o RestoreOptions) emptyDir() (string, error) {
 
 // restore creates a new cluster in dir, with the state that fill has loaded,
 // and returns its ID.
-func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*fsm.FSM) error) (id string, err error) {
+func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*store.FSM) error) (id string, err error) {
 	c := &newCluster{
 		nodeID: o.NodeID, addr: nodeinfo.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
-		fillState: func(f *fsm.FSM) (term uint64, err error) { return 0, fill(f) },
+		fillState: func(f *store.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)
 	if err != nil {
@@ -163,7 +163,7 @@ func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*fsm.
 	// The directory is complete, so it is too late for a cancellation.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
 	defer cancel()
-	if err := bucketowner.Take(ctx, o.Bucket, c.id); err != nil {
+	if err := fencing.Take(ctx, o.Bucket, c.id); err != nil {
 		return c.id, fmt.Errorf("%w; %s is complete: start its node, and then take the bucket", err, dir)
 	}
 	return c.id, nil
@@ -183,7 +183,7 @@ type newCluster struct {
 
 	// fillState completes the state in the open state machine. It returns the
 	// highest raft term that it knows of the old cluster.
-	fillState func(*fsm.FSM) (term uint64, err error)
+	fillState func(*store.FSM) (term uint64, err error)
 }
 
 // createDir creates the data directory of the server beside dir, and returns
@@ -232,7 +232,7 @@ func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 	cluster := state.NewCluster{
 		ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli(), KeepTime: !c.resetTime,
 	}
-	if err := f.ResetForNewCluster(cluster, d.Founders(), index, stateTerm); err != nil {
+	if err := f.ResetForNewCluster(cluster, d.BootstrapNodes(), index, stateTerm); err != nil {
 		return err
 	}
 	return raftlog.SetTerm(d.Log(), max(term, stateTerm))

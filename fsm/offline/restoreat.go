@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"example.com/chat/fsm"
+	"example.com/chat/fsm/internal/store"
 )
 
 // Restored describes the cluster that [RestoreAt] has created.
@@ -35,7 +35,7 @@ type Restored struct {
 
 	// Damage describes the damaged objects that other objects have replaced.
 	// The result is still complete.
-	Damage []string
+	Corruption []string
 }
 
 // RestoreAt creates a new cluster of one node from the continuous backup in
@@ -97,7 +97,7 @@ func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int6
 	if err != nil {
 		return r, err
 	}
-	r.NewClusterID, err = o.restore(ctx, dir, func(f *fsm.FSM) error {
+	r.NewClusterID, err = o.restore(ctx, dir, func(f *store.FSM) error {
 		if err := h.load(ctx, f, s, math.MaxUint64, timeMS, func() {}); err != nil {
 			return err
 		}
@@ -112,8 +112,8 @@ func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int6
 			ConfirmedEntry: f.Comparison().Verified, Newest: h.endsBefore(timeMS),
 			Warnings: c.warnings(h, f.Applied(), timeMS),
 		}
-		for _, damage := range h.damage {
-			r.Damage = append(r.Damage, damage.Error())
+		for _, corruption := range h.corruption {
+			r.Corruption = append(r.Corruption, corruption.Error())
 		}
 		return nil
 	})

@@ -17,10 +17,10 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/backup"
-	"example.com/chat/internal/bucketowner"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 )
@@ -42,7 +42,7 @@ func second(n float64) time.Time {
 type fakeCluster struct {
 	t      *testing.T
 	bucket *buckettest.Memory
-	state  *fsm.FSM
+	state  *store.FSM
 	log    []*raft.Log       // the entry with index 1 is the first
 	hashes map[uint64]uint64 // of the state after each entry
 	end    uint64            // of the log in the bucket
@@ -61,7 +61,7 @@ func (c *fakeCluster) commit(at float64, payload proto.Message) uint64 {
 	command := must(state.NewCommand(state.Actor{}, nil, payload))
 	e := &raft.Log{Index: uint64(len(c.log) + 1), Term: 1}
 	e.Data = must(state.EncodeEntry(second(at).UnixMilli(), []*state.Command{command}))
-	must(0, state.Err(must(fsm.Results(c.state.Apply(e)))[0]))
+	must(0, state.Err(must(store.Results(c.state.Apply(e)))[0]))
 	c.log, c.hashes[e.Index] = append(c.log, e), c.state.Comparison().Hash
 	return e.Index
 }
@@ -103,7 +103,7 @@ func (c *fakeCluster) writeBase(at float64) backup.Base {
 }
 
 // damage changes a bit in the last object with a prefix, and returns its key.
-func (c *fakeCluster) damage(prefix string) string {
+func (c *fakeCluster) corruption(prefix string) string {
 	objects := c.bucket.Objects(prefix)
 	key := slices.Max(slices.Collect(maps.Keys(objects)))
 	data := slices.Clone(objects[key])
@@ -214,7 +214,7 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 	c.change(2, 3)
 	c.upload()
 	r := must(RestoreAt(t.Context(), time.Time{}, o))
-	if owner := must(bucketowner.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
+	if owner := must(fencing.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("got the owner %q, want %q", owner, r.NewClusterID)
 	}
 	if !slices.Contains(steps, "loading the state: 0 of 0 MiB (100 %)") || !slices.Contains(steps, "applying the log: 2 of 2 entries (100 %)") {
@@ -236,12 +236,12 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 		t.Errorf("with a context that has ended: got %v, want its error and no damage", err)
 	}
 	must(0, Restore(t.Context(), strings.NewReader(file.String()), o))
-	if owner := must(bucketowner.Owner(t.Context(), c.bucket)); owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
+	if owner := must(fencing.Owner(t.Context(), c.bucket)); owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("after Restore: got the owner %q", owner)
 	}
 }
 
-func TestRestoreAt_Damage(t *testing.T) {
+func TestRestoreAt_Corruption(t *testing.T) {
 	heavy.Only(t)
 	c, first := newFakeCluster(t)
 	c.change(2)
@@ -254,20 +254,20 @@ func TestRestoreAt_Damage(t *testing.T) {
 	last := c.change(6)
 	tail := c.upload()
 
-	c.damage(newer.Prefix())
-	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+	c.corruption(newer.Prefix())
+	if r := c.expectRestore(time.Time{}, last); len(r.Corruption) != 1 {
 		t.Errorf("got %+v, want a damaged base", r)
 	}
 	must(0, backup.DeleteBase(t.Context(), c.bucket, newer))
-	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.damage(tail.Key()), "can be reached is 1999-01-01T00:00:05.001Z")
-	c.expectFailure(t.Context(), second(7), ErrCorrupt, c.damage(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
+	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.corruption(tail.Key()), "can be reached is 1999-01-01T00:00:05.001Z")
+	c.expectFailure(t.Context(), second(7), ErrCorrupt, c.corruption(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
 	c.expectRestore(second(4.001), reachable)
 	last = c.change(7)
 	c.uploadFrom(middle.First)
-	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+	if r := c.expectRestore(time.Time{}, last); len(r.Corruption) != 1 {
 		t.Errorf("got %+v, want a damaged log object", r)
 	}
-	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.damage(first.Prefix()), "no time can be restored")
+	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.corruption(first.Prefix()), "no time can be restored")
 }
 
 // A base from a leader whose state had diverged has right checksums. Only the
@@ -285,7 +285,7 @@ func TestRestoreAt_WrongHash(t *testing.T) {
 	expectError(t, err, ErrCorrupt, wrong.Prefix()+" differs")
 	last := c.compare(4) + 1
 	c.upload()
-	if r := c.expectRestore(time.Time{}, last); len(r.Damage) != 1 {
+	if r := c.expectRestore(time.Time{}, last); len(r.Corruption) != 1 {
 		t.Errorf("got %+v, want a damaged base", r)
 	}
 	must(0, backup.DeleteBase(t.Context(), c.bucket, first))

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/bucketowner"
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -22,5 +22,5 @@ func TakeBucket(ctx context.Context, b bucket.Bucket, clusterID string) (err err
 	if b == nil || clusterID == "" || len(clusterID) > nodeinfo.MaxClusterID {
 		return errors.New("take the bucket: want a bucket, and the ID from the status of a cluster")
 	}
-	return bucketowner.Take(ctx, b, clusterID)
+	return fencing.Take(ctx, b, clusterID)
 }

@@ -10,9 +10,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"example.com/chat/fsm"
-	"example.com/chat/internal/datadir"
-	"example.com/chat/internal/files"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/diskfs"
+	"example.com/chat/fsm/internal/store"
 )
 
 // Verified describes the backup or the data directory that [Verify] has read.
@@ -79,7 +79,7 @@ func Verify(ctx context.Context, path string, options ...VerifyOption) (_ Verifi
 func verifyDir(ctx context.Context, dir string, progress progressFunc) (v Verified, err error) {
 	report := func(problem error) { err = errors.Join(err, problem) }
 	at := datadir.DiskLocation(dir)
-	at.FS = files.FS{FS: files.NewWatched(at.FS.FS)}
+	at.FS = diskfs.FS{FS: diskfs.NewWatched(at.FS.FS)}
 	id, e := datadir.ReadIdentity(dir)
 	report(e)
 	v.NodeID, v.ClusterID = id.NodeID, id.ClusterID
@@ -95,7 +95,7 @@ func verifyDir(ctx context.Context, dir string, progress progressFunc) (v Verifi
 	if e := context.Cause(ctx); e != nil {
 		return v, errors.Join(err, e)
 	}
-	state := fsm.Check(datadir.StateDir(dir), zap.NewNop(), report, progress.checkStep())
+	state := store.Check(datadir.StateDir(dir), zap.NewNop(), report, progress.checkStep())
 	v.Applied, v.Snapshots, v.Records = state.Applied, state.Snapshots, state.Records
 	for _, clusterID := range state.Clusters {
 		// After a crash, a state that was never flushed has no cluster ID.
@@ -123,7 +123,7 @@ func verifyBackup(ctx context.Context, name string, progress progressFunc) (v Ve
 	if err != nil {
 		return v, err
 	}
-	b, err := fsm.CheckBackup(progress.stateReader(ctx, f, fileSize(f)), filepath.Join(temp, "state"), zap.NewNop(),
+	b, err := store.CheckBackup(progress.stateReader(ctx, f, fileSize(f)), filepath.Join(temp, "state"), zap.NewNop(),
 		progress.checkStep())
 	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
 	err = cmp.Or(context.Cause(ctx), err) // a canceled read is no damage

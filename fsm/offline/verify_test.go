@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"example.com/chat/internal/datadir"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/raftlog"
 	"example.com/chat/internal/dev/heavy"
-	"example.com/chat/internal/raftlog"
 )
 
 // newEntries returns the log entries 1 to n.
@@ -22,12 +22,12 @@ func newEntries(n uint64) (entries []*raft.Log) {
 	return entries
 }
 
-// TestVerify_Damage damages one part of a data directory at a time. The error
+// TestVerify_Corruption damages one part of a data directory at a time. The error
 // of Verify must say what is damaged.
-func TestVerify_Damage(t *testing.T) {
+func TestVerify_Corruption(t *testing.T) {
 	for name, tt := range map[string]struct {
-		damage func(d *datadir.Dir) error
-		want   string
+		corruption func(d *datadir.Dir) error
+		want       string
 	}{
 		"missing node.json": {func(d *datadir.Dir) error { return os.Remove(filepath.Join(d.Path(), "node.json")) }, "node.json"},
 		"damaged node.json": {func(d *datadir.Dir) error {
@@ -53,7 +53,7 @@ func TestVerify_Damage(t *testing.T) {
 			if d, err = datadir.Open(path, "a"); err != nil {
 				t.Fatal(err)
 			}
-			if err := errors.Join(tt.damage(d), d.Close()); err != nil {
+			if err := errors.Join(tt.corruption(d), d.Close()); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := Verify(t.Context(), path); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), tt.want) {

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/chat/fsm"
 	"example.com/chat/fsm/bucket"
-	"example.com/chat/internal/backup"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/state"
 )
 
@@ -96,7 +96,7 @@ func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
 	for i := 0; i < len(c.bases); i++ {
 		s := c.bases[i].Base
 		err := c.checkBase(ctx, i)
-		c.problems[s], c.damage = append(c.problems[s], c.damage...), nil
+		c.problems[s], c.corruption = append(c.problems[s], c.corruption...), nil
 		if errors.Is(err, errUnusableBase) {
 			i = max(i-2, -1) // the base before it has to reach further now
 		} else if err != nil {
@@ -130,10 +130,10 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 	if i+1 < len(c.bases) {
 		last = c.bases[i+1].Index
 	}
-	damageBefore := len(c.damage)
+	corruptionBefore := len(c.corruption)
 	if err := c.load(ctx, f, s, last, never, func() {
 		if hash, ok := c.hashes[s.Index]; ok && hash != f.Comparison().Hash {
-			c.damage = append(c.damage, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
+			c.corruption = append(c.corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
 		}
 	}); err != nil {
 		return err
@@ -141,9 +141,9 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 	switch s = c.bases[i]; { // damage may have changed it
 	case s.lastEntry >= last:
 		c.hashes[last] = f.Comparison().Hash
-	case s.untilMS != never && len(c.damage) == damageBefore:
+	case s.untilMS != never && len(c.corruption) == corruptionBefore:
 		if err := c.explainEnd(s); errors.Is(err, ErrCorrupt) {
-			c.damage = append(c.damage, err)
+			c.corruption = append(c.corruption, err)
 		}
 	}
 	if c.result == nil || i+1 < len(c.bases) {
@@ -161,7 +161,7 @@ const maxNamedFiles = 10
 
 // checkFiles looks for the files of a state in the bucket. Both have them in
 // the order of their IDs, so one listing is enough.
-func (c *historyCheck) checkFiles(ctx context.Context, f *fsm.FSM) (err error) {
+func (c *historyCheck) checkFiles(ctx context.Context, f *store.FSM) (err error) {
 	view, err := f.View()
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (c *historyCheck) checkFiles(ctx context.Context, f *fsm.FSM) (err error) {
 		return listErr == nil
 	})
 	if err = errors.Join(err, listErr); err == nil && missing > 0 {
-		c.damage = append(c.damage, newProblem("the bucket lacks %d of the %d files of the newest state: %s",
+		c.corruption = append(c.corruption, newProblem("the bucket lacks %d of the %d files of the newest state: %s",
 			missing, c.result.Files, strings.Join(named, ", ")))
 	}
 	return err

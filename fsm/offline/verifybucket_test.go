@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/backup"
+	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -42,9 +42,9 @@ func TestVerifyBucket(t *testing.T) {
 	if v := expect("old 1 5, old 8 now", nil); v.ConfirmedEntry != mark || v.LastEntry != mark+1 || !v.LastTime.Equal(second(9)) {
 		t.Errorf("got %+v", v)
 	}
-	expect("old 1 4.001, old 8 now", ErrCorrupt, c.damage(newer.Prefix()))
+	expect("old 1 4.001, old 8 now", ErrCorrupt, c.corruption(newer.Prefix()))
 	must(0, backup.DeleteBase(ctx, c.bucket, newer))
-	expect("old 1 2.001, old 8 now", ErrCorrupt, c.damage(middle.Key()))
+	expect("old 1 2.001, old 8 now", ErrCorrupt, c.corruption(middle.Key()))
 	must(0, c.bucket.Delete(ctx, middle.Key()))
 	expect("old 1 2.001, old 8 now", ErrCorrupt, "lacks the log entries 3 to 3")
 

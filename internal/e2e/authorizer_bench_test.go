@@ -36,9 +36,9 @@ func withEachAuthorizer(b *testing.B, names []string, run func(*testing.B, *chat
 	}
 }
 
-// measureProcessorTime reports the processor time of run as cpu-ns/op. It
+// measureCPUTime reports the processor time of run as cpu-ns/op. It
 // includes the clients.
-func measureProcessorTime(b *testing.B, run func()) {
+func measureCPUTime(b *testing.B, run func()) {
 	now := func() int64 {
 		var r syscall.Rusage
 		must(syscall.Getrusage(syscall.RUSAGE_SELF, &r))
@@ -72,7 +72,7 @@ func BenchmarkAuthorizer_Send(b *testing.B) {
 					sends = append(sends, func() { mustGet(sender.Send(b.Context(), to, client.Draft{Text: "hello"})) })
 					sends[i]()
 				}
-				measureProcessorTime(b, func() {
+				measureCPUTime(b, func() {
 					var work sync.WaitGroup
 					for i, send := range sends {
 						work.Go(func() {
@@ -98,7 +98,7 @@ func BenchmarkAuthorizer_ListRooms(b *testing.B) {
 			mustGet(c.Nodes[0].Admin().EnsureRoom(b.Context(), room))
 			mustGet(buyer.Send(b.Context(), client.ToKey(room.Key), client.Draft{Text: "hello"}))
 		}
-		measureProcessorTime(b, func() {
+		measureCPUTime(b, func() {
 			for range b.N {
 				for _, err := range seller.Rooms(b.Context()) {
 					must(err)

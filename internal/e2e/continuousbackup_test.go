@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,7 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/backup"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
@@ -51,10 +53,10 @@ func TestContinuousBackup_TwoSeconds(t *testing.T) {
 			}
 			return nil
 		})
-		alice, id := c.Client("alice"), c.Nodes[0].Status().ClusterID
+		alice := c.Client("alice")
 		expectStored := func(applied uint64) {
-			if end := mustGet(backup.LogEnd(t.Context(), b, id, applied)); end.Last < applied {
-				t.Errorf("the bucket ends with entry %d two seconds after entry %d", end.Last, applied)
+			if v := mustGet(offline.VerifyBucket(t.Context(), b)); v.LastEntry < applied {
+				t.Errorf("the bucket ends with entry %d two seconds after entry %d", v.LastEntry, applied)
 			}
 		}
 		for range 2 {
@@ -101,8 +103,13 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 		mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))
 		b.Heal()
 		untilBackedUp(c)
-		if bases := mustGet(backup.ListBases(t.Context(), b, c.Leader().Status().ClusterID)); len(bases) != 1 {
-			t.Errorf("got the bases %+v, want only the first", bases)
+		var bases []string
+		for key, err := range b.List(t.Context(), "backup/"+c.Leader().Status().ClusterID+"/base/", "") {
+			must(err)
+			bases = append(bases, path.Dir(key))
+		}
+		if bases = slices.Compact(bases); len(bases) != 1 {
+			t.Errorf("got the bases %v, want only the first", bases)
 		}
 	})
 }

@@ -347,14 +347,14 @@ func TestSharedAddress_Reads(t *testing.T) {
 func TestSubscribe_HostInterceptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var revoked atomic.Bool
-		refusal := status.Error(codes.Unauthenticated, "revoked")
+		rejection := status.Error(codes.Unauthenticated, "revoked")
 		c := chattest.New(t, 1, chattest.WithServer(func(*chat.Node) *grpc.Server {
 			return grpc.NewServer(
 				grpc.UnaryInterceptor(func(
 					ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 				) (any, error) {
 					if revoked.Load() {
-						return nil, refusal
+						return nil, rejection
 					}
 					return handle(ctx, req)
 				}),
@@ -362,7 +362,7 @@ func TestSubscribe_HostInterceptor(t *testing.T) {
 					srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler,
 				) error {
 					if revoked.Load() {
-						return refusal
+						return rejection
 					}
 					return handle(srv, s)
 				}))

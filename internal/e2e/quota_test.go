@@ -28,9 +28,9 @@ import (
 
 var longDraft = client.Draft{Text: strings.Repeat("x", 16<<10)}
 
-// sendUntilRefused sends long texts and returns their number and the first
+// sendUntilRejected sends long texts and returns their number and the first
 // error. The client waits if it exceeds a rate.
-func sendUntilRefused(ctx context.Context, from *client.Client, to client.Target) (sent int, err error) {
+func sendUntilRejected(ctx context.Context, from *client.Client, to client.Target) (sent int, err error) {
 	for ; err == nil; sent++ {
 		_, err = from.Send(ctx, to, longDraft)
 	}
@@ -70,7 +70,7 @@ func TestQuota_Flood(t *testing.T) {
 			mustGet(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: &quota}))
 		}
 		room := mustGet(eve.CreateRoom(ctx, "eve")).ID
-		sent, err := sendUntilRefused(ctx, eve, client.ToRoom(room))
+		sent, err := sendUntilRejected(ctx, eve, client.ToRoom(room))
 		if stored := int64(sent) << 14; stored > quota || stored < quota*9/10 {
 			t.Errorf("eve has stored %d bytes", stored)
 		}
@@ -84,7 +84,7 @@ func TestQuota_Flood(t *testing.T) {
 		}
 
 		must(eve.Delete(ctx, room, 1, 2))
-		if sent, _ := sendUntilRefused(ctx, eve, client.ToRoom(room)); sent < 1 || sent > 2 {
+		if sent, _ := sendUntilRejected(ctx, eve, client.ToRoom(room)); sent < 1 || sent > 2 {
 			t.Errorf("eve has sent %d messages after she has deleted two", sent)
 		}
 		host := mustGet(c.Leader().Client(ctx, "system"))
@@ -138,10 +138,10 @@ func TestQuota_Pools(t *testing.T) {
 	})
 }
 
-// TestQuota_Refusals lets guests of one address repeat 60 refused sends at a
+// TestQuota_Rejections lets guests of one address repeat 60 refused sends at a
 // time. Each attempt takes processor time, so after a burst they must get only
 // about 80 attempts a second.
-func TestQuota_Refusals(t *testing.T) {
+func TestQuota_Rejections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Limits = chat.Limits{MessagesPerSecond: 10, RegistrationsPerHour: -1}
@@ -155,18 +155,18 @@ func TestQuota_Refusals(t *testing.T) {
 		flood, stop := context.WithTimeout(ctx, 2*time.Second)
 		defer stop()
 		var attackers sync.WaitGroup
-		var refused atomic.Int64
+		var rejected atomic.Int64
 		for _, send := range slices.Repeat(senders, 10) {
 			attackers.Go(func() {
 				for flood.Err() == nil {
 					if send(flood) != nil {
-						refused.Add(1)
+						rejected.Add(1)
 					}
 				}
 			})
 		}
 		attackers.Wait()
-		if n := refused.Load(); n < 100 || n > 500 {
+		if n := rejected.Load(); n < 100 || n > 500 {
 			t.Errorf("%d calls were refused in two seconds", n)
 		}
 	})
@@ -200,7 +200,7 @@ func TestQuota_LowDisk(t *testing.T) {
 		c.Until("the largest accounts are refused", func() bool {
 			return strings.Contains(findingText(n, "LOW_DISK"), "KiB or more")
 		})
-		_, err := sendUntilRefused(ctx, eve, client.ToRoom(room))
+		_, err := sendUntilRejected(ctx, eve, client.ToRoom(room))
 		expectError(t, err, client.ErrNoSpace)
 		mustGet(alice.Send(ctx, client.ToUser("eve"), client.Draft{Text: "hello"}))
 		mustGet(eve.RemoveReaction(ctx, room, 1, "👍"))

@@ -71,9 +71,9 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 
 		restore(beforeDeletion, "first")
 		send("third")
-		endOfSecondCluster := time.Now()
+		endOfSplitBrain := time.Now()
 		restore(endOfFirstCluster, "second")
-		restore(endOfSecondCluster, "first", "third")
+		restore(endOfSplitBrain, "first", "third")
 
 		v := mustGet(offline.VerifyBucket(ctx, c.Bucket))
 		if len(v.Ranges) != 4 || v.Files != 2 || v.ClusterID != n.Status().ClusterID {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/testenv"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -32,6 +32,7 @@ type urlCluster struct {
 	nodes   map[string]*chat.Node
 	servers map[string]*http.Server
 	orders  int
+	knobs   map[string]*testknobs.Knobs
 
 	demandsLogin bool // applies to the applications that start later
 }
@@ -41,10 +42,10 @@ var urlNodeIDs = []string{"n1", "n2", "n3"}
 func newURLCluster(t *testing.T) *urlCluster {
 	c := &urlCluster{
 		t: t, net: simnet.New(time.Millisecond), nodes: map[string]*chat.Node{}, servers: map[string]*http.Server{},
+		knobs: map[string]*testknobs.Knobs{},
 	}
 	for _, id := range urlNodeIDs {
-		testenv.MountDisk(c.options(id).DataDir)
-		t.Cleanup(func() { testenv.UnmountDisk(c.options(id).DataDir) })
+		c.knobs[id] = testknobs.InMemory(c.options(id).DataDir)
 	}
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the timeouts of gossip
 	return c
@@ -54,7 +55,7 @@ func (c *urlCluster) options(id string) chat.Options {
 	return chat.Options{
 		DataDir: c.t.Name() + "/" + id, NodeID: id, Advertise: "http://" + id + "/chat",
 		Seeds:           []string{"http://n1:80/chat/", "http://N2/chat/", "http://n3/chat"},
-		BootstrapExpect: 3, ClusterSecret: urlSecret, Dial: c.net.Dialer(id),
+		BootstrapExpect: 3, ClusterSecret: urlSecret, Dial: c.net.Dialer(id), Test: c.knobs[id],
 	}
 }
 

@@ -143,9 +143,9 @@ func TestCalls_RoundTrip(t *testing.T) {
 		same([]any{term, err}, []any{uint64(44), nil})
 		other := nodeinfo.Server{ID: "b", ServerID: "b/another data directory", Address: "b"}
 		_, err = a.CurrentTerm(ctx, other)
-		same(errors.Is(err, chaterr.ErrPeerRefused), true)
+		same(errors.Is(err, chaterr.ErrPeerRejected), true)
 		_, err = a.Mark(ctx, other, 44)
-		same(errors.Is(err, chaterr.ErrPeerRefused), true)
+		same(errors.Is(err, chaterr.ErrPeerRejected), true)
 		highest, in, err := a.Promise(ctx, "b", "b", "x")
 		same([]any{highest, in, err}, []any{"x!", formed, nil})
 		same(a.Adopt(ctx, "b", "b", "000000000001.n", formed), nil)
@@ -289,8 +289,8 @@ func TestCalls_Unanswered(t *testing.T) {
 		"a network partition":            {func(n *simnet.Net, _ *Calls) { n.Cut("a", "b") }, true, time.Second, chaterr.ErrUnknownOutcome},
 		"a network partition before":     {func(n *simnet.Net, _ *Calls) { n.Cut("a", "b") }, false, time.Second, chaterr.ErrNoLeader},
 		"a broken connection":            {func(n *simnet.Net, _ *Calls) { time.AfterFunc(time.Second/2, func() { n.Reset("a", "b") }) }, true, time.Second / 2, chaterr.ErrUnknownOutcome},
-		"a node that does not run":       {func(n *simnet.Net, _ *Calls) { n.Refuse("a", "b") }, false, 0, chaterr.ErrNoLeader},
-		"a node that has ended":          {func(n *simnet.Net, _ *Calls) { n.Refuse("a", "b"); n.Reset("a", "b"); time.Sleep(time.Second) }, true, 0, chaterr.ErrNoLeader},
+		"a node that does not run":       {func(n *simnet.Net, _ *Calls) { n.Reject("a", "b") }, false, 0, chaterr.ErrNoLeader},
+		"a node that has ended":          {func(n *simnet.Net, _ *Calls) { n.Reject("a", "b"); n.Reset("a", "b"); time.Sleep(time.Second) }, true, 0, chaterr.ErrNoLeader},
 		"a node that stops":              {func(_ *simnet.Net, b *Calls) { time.AfterFunc(time.Second/2, func() { _ = b.Stop() }) }, true, time.Second / 2, chaterr.ErrUnknownOutcome},
 		"a node that has stopped before": {func(_ *simnet.Net, b *Calls) { _ = b.Stop() }, false, 0, chaterr.ErrNoLeader},
 	} {
@@ -374,7 +374,7 @@ func TestCalls_DeadTunnel(t *testing.T) {
 func TestCalls_NodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
-		n.Refuse("a", "b")
+		n.Reject("a", "b")
 		for range 100 {
 			if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err == nil {
 				t.Fatal("an unreachable node has answered")

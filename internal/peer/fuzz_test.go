@@ -155,8 +155,8 @@ func FuzzSignalFrame(f *testing.F) {
 // FuzzForwardResponse: a command for which the leader reports an error never
 // counts as executed, and no other command fails.
 func FuzzForwardResponse(f *testing.F) {
-	refusal := must(proto.Marshal(status.Convert(grpcerr.ToStatus(chaterr.ErrOverloaded)).Proto()))
-	for _, e := range []*peerpb.CommandError{{Command: 1, Status: refusal}, {Command: 1 << 31, Status: refusal}, {Command: 1}} {
+	rejection := must(proto.Marshal(status.Convert(grpcerr.ToStatus(chaterr.ErrOverloaded)).Proto()))
+	for _, e := range []*peerpb.CommandError{{Command: 1, Status: rejection}, {Command: 1 << 31, Status: rejection}, {Command: 1}} {
 		f.Add(must(proto.Marshal(&peerpb.ForwardResponse{Results: [][]byte{{1}, nil}, Errors: []*peerpb.CommandError{e}})))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

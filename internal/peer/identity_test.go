@@ -86,11 +86,11 @@ func TestIdentity_TLS(t *testing.T) {
 	ours, other := newAuthority(t), newAuthority(t)
 	forA, forB := ours.issue(t, "a"), ours.issue(t, "host", "b")
 	for name, tt := range map[string]struct {
-		change  func(a, b *Options, host *tls.Config)
-		node    string
-		purpose Purpose
-		refused bool   // the error comes from b; otherwise from a
-		want    string // empty if the tunnel opens
+		change   func(a, b *Options, host *tls.Config)
+		node     string
+		purpose  Purpose
+		rejected bool   // the error comes from b; otherwise from a
+		want     string // empty if the tunnel opens
 	}{
 		"valid":                          {nil, "b", RaftControl, false, ""},
 		"a call":                         {nil, "b", Call, false, ""},
@@ -156,7 +156,7 @@ func TestIdentity_TLS(t *testing.T) {
 				// For a rejected certificate, a read or a write can be the
 				// first to fail, so only the code is certain.
 				got := fmt.Sprint(status.Code(err), err)
-				if err == nil || !strings.Contains(got, tt.want) || errors.Is(err, chaterr.ErrPeerRefused) != tt.refused {
+				if err == nil || !strings.Contains(got, tt.want) || errors.Is(err, chaterr.ErrPeerRejected) != tt.rejected {
 					t.Errorf("got %v, want %q", err, tt.want)
 				}
 				if len(accepted) != 0 {
@@ -183,17 +183,17 @@ func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 }
 
 // A node receives a call as a server of another cluster with the same name and
-// secret. OtherCluster is called only after the caller has proved that its
+// secret. The subscriber is called only after the caller has proved that its
 // hello is not a recorded one. The tunnel is refused in either case.
 func TestIdentity_OtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
-		n, a, _, accepted := newPair(t, func(a, b *Options) {
+		n, a, b, accepted := newPair(t, func(a, b *Options) {
 			a.ClusterID = func() string { return "d" }
 			b.ServerID = "b/new"
-			b.OtherCluster = func(cluster, from string, asServer bool) {
-				calls = append(calls, fmt.Sprint(cluster, " ", from, " ", asServer))
-			}
+		})
+		b.OnOtherCluster(func(cluster, from string, asServer bool) {
+			calls = append(calls, fmt.Sprint(cluster, " ", from, " ", asServer))
 		})
 		stream := openUnauthenticatedStream(t, n)
 		recorded := newHello(t, a, func(h *peerpb.Hello) { h.ClusterId, h.To = "d", "b/old" })

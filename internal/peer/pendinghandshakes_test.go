@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/limit"
-	"example.com/chat/internal/guard"
 	"example.com/chat/internal/peer/peerpb"
 )
 
@@ -205,7 +205,7 @@ func TestHandshake_ExemptsConn(t *testing.T) {
 	}
 	conns, server := limit.NewShares[netip.Prefix](1), grpc.NewServer()
 	start("b").Register(server)
-	go func() { _ = server.Serve(guard.NewListener(l, conns)) }() // ends with Stop
+	go func() { _ = server.Serve(connlimit.NewListener(l, conns)) }() // ends with Stop
 	defer server.Stop()
 	if _, err := start("a").Dial(t.Context(), Call, "b", l.Addr().String()); err != nil {
 		t.Fatal(err)

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpcdial"
-	"example.com/chat/internal/guard"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -87,7 +87,7 @@ func (t *Tunnels) acquireConn(key poolKey) (*pooledConn, error) {
 func (t *Tunnels) newPooledConn(addr string) (pooled *pooledConn, err error) {
 	pooled = &pooledConn{users: 1}
 	if !nodeinfo.IsURL(addr) {
-		pooled.conn, err = grpcdial.New(addr, guard.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
+		pooled.conn, err = grpcdial.New(addr, connlimit.MarkAsNode(t.options.TLS), t.options.Dial, idleTimeout)
 		return pooled, err
 	}
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
@@ -155,7 +155,7 @@ func (t *Tunnels) removeBrokenConns() {
 func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Time, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err == nil || errors.Is(err, chaterr.ErrPeerRefused) && pooled.users > 1 {
+	if err == nil || errors.Is(err, chaterr.ErrPeerRejected) && pooled.users > 1 {
 		pooled.failingSince = time.Time{}
 		return
 	}

@@ -87,7 +87,7 @@ func TestPooledConn_NodeReturns(t *testing.T) {
 		lis := n.Listen("a")
 		go func() { _ = host.Serve(lis) }()
 		defer host.Stop()
-		n.Refuse("a", "b")
+		n.Reject("a", "b")
 		for start := time.Now(); time.Since(start) < 10*time.Second; time.Sleep(10 * time.Millisecond) {
 			if _, err := dial(t, a, RaftControl, "b", "b"); err == nil {
 				t.Fatal("a tunnel was opened")

@@ -24,7 +24,7 @@ import (
 //
 // Votes and heartbeats use other tunnels than log entries and snapshots, so
 // that they never wait behind them. Calls from all tunnels arrive at one
-// Consumer, unchecked: package replication stands between it and raft.
+// Consumer, unchecked: package rafttransport stands between it and raft.
 type RaftTransport struct {
 	*raft.NetworkTransport
 	bulk      *raft.NetworkTransport

@@ -15,8 +15,8 @@ const (
 	// has delivered nothing for keepaliveTimeout.
 	bulkDialTimeout = 10 * time.Second
 	// After a failure, entries are sent again at once. After further failures,
-	// the pause doubles from minResendPause to maxResendPause.
-	minResendPause, maxResendPause = 10 * time.Millisecond, time.Second
+	// the pause doubles from minResendBackoff to maxResendBackoff.
+	minResendBackoff, maxResendBackoff = 10 * time.Millisecond, time.Second
 	// maxKeptListSize limits the answer on a RaftKeptFiles tunnel, in bytes.
 	// It is enough for the files of the largest snapshot.
 	maxKeptListSize = 16 << 20
@@ -49,7 +49,7 @@ func (l bulkStreamLayer) Close() error {
 func (r *RaftTransport) sendEntries(
 	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	for pause := time.Duration(0); ; pause = min(2*pause+minResendPause, maxResendPause) {
+	for pause := time.Duration(0); ; pause = min(2*pause+minResendBackoff, maxResendBackoff) {
 		err := r.bulk.AppendEntries(id, dialTarget(id, a), req, resp)
 		r.logFailures(id, err)
 		if r.recordResult(id, err) == nil {

@@ -125,7 +125,7 @@ func (c *resumableConn) run(tunnel *Conn) {
 		} else if time.Since(stuckSince) >= keepaliveTimeout {
 			c.end(errKeepaliveTimeout)
 		} else {
-			time.Sleep(redialPause) // the frame itself may break each tunnel
+			time.Sleep(redialBackoff) // the frame itself may break each tunnel
 		}
 	}
 }

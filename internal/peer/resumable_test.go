@@ -147,9 +147,9 @@ func TestResumableConn_Ends(t *testing.T) {
 		within time.Duration
 	}{
 		"silence":       {func(p *resumablePair) { p.net.Blackhole("a", "b") }, keepaliveTimeout},
-		"no new tunnel": {func(p *resumablePair) { p.net.Refuse("a", "b"); p.net.Reset("a", "b") }, resumeTimeout},
+		"no new tunnel": {func(p *resumablePair) { p.net.Reject("a", "b"); p.net.Reset("a", "b") }, resumeTimeout},
 		"b has restarted": {func(p *resumablePair) {
-			p.net.Refuse("a", "b")
+			p.net.Reject("a", "b")
 			p.net.Reset("a", "b")
 			synctest.Wait()
 			p.bConns.endBroken()

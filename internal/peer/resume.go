@@ -29,8 +29,8 @@ import (
 const (
 	// resumeTimeout is the time in which a broken tunnel must be replaced.
 	resumeTimeout = keepaliveTimeout
-	// redialPause is the time between two attempts to replace a tunnel.
-	redialPause = 50 * time.Millisecond
+	// redialBackoff is the time between two attempts to replace a tunnel.
+	redialBackoff = 50 * time.Millisecond
 )
 
 var (
@@ -79,12 +79,12 @@ func (s *resumableConns) dial(open func(node string) (*Conn, error)) (net.Conn, 
 	return s.start(tunnel, nonce, func(c *resumableConn) (*Conn, uint64, error) {
 		for end := time.Now().Add(resumeTimeout); ; {
 			tunnel, peerReceived, err := c.redial(nonce, open)
-			refused := errors.Is(err, errUnknownConn) || errors.Is(err, chaterr.ErrPeerRefused)
-			if err == nil || refused || time.Now().After(end) {
+			rejected := errors.Is(err, errUnknownConn) || errors.Is(err, chaterr.ErrPeerRejected)
+			if err == nil || rejected || time.Now().After(end) {
 				return tunnel, peerReceived, err
 			}
 			select {
-			case <-time.After(redialPause):
+			case <-time.After(redialBackoff):
 			case <-c.ended:
 				return nil, 0, err
 			}

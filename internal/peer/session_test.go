@@ -233,7 +233,7 @@ func meet(t *testing.T, otherDials bool, change func(*tls.Config)) (err error) {
 
 // A node that knows the secret gets no tunnel without encryption, whether it
 // dials or accepts.
-func TestTunnel_RefusesPlainText(t *testing.T) {
+func TestTunnel_RejectsPlainText(t *testing.T) {
 	for _, otherDials := range []bool{true, false} {
 		if err := meet(t, otherDials, func(*tls.Config) {}); err != nil {
 			t.Errorf("the other node dials: %v; with TLS, got %v", otherDials, err)
@@ -247,7 +247,7 @@ func TestTunnel_RefusesPlainText(t *testing.T) {
 
 // A valid hello is not enough, because it may be a recording. Both nodes insist
 // on TLS 1.3 with the key of the secret, bound to the hello.
-func TestTunnel_RefusesOtherTLS(t *testing.T) {
+func TestTunnel_RejectsOtherTLS(t *testing.T) {
 	secret := testOptions("", nil).Secret
 	certificate := func(secret []byte, id string) func(*tls.Config) {
 		cert, err := deriveKeys(secret, id).certificate()

@@ -27,9 +27,9 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/guard"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -166,7 +166,7 @@ func TestSocket_Identity(t *testing.T) {
 					return
 				}
 				_, err := dial(t, a, Call, "b", socketTLSURL)
-				if !errors.Is(err, chaterr.ErrPeerRefused) || !strings.Contains(err.Error(), tt.want) {
+				if !errors.Is(err, chaterr.ErrPeerRejected) || !strings.Contains(err.Error(), tt.want) {
 					t.Errorf("got %v, want a refusal with %q", err, tt.want)
 				}
 			})
@@ -327,7 +327,7 @@ func TestSocket_ExemptFromGuard(t *testing.T) {
 	a, b := NewTunnels(testOptions("a", nil)), NewTunnels(testOptions("b", nil))
 	defer func() { _, _ = a.Close(), b.Close() }()
 	server := httptest.NewUnstartedServer(b)
-	server.Listener = guard.NewListener(server.Listener, limit.NewShares[netip.Prefix](1))
+	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1))
 	server.Start()
 	defer server.Close()
 	accepted := make(chan *Conn)

@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
-	"example.com/chat/internal/guard"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -91,7 +91,7 @@ func (t *Tunnels) requestSocket(conn net.Conn, req *http.Request) (*socket, erro
 func (t *Tunnels) startTLS(ctx context.Context, conn net.Conn, host string) (*tls.Conn, error) {
 	config := cmp.Or(t.options.TLS.Clone(), &tls.Config{})
 	config.ServerName, config.NextProtos = cmp.Or(config.ServerName, host), []string{"http/1.1"}
-	tlsConn := tls.Client(conn, guard.MarkAsNode(config))
+	tlsConn := tls.Client(conn, connlimit.MarkAsNode(config))
 	err := tlsConn.HandshakeContext(ctx)
 	if errors.As(err, new(tls.RecordHeaderError)) {
 		return nil, errors.New("the server does not use TLS: begin its URL with http://")
@@ -107,7 +107,7 @@ func explainResponse(resp *http.Response) error {
 	code, fix := resp.StatusCode, ""
 	switch reason := resp.Header.Get(errorHeader); {
 	case reason != "" && code == http.StatusForbidden:
-		return connectError{printable(reason), chaterr.ErrPeerRefused}
+		return connectError{printable(reason), chaterr.ErrPeerRejected}
 	case reason != "":
 		fix = printable(reason)
 	case wantsTLS(resp):

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpccodec"
 	"example.com/chat/internal/base/limit"
-	"example.com/chat/internal/guard"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -50,7 +50,7 @@ func (t *Tunnels) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err := t.checkSocketCaller(r); err != nil {
-		t.refusalLog.Do(func() {
+		t.rejectionLog.Do(func() {
 			t.options.Logger.Warn("refused a tunnel", zap.String("from", r.RemoteAddr), zap.Error(err))
 		})
 		reject(http.StatusForbidden, status.Convert(err).Message())
@@ -121,7 +121,7 @@ func (t *Tunnels) upgrade(w http.ResponseWriter, r *http.Request) {
 		_ = conn.Close() // nobody uses it
 		return
 	}
-	guard.SetUserTimeout(conn, guard.UserTimeout)
+	connlimit.SetUserTimeout(conn, connlimit.UserTimeout)
 	accepted := server.newAcceptedConn(conn)
 	s := newSocket(accepted, bufio.NewReader(accepted), ws.StateServerSide, r.TLS)
 	s.info.accepted = accepted

@@ -232,7 +232,7 @@ func TestConn_SendBuffer(t *testing.T) {
 	})
 }
 
-func TestTunnel_Refuses(t *testing.T) {
+func TestTunnel_Rejects(t *testing.T) {
 	other := func() string { return "other" }
 	none := func() string { return "" }
 	secret, newSecret := testOptions("", nil).Secret, bytes.Repeat([]byte("t"), 32)
@@ -280,7 +280,7 @@ func TestTunnel_Refuses(t *testing.T) {
 				if tt.want == "" && err != nil {
 					t.Errorf("got %v", err)
 				}
-				if tt.want != "" && (!errors.Is(err, chaterr.ErrPeerRefused) || !strings.Contains(err.Error(), tt.want)) {
+				if tt.want != "" && (!errors.Is(err, chaterr.ErrPeerRejected) || !strings.Contains(err.Error(), tt.want)) {
 					t.Errorf("got %v, want %q", err, tt.want)
 				}
 			})

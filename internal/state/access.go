@@ -35,19 +35,19 @@ func (r *reader) access(account, room uint64) (access, *Result) {
 		return r.threadAccess(account, room, rec)
 	}
 	m := r.member(account, room)
-	if refusal := checkMember(rec, m); refusal != nil {
-		return access{}, refusal
+	if rejection := checkMember(rec, m); rejection != nil {
+		return access{}, rejection
 	}
 	return access{account, room, rec, m, rec, m, roleOf(rec, account, m)}, nil
 }
 
 func (r *reader) threadAccess(account, thread uint64, rec *fsmpb.Room) (access, *Result) {
-	parent, m, refusal := r.membership(account, rec.Parent)
+	parent, m, rejection := r.membership(account, rec.Parent)
 	switch {
-	case refusal != nil:
-		return access{}, refusal
+	case rejection != nil:
+		return access{}, rejection
 	case rec.DeleteTimeMs != 0 || hidesThread(parent, m, rec):
-		return access{}, newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+		return access{}, newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
 	return access{account, thread, rec, r.follower(account, thread), parent, m, roleOf(parent, account, m)}, nil
 }
@@ -102,10 +102,10 @@ func (r *reader) parentOf(rec *fsmpb.Room) *fsmpb.Room {
 // event.
 func (v *View) CanRead(account uint64, e *Event) (bool, error) {
 	if e.Parent != 0 {
-		parent, m, refusal := v.membership(account, e.Parent)
+		parent, m, rejection := v.membership(account, e.Parent)
 		thread := v.room(e.Room)
-		return refusal == nil && thread != nil && !hidesThread(parent, m, thread), v.err
+		return rejection == nil && thread != nil && !hidesThread(parent, m, thread), v.err
 	}
-	a, refusal := v.access(account, e.Room)
-	return refusal == nil && e.Seq >= a.firstReadable(), v.err
+	a, rejection := v.access(account, e.Room)
+	return rejection == nil && e.Seq >= a.firstReadable(), v.err
 }

@@ -27,10 +27,10 @@ const noPassword = "!"
 // of the host program.
 func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
-		return newRefusal(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
+		return newRejection(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
 	if !validProfile(c.DisplayName, c.AvatarUri) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	id, a, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
 	if r != nil {
@@ -47,14 +47,14 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 }
 
 // addAccount creates an account with a name that is not in use.
-func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Account, refusal *Result) {
+func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Account, rejection *Result) {
 	if !validAccountName(n.name) || !validPasswordHash(passwordHash) {
-		return 0, nil, newRefusal(fsmpb.Reason_REASON_INVALID)
+		return 0, nil, newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	id = t.newID()
 	a = &fsmpb.Account{PasswordHash: passwordHash, PasswordVersion: 1, CreateTimeMs: t.batch.meta.TimeMs}
 	if !t.takeAccountName(id, a, n) {
-		return 0, nil, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		return 0, nil, newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	}
 	t.put(key(keyAccount, id), a)
 	return id, a, nil
@@ -68,11 +68,11 @@ func (t *tx) changePassword(c *ChangePassword) *Result {
 	a := t.activeAccount(t.account)
 	switch {
 	case !validPasswordHash(c.PasswordHash), kindOf(a) != Person:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case a == nil:
-		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	case a.PasswordVersion != c.PasswordVersion:
-		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
+		return newRejection(fsmpb.Reason_REASON_PASSWORD_CHANGED)
 	}
 	a.PasswordHash = c.PasswordHash
 	a.PasswordVersion++
@@ -87,11 +87,11 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	a, profile := t.activeAccount(t.account), t.profile(t.account)
 	switch {
 	case a == nil:
-		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	case !validProfile(c.GetDisplayName(), c.GetAvatarUri()) || len(c.GetData()) > MaxData:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case !c.ByHost && changesHostField(c, profile):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	setIfPresent(&profile.DisplayName, c.DisplayName)
 	setIfPresent(&profile.AvatarUri, c.AvatarUri)
@@ -119,9 +119,9 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 	a := t.activeAccount(t.account)
 	switch {
 	case a == nil:
-		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	case a.PasswordVersion != c.PasswordVersion:
-		return newRefusal(fsmpb.Reason_REASON_PASSWORD_CHANGED)
+		return newRejection(fsmpb.Reason_REASON_PASSWORD_CHANGED)
 	}
 	return t.removeAccount(t.account, a, c.Erase)
 }

@@ -26,33 +26,33 @@ func TestRegisterAccount(t *testing.T) {
 			h.mustApply(Actor{}, &RegisterAccount{Name: name, PasswordHash: "h"})
 			continue
 		}
-		h.checkRefused(Actor{}, nil, &RegisterAccount{Name: name, PasswordHash: "h"}, want)
+		h.checkRejected(Actor{}, nil, &RegisterAccount{Name: name, PasswordHash: "h"}, want)
 	}
-	h.checkRefused(Actor{}, nil, &RegisterAccount{Name: "bob"}, chaterr.ErrInvalid)
+	h.checkRejected(Actor{}, nil, &RegisterAccount{Name: "bob"}, chaterr.ErrInvalid)
 }
 
 func TestChangePassword(t *testing.T) {
 	h := newHarness(t)
 	here := h.addUser("alice")
 	there := h.login(here.Account, 1)
-	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 2}, chaterr.ErrPasswordChanged)
-	h.checkRefused(here, nil, &ChangePassword{PasswordVersion: 1}, chaterr.ErrInvalid)
-	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 1}, chaterr.ErrInvalid)
+	h.checkRejected(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 2}, chaterr.ErrPasswordChanged)
+	h.checkRejected(here, nil, &ChangePassword{PasswordVersion: 1}, chaterr.ErrInvalid)
+	h.checkRejected(here, nil, &ChangePassword{PasswordHash: "new", PasswordVersion: 1}, chaterr.ErrInvalid)
 	for range MaxSessions - 2 {
 		h.login(here.Account, 1)
 	}
 	h.mustApply(here, &UpdateSession{Label: new("phone"), PushToken: new("set by a thief")})
 	old := here
 	here.Session = h.mustApply(here, &ChangePassword{PasswordHash: "new", PasswordVersion: 1, TokenHash: tokenHash("new")}).Session
-	h.checkRefused(old, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
+	h.checkRejected(old, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
 	if got, err := h.newView().Sessions(here.Account); len(got) != 1 || got[0].Label != "phone" || got[0].PushToken != "" {
 		t.Errorf("got %+v, %v, want one session with only the label", got, err)
 	}
-	h.checkRefused(here, nil, &ChangePassword{PasswordHash: "newer", PasswordVersion: 1}, chaterr.ErrPasswordChanged)
-	h.checkRefused(there, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
+	h.checkRejected(here, nil, &ChangePassword{PasswordHash: "newer", PasswordVersion: 1}, chaterr.ErrPasswordChanged)
+	h.checkRejected(there, nil, &RevokeSession{}, chaterr.ErrUnauthenticated)
 	// A login whose password was checked before the change makes no session
 	// after it.
-	h.checkRefused(Actor{}, nil, &CreateSession{Account: here.Account, TokenHash: tokenHash("x"), PasswordVersion: 1}, chaterr.ErrPasswordChanged)
+	h.checkRejected(Actor{}, nil, &CreateSession{Account: here.Account, TokenHash: tokenHash("x"), PasswordVersion: 1}, chaterr.ErrPasswordChanged)
 	h.login(here.Account, 2)
 	h.mustApply(here, &RevokeSession{})
 }
@@ -64,12 +64,12 @@ func TestDeleteAccount(t *testing.T) {
 	h.mustApply(bob, &JoinRoom{Room: lobby})
 	h.mustApply(bob, &SendMessage{Target: ToRoom(lobby), Text: "in the lobby"})
 	direct := h.mustApply(bob, &SendMessage{Target: ToUser("alice"), Text: "to alice"}).Room
-	h.checkRefused(bob, nil, &DeleteAccount{PasswordVersion: 7}, chaterr.ErrPasswordChanged)
+	h.checkRejected(bob, nil, &DeleteAccount{PasswordVersion: 7}, chaterr.ErrPasswordChanged)
 	h.mustApply(bob, &DeleteAccount{PasswordVersion: 1})
 
-	h.checkRefused(bob, nil, &SendMessage{Target: ToRoom(lobby), Text: "a ghost"}, chaterr.ErrUnauthenticated)
-	h.checkRefused(alice, nil, &SendMessage{Target: ToUser("bob"), Text: "to nobody"}, chaterr.ErrNoSuchUser)
-	h.checkRefused(alice, nil, &SendMessage{Target: ToRoom(direct), Text: "to nobody"}, chaterr.ErrNoSuchUser)
+	h.checkRejected(bob, nil, &SendMessage{Target: ToRoom(lobby), Text: "a ghost"}, chaterr.ErrUnauthenticated)
+	h.checkRejected(alice, nil, &SendMessage{Target: ToUser("bob"), Text: "to nobody"}, chaterr.ErrNoSuchUser)
+	h.checkRejected(alice, nil, &SendMessage{Target: ToRoom(direct), Text: "to nobody"}, chaterr.ErrNoSuchUser)
 	v := h.newView()
 	if _, ok, err := v.AccountByName("bob"); ok || err != nil {
 		t.Errorf("the account is there: %v", err)

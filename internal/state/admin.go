@@ -26,7 +26,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 		kind != Person && hasPassword,
 		kind == Guest && c.GetOperator(),
 		kind == Person && a.Kind == Guest && !hasPassword: // it could not log in
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	// The kind determines whether sessions expire. An operator may have the
 	// tokens of a bot that the host program takes over.
@@ -61,12 +61,12 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 }
 
 // findAccount returns the account with a canonical name, or a refusal.
-func (t *tx) findAccount(name string) (account uint64, a *fsmpb.Account, refusal *Result) {
+func (t *tx) findAccount(name string) (account uint64, a *fsmpb.Account, rejection *Result) {
 	account = t.accountID(name)
 	if a = t.activeAccount(account); a == nil {
-		refusal = newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+		rejection = newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
-	return account, a, refusal
+	return account, a, rejection
 }
 
 // adminCreateToken creates a session for a bot.
@@ -76,9 +76,9 @@ func (t *tx) adminCreateToken(c *AdminCreateToken) *Result {
 	case r != nil:
 		return r
 	case a.Kind != Bot:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case a.HostBot && t.account != 0: // see mayUseType
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	t.emitToSinks(Event{Kind: AccountChanged, Account: account})
 	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{Label: c.Label})
@@ -96,9 +96,9 @@ func (t *tx) adminDeleteAccount(c *AdminDeleteAccount) *Result {
 // adminSetRole sets the role of any account in any room. It adds the account to
 // the room if necessary.
 func (t *tx) adminSetRole(c *AdminSetRole) *Result {
-	rec, roomRefusal := t.findNamedRoom(c.Room)
-	account, _, accountRefusal := t.findAccount(c.Name)
-	if r := cmp.Or(roomRefusal, accountRefusal); r != nil {
+	rec, roomRejection := t.findNamedRoom(c.Room)
+	account, _, accountRejection := t.findAccount(c.Name)
+	if r := cmp.Or(roomRejection, accountRejection); r != nil {
 		return r
 	}
 	m := t.member(account, c.Room)
@@ -106,12 +106,12 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	case c.Role < RoleBanned || c.Role > RoleOwner || c.Role == RoleInvited, c.EndBan && c.Role != RoleNone,
 		c.Role == RoleOwner && rec.Keyed,
 		old == RoleOwner && c.Role >= RoleReader && c.Role < RoleOwner:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case isOutdatedRemoval(old, c.Role, c.EndBan):
 		return &Result{Room: c.Room}
 	case old < RoleReader && c.Role >= RoleReader:
 		if !t.mayJoin(account, rec) {
-			return newRefusal(fsmpb.Reason_REASON_LIMIT)
+			return newRejection(fsmpb.Reason_REASON_LIMIT)
 		}
 		if t.addMember(c.Room, rec, account, m); rec.Owner == account { // the room had no owner
 			return &Result{Room: c.Room}
@@ -131,9 +131,9 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 func (t *tx) findNamedRoom(room uint64) (*fsmpb.Room, *Result) {
 	switch rec := t.room(room); {
 	case !isManaged(rec):
-		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+		return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	case rec.Kind == DirectRoom:
-		return nil, newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+		return nil, newRejection(fsmpb.Reason_REASON_DIRECT_ROOM)
 	default:
 		return rec, nil
 	}
@@ -159,7 +159,7 @@ func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
 	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
 		m := t.loadMessage(c.Room, seq)
 		if m == nil || !isManaged(m.parent) {
-			return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+			return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 		}
 		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
 			t.set(key(keyList, 0, listErasedAccounts, m.Sender), nil)
@@ -173,9 +173,9 @@ func (t *tx) adminResolveReport(c *AdminResolveReport) *Result {
 	var rec fsmpb.Report
 	switch k := key(keyReport, c.Report); {
 	case len(c.Resolution) > MaxReportReason:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case !t.get(k, &rec):
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_REPORT)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_REPORT)
 	case rec.ResolveTimeMs == 0:
 		rec.ResolveTimeMs, rec.Resolver, rec.Resolution = t.batch.meta.TimeMs, t.account, c.Resolution
 		t.releaseEvidence(&rec)

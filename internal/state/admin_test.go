@@ -15,9 +15,9 @@ func TestAdmin_EndsSessions(t *testing.T) {
 		alice := h.addUser("alice")
 		c.Name = "alice"
 		h.mustApply(Actor{}, c)
-		h.checkRefused(alice, nil, &CreateRoom{Name: "room"}, chaterr.ErrUnauthenticated)
+		h.checkRejected(alice, nil, &CreateRoom{Name: "room"}, chaterr.ErrUnauthenticated)
 		if c.PasswordHash != "" || c.Kind == Bot { // a login that has checked the old password
-			h.checkRefused(Actor{}, nil, &CreateSession{Account: alice.Account, TokenHash: tokenHash("x"), PasswordVersion: 1}, chaterr.ErrPasswordChanged)
+			h.checkRejected(Actor{}, nil, &CreateSession{Account: alice.Account, TokenHash: tokenHash("x"), PasswordVersion: 1}, chaterr.ErrPasswordChanged)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestOwner_Succession(t *testing.T) {
 	room := h.mustApply(alice, &CreateRoom{Name: "help", Rules: &Rules{GuestsAllowed: true}}).Room
 	h.mustApply(guest, &JoinRoom{Room: room})
 	h.mustApply(alice, &LeaveRoom{Room: room})
-	h.checkRefused(guest, nil, &DeleteRoom{Room: room}, chaterr.ErrNotAllowed)
+	h.checkRejected(guest, nil, &DeleteRoom{Room: room}, chaterr.ErrNotAllowed)
 	for _, user := range []Actor{alice, disabled, bob} {
 		h.mustApply(user, &JoinRoom{Room: room})
 	}
@@ -109,16 +109,16 @@ func TestBot_OfOperator(t *testing.T) {
 	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Create: true, Kind: Bot})
 	card := &SendMessage{Target: ToUser("olga"), Text: "paid", Type: "order"}
 	r := h.mustApply(olga, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot1")})
-	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
+	h.checkRejected(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
 
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", Kind: Bot})
-	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrUnauthenticated)
-	h.checkRefused(olga, nil, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot2")}, chaterr.ErrNotAllowed)
+	h.checkRejected(Actor{r.Account, r.Session}, nil, card, chaterr.ErrUnauthenticated)
+	h.checkRejected(olga, nil, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot2")}, chaterr.ErrNotAllowed)
 	r = h.mustApply(Actor{}, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot3")})
 	h.mustApply(Actor{r.Account, r.Session}, card)
 
 	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Kind: Person, PasswordHash: "hash"})
 	h.mustApply(olga, &AdminUpdateAccount{Name: "bot", Kind: Bot})
 	r = h.mustApply(olga, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot4")})
-	h.checkRefused(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
+	h.checkRejected(Actor{r.Account, r.Session}, nil, card, chaterr.ErrNotAllowed)
 }

@@ -104,8 +104,8 @@ func TestApply_LogTime(t *testing.T) {
 
 func TestFormCluster(t *testing.T) {
 	h := newHarness(t)
-	h.checkRefused(Actor{}, nil, &FormCluster{ClusterId: "other"}, chaterr.ErrOtherCluster)
-	h.checkRefused(Actor{}, nil, &FormCluster{}, chaterr.ErrInvalid)
+	h.checkRejected(Actor{}, nil, &FormCluster{ClusterId: "other"}, chaterr.ErrOtherCluster)
+	h.checkRejected(Actor{}, nil, &FormCluster{}, chaterr.ErrInvalid)
 	h.mustApply(Actor{}, &FormCluster{ClusterId: "c"})
 	if h.state.ClusterID() != "c" {
 		t.Errorf("got %q", h.state.ClusterID())

@@ -21,9 +21,9 @@ func (t *tx) deleteRoom(c *DeleteRoom) *Result {
 	case r != nil:
 		return r
 	case rec.Kind == DirectRoom:
-		return newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+		return newRejection(fsmpb.Reason_REASON_DIRECT_ROOM)
 	case roleOf(rec, t.account, m) != RoleOwner:
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return t.removeRoom(c.Room, rec)
 }
@@ -57,10 +57,10 @@ func (t *tx) markDeleted(room uint64, rec *fsmpb.Room) {
 func (t *tx) trimRoom(c *TrimRoom) *Result {
 	rec := t.room(c.Room)
 	if rec == nil || rec.DeleteTimeMs != 0 || c.FirstSeq > rec.LastSeq+1 {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	if rec.Kind == Thread && rec.RootSeq >= t.parentOf(rec).GetFirstSeq() {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	first := firstSeq(rec)
 	firstTimeMS := t.message(c.Room, first).GetTimeMs()
@@ -169,7 +169,7 @@ const maxCleanup = 500
 func (t *tx) cleanRoom(c *CleanRoom) *Result {
 	rec := t.room(c.Room)
 	if rec == nil || rec.DeleteTimeMs == 0 {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	members, others := t.firstIDs(key(keyRoster, c.Room), maxCleanup), t.firstIDs(key(keyRole, c.Room), maxCleanup)
 	threads := t.firstIDs(key(keyList, c.Room, listThreads), maxCleanup)
@@ -224,7 +224,7 @@ func (t *tx) cleanThread(thread uint64) {
 // and its reactions to other messages.
 func (t *tx) eraseMessages(c *EraseMessages) *Result {
 	if a := t.reader.account(c.Account); a == nil || !a.Deleted || len(c.Seqs) > MaxDelete {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	deleted := 0
 	for _, seq := range c.Seqs {
@@ -247,7 +247,7 @@ func (t *tx) eraseMessages(c *EraseMessages) *Result {
 // read.
 func (t *tx) cleanAccount(c *CleanAccount) *Result {
 	if a := t.reader.account(c.Account); a == nil || !a.Deleted {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	if t.has(revocation{account: c.Account}.key()) { // it needs a list that is removed below
 		t.cleanRevocation(&CleanRevocation{Account: c.Account})

@@ -11,9 +11,9 @@ import (
 func (t *tx) formCluster(c *FormCluster) *Result {
 	switch {
 	case c.ClusterId == "":
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case t.batch.meta.ClusterId != "" && t.batch.meta.ClusterId != c.ClusterId:
-		return newRefusal(fsmpb.Reason_REASON_CLUSTER_FORMED)
+		return newRejection(fsmpb.Reason_REASON_CLUSTER_FORMED)
 	}
 	t.batch.meta.ClusterId = c.ClusterId
 	t.batch.meta.FirstClusterId = cmp.Or(t.batch.meta.FirstClusterId, c.ClusterId)

@@ -222,7 +222,7 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).cleanRevocation, commandKind{noSession: true}),
 	newKind((*tx).cleanReactions, commandKind{noSession: true}),
 	newKind((*tx).expireOperations, commandKind{noSession: true}),
-	newKind((*tx).recordRefusal, commandKind{}),
+	newKind((*tx).recordRejection, commandKind{}),
 	newKind((*tx).updateRoom, commandKind{notifies: true, addsData: true}),
 	newKind((*tx).setRole, commandKind{notifies: true}),
 	newKind((*tx).updateAccount, commandKind{notifies: true, addsData: true}),

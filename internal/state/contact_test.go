@@ -17,10 +17,10 @@ import (
 // new kind of command needs an entry in contactAttempts.
 func TestCommands_UnwantedContact(t *testing.T) {
 	for _, tt := range []struct {
-		name    string
-		kind    RoomKind
-		shared  bool // alice is in the room, and has sent message 1
-		refusal proto.Message
+		name      string
+		kind      RoomKind
+		shared    bool // alice is in the room, and has sent message 1
+		rejection proto.Message
 	}{
 		{"stranger, public room", PublicRoom, false, &UpdateAccount{RefuseNewContacts: new(true)}},
 		{"stranger, private room", PrivateRoom, false, &UpdateAccount{RefuseNewContacts: new(true)}},
@@ -42,7 +42,7 @@ func TestCommands_UnwantedContact(t *testing.T) {
 			h.mustApply(eve, &JoinRoom{Room: room})
 			h.mustApply(creator, &SendMessage{Target: ToRoom(room), Text: "first"})
 			h.mustApply(eve, &SendMessage{Target: ToRoom(room), Text: "second"})
-			h.mustApply(alice, tt.refusal)
+			h.mustApply(alice, tt.rejection)
 			untried := maps.Clone(commandKinds)
 			for _, p := range contactAttempts(room, alice) {
 				c := h.newCommand(eve, nil, p)

@@ -89,7 +89,7 @@ func TestDeterminism(t *testing.T) {
 // the store or from the same batch.
 func TestBatch_NoTrace(t *testing.T) {
 	for name, end := range map[string]func() *Result{
-		"refused":  func() *Result { return newRefusal(fsmpb.Reason_REASON_LIMIT) },
+		"refused":  func() *Result { return newRejection(fsmpb.Reason_REASON_LIMIT) },
 		"panicked": func() *Result { panic("on purpose") },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 // The bytes of a file are in the bucket, which this package never calls. The
 // state has a record for each object, from before its upload until after its
-// deletion. This file has the commands for both ends, and fileuse.go has what
+// deletion. This file has the commands for both ends, and file_use.go has what
 // happens between them.
 
 // The stages of a file; see [fsmpb.FileStatus].
@@ -49,7 +49,7 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 	case f.GetStatus() == fileReserved && f.Account == t.account: // a retry
 		return &Result{}
 	case f != nil, !ValidFileID(c.Id), len(c.Name) > MaxDisplayName, len(c.UrlKey) > sha256.Size:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	f := &fsmpb.File{
 		Status: fileReserved, Account: t.account, Requester: t.requester, TimeMs: t.batch.meta.TimeMs,
@@ -67,9 +67,9 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 func (t *tx) confirmFile(c *ConfirmFile) *Result {
 	switch f := t.file(c.Id); {
 	case len(c.Sha256) != sha256.Size || len(c.MediaType) > MaxDisplayName:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case !isCharged(f) || f.Account != t.account:
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_FILE)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_FILE)
 	case f.Status == fileReserved:
 		f.Status, f.Sha256, f.MediaType, f.Width, f.Height = fileUnused, c.Sha256, c.MediaType, c.Width, c.Height
 		t.putFile(c.Id, f)
@@ -115,11 +115,11 @@ func (t *tx) forgetFiles(c *ForgetFiles) *Result {
 // changeFiles calls change with each ID and its record, which may be nil.
 func (t *tx) changeFiles(ids []string, change func(id string, f *fsmpb.File)) *Result {
 	if len(ids) > MaxFileIDs {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	for _, id := range ids {
 		if !ValidFileID(id) {
-			return newRefusal(fsmpb.Reason_REASON_INVALID)
+			return newRejection(fsmpb.Reason_REASON_INVALID)
 		}
 		change(id, t.file(id))
 	}

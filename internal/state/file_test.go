@@ -79,24 +79,24 @@ func TestFile_Upload(t *testing.T) {
 	lie := &Attachment{Uri: FileScheme + id, Name: "a.png", MediaType: "image/png", SizeBytes: 1}
 	send := &SendMessage{Target: ToRoom(room), Attachments: []*Attachment{lie}}
 
-	h.checkRefused(alice, nil, send, chaterr.ErrNoSuchFile)
+	h.checkRejected(alice, nil, send, chaterr.ErrNoSuchFile)
 	for _, bad := range []string{"", "../owner", id[1:], id + "a", strings.ToUpper(id), id[:9] + "/" + id[10:]} {
-		h.checkRefused(alice, nil, &ReserveFile{Id: bad}, chaterr.ErrInvalid)
-		h.checkRefused(Actor{}, nil, &QueueOrphanFiles{Ids: []string{bad}}, chaterr.ErrInvalid)
-		h.checkRefused(alice, nil, &SendMessage{Target: ToRoom(room), Attachments: attach(bad)}, chaterr.ErrNoSuchFile)
+		h.checkRejected(alice, nil, &ReserveFile{Id: bad}, chaterr.ErrInvalid)
+		h.checkRejected(Actor{}, nil, &QueueOrphanFiles{Ids: []string{bad}}, chaterr.ErrInvalid)
+		h.checkRejected(alice, nil, &SendMessage{Target: ToRoom(room), Attachments: attach(bad)}, chaterr.ErrNoSuchFile)
 	}
 	h.mustApply(alice, reserve)
 	h.mustApply(alice, reserve)
-	h.checkRefused(bob, nil, reserve, chaterr.ErrInvalid)
-	h.checkRefused(bob, nil, confirm, chaterr.ErrNoSuchFile)
-	h.checkRefused(alice, nil, send, chaterr.ErrNoSuchFile)
+	h.checkRejected(bob, nil, reserve, chaterr.ErrInvalid)
+	h.checkRejected(bob, nil, confirm, chaterr.ErrNoSuchFile)
+	h.checkRejected(alice, nil, send, chaterr.ErrNoSuchFile)
 	h.checkAccess(alice.Account, id, 0)
 
 	h.mustApply(alice, confirm)
 	h.checkAccess(alice.Account, id, FileOfUploader)
 	h.checkAccess(bob.Account, id, 0)
-	h.checkRefused(bob, nil, send, chaterr.ErrNoSuchFile)
-	h.checkRefused(Actor{}, nil, &PostMessage{Message: send}, chaterr.ErrNoSuchFile)
+	h.checkRejected(bob, nil, send, chaterr.ErrNoSuchFile)
+	h.checkRejected(Actor{}, nil, &PostMessage{Message: send}, chaterr.ErrNoSuchFile)
 
 	op := h.newULID()
 	if first, retry := h.apply(alice, op, send), h.apply(alice, op, send); Err(first) != nil || !retry.Duplicate {
@@ -107,8 +107,8 @@ func TestFile_Upload(t *testing.T) {
 	h.mustApply(Actor{}, &QueueOrphanFiles{Ids: []string{id}})
 	h.mustApply(Actor{}, &ForgetFiles{Ids: []string{id}})
 	h.checkAccess(bob.Account, id, FileOfMessage)
-	h.checkRefused(alice, nil, send, chaterr.ErrInvalid)
-	h.checkRefused(bob, nil, send, chaterr.ErrNoSuchFile)
+	h.checkRejected(alice, nil, send, chaterr.ErrInvalid)
+	h.checkRejected(bob, nil, send, chaterr.ErrNoSuchFile)
 	want := &Attachment{Uri: lie.Uri, Name: "a.pdf", MediaType: "application/pdf", SizeBytes: 7, Sha256: tokenHash("x")}
 	if got := h.events[len(h.events)-1].Object.(Message).Attachments[0]; !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -197,12 +197,12 @@ func TestFile_Edit(t *testing.T) {
 		return &UpdateMessage{Room: room, Seq: 1, Attachments: attach(ids...)}
 	}
 	h.mustApply(Actor{}, &UpdatePost{Update: edit(first)})
-	h.checkRefused(Actor{}, nil, &UpdatePost{Update: edit(h.upload(alice, "image/png", 1))}, chaterr.ErrNoSuchFile)
+	h.checkRejected(Actor{}, nil, &UpdatePost{Update: edit(h.upload(alice, "image/png", 1))}, chaterr.ErrNoSuchFile)
 	h.mustApply(bob, edit(second, first, second))
 	h.checkDeletable()
 	h.mustApply(bob, edit(second))
 	h.checkDeletable(first)
-	h.checkRefused(bob, nil, edit(first), chaterr.ErrNoSuchFile)
+	h.checkRejected(bob, nil, edit(first), chaterr.ErrNoSuchFile)
 	h.checkAccess(alice.Account, second, FileOfMessage)
 }
 
@@ -214,7 +214,7 @@ func TestFile_Import(t *testing.T) {
 			{Key: 1, TimeMs: 1, Text: "root"}, {Key: 2, TimeMs: 1, ThreadRoot: 1, Attachments: attach(reply)},
 		}}
 	}
-	h.checkRefused(Actor{}, nil, newImport(foreign), chaterr.ErrNoSuchFile)
+	h.checkRejected(Actor{}, nil, newImport(foreign), chaterr.ErrNoSuchFile)
 	h.mustApply(Actor{}, newImport(own))
 	h.mustApply(Actor{}, newImport(own))
 	h.checkAccess(bob.Account, own, FileOfMessage)
@@ -228,10 +228,10 @@ func TestFile_Thumbnails(t *testing.T) {
 	}
 	for _, bad := range []string{h.upload(alice, "video/mp4", 1), h.upload(alice, "image/png", MaxAvatarBytes+1)} {
 		good := h.upload(alice, "image/png", MaxAvatarBytes)
-		h.checkRefused(alice, nil, &SendMessage{Target: ToRoom(room), Attachments: with(good, bad)}, chaterr.ErrInvalid)
+		h.checkRejected(alice, nil, &SendMessage{Target: ToRoom(room), Attachments: with(good, bad)}, chaterr.ErrInvalid)
 		seq := h.mustApply(alice, &SendMessage{Target: ToRoom(room), Attachments: with(bad, good)}).Seq
 		// An edit takes no new file, but gives one another role.
-		h.checkRefused(alice, nil, &UpdateMessage{Room: room, Seq: seq, Attachments: with(bad, bad)}, chaterr.ErrInvalid)
+		h.checkRejected(alice, nil, &UpdateMessage{Room: room, Seq: seq, Attachments: with(bad, bad)}, chaterr.ErrInvalid)
 	}
 }
 
@@ -239,12 +239,12 @@ func TestFile_Avatars(t *testing.T) {
 	h, alice, bob, _ := newFileRoom(t)
 	uri := func(id string) *string { return new(FileScheme + id) }
 	for _, id := range []string{h.upload(alice, "image/svg+xml", 1), h.upload(alice, "image/png", MaxAvatarBytes+1)} {
-		h.checkRefused(alice, nil, &UpdateAccount{AvatarUri: uri(id)}, chaterr.ErrInvalid)
+		h.checkRejected(alice, nil, &UpdateAccount{AvatarUri: uri(id)}, chaterr.ErrInvalid)
 	}
 	own, ofRoom := h.upload(alice, "image/png", 1), h.upload(alice, "image/png", 1)
-	h.checkRefused(bob, nil, &CreateRoom{Name: "x", AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
-	h.checkRefused(Actor{}, nil, &SetHostProfile{Account: bob.Account, AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
-	h.checkRefused(Actor{}, nil, &RegisterAccount{Name: "x", PasswordHash: "!", AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
+	h.checkRejected(bob, nil, &CreateRoom{Name: "x", AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
+	h.checkRejected(Actor{}, nil, &SetHostProfile{Account: bob.Account, AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
+	h.checkRejected(Actor{}, nil, &RegisterAccount{Name: "x", PasswordHash: "!", AvatarUri: *uri(own)}, chaterr.ErrNoSuchFile)
 	h.mustApply(alice, &UpdateAccount{AvatarUri: uri(own)})
 	h.checkAccess(bob.Account, own, FileOfAccount)
 
@@ -298,10 +298,10 @@ func TestFile_Limits(t *testing.T) {
 	reserve := func(size uint64) *ReserveFile { return &ReserveFile{Id: h.newFileID(), SizeBytes: size} }
 	abandon := func(id string) { h.mustApply(Actor{}, &AbandonFiles{Ids: []string{id}}) }
 	for _, size := range []uint64{DefaultMaxFileBytes + 1, 1 << 63} {
-		h.checkRefused(alice, nil, reserve(size), chaterr.ErrFileTooLarge)
+		h.checkRejected(alice, nil, reserve(size), chaterr.ErrFileTooLarge)
 	}
 	for _, s := range []*Settings{{MaxFileBytes: new(int64(0))}, {FileQuotaBytes: new(int64(-1))}} {
-		h.checkRefused(Actor{}, nil, &AdminUpdateSettings{Settings: s}, chaterr.ErrInvalid)
+		h.checkRejected(Actor{}, nil, &AdminUpdateSettings{Settings: s}, chaterr.ErrInvalid)
 	}
 	h.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{
 		FileQuotaBytes: new(int64(100)), GuestFileQuotaBytes: new(int64(10)), GuestsAllowed: new(true),
@@ -310,12 +310,12 @@ func TestFile_Limits(t *testing.T) {
 	for range 5 { // a reservation counts, and one that breaks off is free
 		running := reserve(100)
 		h.mustApply(alice, running)
-		h.checkRefused(alice, nil, reserve(1), chaterr.ErrQuotaExceeded)
+		h.checkRejected(alice, nil, reserve(1), chaterr.ErrQuotaExceeded)
 		abandon(running.Id)
 	}
 	abandon(h.upload(alice, "", 100))
 	abandon(h.upload(alice, "", 100))
-	h.checkRefused(alice, nil, reserve(10), chaterr.ErrLimit)
+	h.checkRejected(alice, nil, reserve(10), chaterr.ErrLimit)
 	h.nowMS += (24 * time.Hour).Milliseconds()
 	h.upload(alice, "", 100)
 
@@ -326,7 +326,7 @@ func TestFile_Limits(t *testing.T) {
 	h.nowMS += 2 * quotaPeriod.Milliseconds()
 	alice = h.login(alice.Account, 1)
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", FileQuotaBytes: new(int64(299))})
-	h.checkRefused(alice, nil, reserve(100), chaterr.ErrQuotaExceeded)
+	h.checkRejected(alice, nil, reserve(100), chaterr.ErrQuotaExceeded)
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", FileQuotaBytes: new(int64(-1))})
 	h.upload(alice, "", 100)
 
@@ -334,7 +334,7 @@ func TestFile_Limits(t *testing.T) {
 		name := strings.Repeat("g", 1+i)
 		r := h.mustApply(Actor{}, &CreateGuest{Name: name, TokenHash: tokenHash(name), Network: 1})
 		guest := Actor{r.Account, r.Session}
-		h.checkRefused(guest, nil, reserve(11), chaterr.ErrQuotaExceeded)
+		h.checkRejected(guest, nil, reserve(11), chaterr.ErrQuotaExceeded)
 		if got := Err(h.apply(guest, nil, reserve(10))); !errors.Is(got, want) {
 			t.Errorf("guest %d: got %v, want %v", i, got, want)
 		}
@@ -353,12 +353,12 @@ func TestFile_Numbers(t *testing.T) {
 	failed := reserve()
 	h.mustApply(alice, failed)
 	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{failed.Id}})
-	h.checkRefused(alice, nil, reserve(), chaterr.ErrLimit)
+	h.checkRejected(alice, nil, reserve(), chaterr.ErrLimit)
 
 	h.nowMS += (24 * time.Hour).Milliseconds()
 	h.mustApply(alice, reserve())
 	h.mustApply(alice, reserve())
-	h.checkRefused(alice, nil, reserve(), chaterr.ErrQuotaExceeded)
+	h.checkRejected(alice, nil, reserve(), chaterr.ErrQuotaExceeded)
 	h.nowMS += quotaPeriod.Milliseconds()
 	h.mustApply(h.login(alice.Account, 1), reserve())
 }
@@ -372,7 +372,7 @@ func TestFile_UnusedUploads(t *testing.T) {
 	}
 	h.applyEntry(commands...)
 	next := &ReserveFile{Id: h.newFileID()}
-	h.checkRefused(alice, nil, next, chaterr.ErrLimit)
+	h.checkRejected(alice, nil, next, chaterr.ErrLimit)
 	h.nowMS += UploadLifetime.Milliseconds()
 	if ids, err := h.newView().ExpiredUploads(h.nowMS); len(ids) != 0 || err != nil {
 		t.Errorf("%d uploads expire too early, %v", len(ids), err)

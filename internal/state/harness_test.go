@@ -212,9 +212,9 @@ func (h *harness) newView() *View {
 	return v
 }
 
-// checkRefused checks that a command is refused with an error, changes no
+// checkRejected checks that a command is refused with an error, changes no
 // record, and causes no event.
-func (h *harness) checkRefused(a Actor, op []byte, p proto.Message, want error) {
+func (h *harness) checkRejected(a Actor, op []byte, p proto.Message, want error) {
 	h.t.Helper()
 	before, events := dumpRecords(h.t, h.db), len(h.events)
 	if got := Err(h.apply(a, op, p)); !errors.Is(got, want) {

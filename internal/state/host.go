@@ -22,7 +22,7 @@ const Host = math.MaxUint64
 func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 	if c.Key == "" || len(c.Key) > MaxRoomKey || len(c.Members) > MaxNamedMembers ||
 		len(c.GetDisplayName()) > MaxDisplayName || len(c.GetData()) > MaxData || !ValidRules(c.Rules) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	room := t.roomByKey(Host, c.Key)
 	rec := t.room(room)
@@ -67,13 +67,13 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 
 // ensureMember adds an account to a room, unless it is a member or banned. Up
 // to unread of the last messages are then unread.
-func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) (refusal *Result) {
+func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) (rejection *Result) {
 	former := t.member(account, room)
 	if role := roleOf(rec, account, former); role == RoleBanned || role >= RoleReader {
 		return nil
 	}
 	if !t.mayJoin(account, rec) {
-		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.addMemberAt(room, rec, account, former, rec.LastSeq-min(unread, rec.LastSeq))
 	return nil
@@ -82,7 +82,7 @@ func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) 
 // removeMembers ends memberships and invitations, but no bans.
 func (t *tx) removeMembers(c *RemoveMembers) *Result {
 	if len(c.Members) > MaxNamedMembers {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	rec, r := t.findNamedRoom(c.Room)
 	if r != nil {
@@ -101,11 +101,11 @@ func (t *tx) removeMembers(c *RemoveMembers) *Result {
 func (t *tx) postMessage(c *PostMessage) *Result {
 	send := c.Message
 	if !validMessage(send, send.GetType()) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	sender := t.accountID(c.Sender)
 	if sender == 0 && c.Sender != "" {
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	t.account = sender
 	defer func() { t.account = 0 }()
@@ -127,9 +127,9 @@ func (t *tx) postMessage(c *PostMessage) *Result {
 }
 
 // findOrCreateAnyThread is findOrCreateThread for the host program.
-func (t *tx) findOrCreateAnyThread(room, seq uint64) (thread uint64, refusal *Result) {
-	root, refusal := t.openAnyMessage(room, seq)
-	if refusal != nil {
+func (t *tx) findOrCreateAnyThread(room, seq uint64) (thread uint64, rejection *Result) {
+	root, rejection := t.openAnyMessage(room, seq)
+	if rejection != nil {
 		return t.threadOf(Host, room, seq) // the root may have expired
 	}
 	return t.ensureThread(root)
@@ -142,9 +142,9 @@ func (t *tx) updatePost(c *UpdatePost) *Result {
 	case r != nil:
 		return r
 	case m.DeleteTimeMs != 0:
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	case !validMessage(c.Update, m.Type):
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	t.account = m.Sender
 	defer func() { t.account = 0 }()
@@ -170,7 +170,7 @@ func (t *tx) openAnyMessage(room, seq uint64) (*openedMessage, *Result) {
 	}
 	a, r := t.hostAccess(sender, room)
 	if r != nil || m == nil {
-		return nil, cmp.Or(r, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE))
+		return nil, cmp.Or(r, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE))
 	}
 	m.access = a
 	return m, nil
@@ -182,7 +182,7 @@ func (r *reader) hostAccess(account, room uint64) (access, *Result) {
 	rec := r.room(room)
 	parent := r.parentOf(rec)
 	if !isManaged(parent) || rec.DeleteTimeMs != 0 {
-		return access{}, newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+		return access{}, newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
 	m := cmp.Or(r.storedMember(account, cmp.Or(rec.Parent, room)), &fsmpb.Member{Left: true})
 	a := access{account, room, rec, m, parent, m, RoleOwner}
@@ -213,7 +213,7 @@ func roomKey(rec *fsmpb.Room) string {
 // cannot read it. Keys are easy to guess, so both cases must look the same.
 func (r *reader) roomByKey(account uint64, roomKey string) uint64 {
 	room := r.readID(nameKey(keyRoomKey, roomKey))
-	if _, refusal := r.access(account, room); refusal != nil {
+	if _, rejection := r.access(account, room); rejection != nil {
 		return 0
 	}
 	return room

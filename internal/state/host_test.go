@@ -25,14 +25,14 @@ func TestEnsureRoom(t *testing.T) {
 		t.Error("a repetition has changed the room, or has ended the ban")
 	}
 
-	h.checkRefused(Actor{}, nil, &EnsureRoom{Key: "new", Members: []string{"alice", "nobody"}}, chaterr.ErrNoSuchUser)
-	h.checkRefused(Actor{}, nil, &EnsureRoom{Key: strings.Repeat("k", MaxRoomKey+1)}, chaterr.ErrInvalid)
-	h.checkRefused(Actor{}, nil, &AdminSetRole{Room: room, Name: "alice", Role: RoleOwner}, chaterr.ErrInvalid)
-	h.checkRefused(bob, nil, &SendMessage{Target: ToKey("order:1"), Text: "x"}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: "new", Members: []string{"alice", "nobody"}}, chaterr.ErrNoSuchUser)
+	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: strings.Repeat("k", MaxRoomKey+1)}, chaterr.ErrInvalid)
+	h.checkRejected(Actor{}, nil, &AdminSetRole{Room: room, Name: "alice", Role: RoleOwner}, chaterr.ErrInvalid)
+	h.checkRejected(bob, nil, &SendMessage{Target: ToKey("order:1"), Text: "x"}, chaterr.ErrNoSuchRoom)
 	h.addUser("carol")
-	h.checkRefused(alice, nil, &SetRole{Room: room, Name: "carol", Role: RoleInvited}, chaterr.ErrNotAllowed)
+	h.checkRejected(alice, nil, &SetRole{Room: room, Name: "carol", Role: RoleInvited}, chaterr.ErrNotAllowed)
 	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "alice", Role: RoleModerator})
-	h.checkRefused(alice, nil, &UpdateRoom{Room: room, Name: new("order:2")}, chaterr.ErrNotAllowed)
+	h.checkRejected(alice, nil, &UpdateRoom{Room: room, Name: new("order:2")}, chaterr.ErrNotAllowed)
 
 	h.mustApply(alice, &LeaveRoom{Room: room})
 	if h.mustApply(Actor{}, ensure).Room != room {
@@ -68,7 +68,7 @@ func TestHostCommands_NotForOperators(t *testing.T) {
 	alice := h.addUser("alice")
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", Operator: new(true)})
 	for _, p := range []proto.Message{&EnsureRoom{Key: "k"}, &RemoveMembers{}, &PostMessage{}} {
-		h.checkRefused(alice, nil, p, chaterr.ErrNotAllowed)
+		h.checkRejected(alice, nil, p, chaterr.ErrNotAllowed)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestPostMessage_WithoutMembership(t *testing.T) {
 	if events := h.eventsSince(carol.Account, Position{}, 10); len(events) != 0 {
 		t.Errorf("carol has the events %v", formatEvents(events))
 	}
-	h.checkRefused(carol, nil, &SendMessage{Target: ToRoom(room), Text: "x"}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(carol, nil, &SendMessage{Target: ToRoom(room), Text: "x"}, chaterr.ErrNoSuchRoom)
 	v, exported := h.newView(), 0
 	_, err := v.Export(carol.Account, ExportCursor{Index: h.index}, func(item any) bool {
 		if r, ok := item.(Room); ok && r.Peer != "" {

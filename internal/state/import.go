@@ -42,18 +42,18 @@ func ImportCost(m *ImportedMessage) int {
 type importer struct {
 	*tx
 	importTarget
-	command  *ImportMessages
-	accounts []uint64 // of command.Users; 0 until an account is needed
-	position Position // of all new messages
-	newKeys  []uint64
-	refusal  *Result // of the first file that a message may not use
+	command   *ImportMessages
+	accounts  []uint64 // of command.Users; 0 until an account is needed
+	position  Position // of all new messages
+	newKeys   []uint64
+	rejection *Result // of the first file that a message may not use
 }
 
 // importMessages adds old messages to a room. Subscribers receive one
 // RoomChanged for all of them, and sinks receive nothing.
 func (t *tx) importMessages(c *ImportMessages) *Result {
 	if !validImport(c) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users))}
 	if r := im.openRoom(); r != nil {
@@ -69,11 +69,11 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
 	}
 	im.finish()
-	return cmp.Or(im.refusal, r)
+	return cmp.Or(im.rejection, r)
 }
 
-// refuseImport returns the result for a room that was deleted.
-func refuseImport(c *ImportMessages) *Result {
+// rejectImport returns the result for a room that was deleted.
+func rejectImport(c *ImportMessages) *Result {
 	return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
 }
 
@@ -110,14 +110,14 @@ func (im *importer) openRoom() (r *Result) {
 	isNew := id == 0
 	switch {
 	case isDeleted:
-		return refuseImport(c)
+		return rejectImport(c)
 	case len(im.doubtfulUsers(meta, c)) > 0:
-		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	case len(c.Direct) == 2:
 		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
 	case !isNew:
 	case im.roomByKey(Host, c.RoomKey) != 0:
-		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	case c.RoomKey != "":
 		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName}); r.Room == 0 {
 			return r
@@ -136,7 +136,7 @@ func (im *importer) openRoom() (r *Result) {
 	}
 	rec := im.tx.room(id)
 	if !isManaged(rec) {
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
 	im.importTarget = newImportTarget(&im.reader, meta.TimeMs, id, rec)
 	if rec.Kind == DirectRoom {
@@ -181,17 +181,17 @@ func (im *importer) rememberUser(user uint32) uint64 {
 	return account
 }
 
-func (im *importer) createNamedRoom() (room uint64, refusal *Result) {
+func (im *importer) createNamedRoom() (room uint64, rejection *Result) {
 	c := im.command
 	details := &fsmpb.RoomDetails{DisplayName: c.DisplayName, Topic: c.Topic}
 	if !validName(c.Name) || !validDetails(details) {
-		return 0, newRefusal(fsmpb.Reason_REASON_INVALID)
+		return 0, newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	room = im.newID()
 	kind := PrivateRoom
 	if c.Public {
 		if kind = PublicRoom; !im.takeRoomName(room, 0, details, c.Name, c.Skeleton) {
-			return 0, newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+			return 0, newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 		}
 	}
 	im.put(key(keyDetails, room), details)
@@ -256,7 +256,7 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	to.rec.LastSeq, to.rec.ImportedSeq, to.rec.ImportedTimeMs, to.changed = seq, seq, m.TimeMs, true
 	msg.Sender = im.ensureAccount(m.Sender)
 	im.addAuthor(to, msg.Sender)
-	im.refusal = cmp.Or(im.refusal, im.attachFiles(to.id, seq, msg, m.Attachments))
+	im.rejection = cmp.Or(im.rejection, im.attachFiles(to.id, seq, msg, m.Attachments))
 	im.setContent(im.room.id, msg, m)
 	im.addReactions(&openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}, to, m.Reactions)
 	for _, k := range listKeys(to.id, seq, msg) {

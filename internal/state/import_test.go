@@ -53,9 +53,9 @@ func TestImportMessages_Outcomes(t *testing.T) {
 	h.checkUsage()
 
 	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", Operator: new(true)})
-	h.checkRefused(alice, nil, c, chaterr.ErrNotAllowed)
+	h.checkRejected(alice, nil, c, chaterr.ErrNotAllowed)
 	c.Messages[0].Sender = 4
-	h.checkRefused(Actor{}, nil, c, chaterr.ErrInvalid)
+	h.checkRejected(Actor{}, nil, c, chaterr.ErrInvalid)
 
 	h.mustApply(alice, &DeleteRoom{Room: room})
 	for range 4 {

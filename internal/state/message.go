@@ -34,7 +34,7 @@ type content interface {
 // sendMessage adds a message of the actor to a room.
 func (t *tx) sendMessage(c *SendMessage) *Result {
 	if !validMessage(c, c.Type) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	a, r := t.openTarget(c)
 	if r == nil {
@@ -51,7 +51,7 @@ func (t *tx) sendMessage(c *SendMessage) *Result {
 // a member.
 func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	if c.ReplyTo != 0 && (c.ReplyTo < a.firstReadable() || c.ReplyTo > a.rec.LastSeq) {
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	}
 	msg, isMember := &t.sent, !a.parentMember.Left
 	msg.Reset()
@@ -62,7 +62,7 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	}
 	if c.Stream {
 		if t.countEntries(key(keyList, 0, listStreams, t.account, a.room), MaxOpenStreams) == MaxOpenStreams {
-			return newRefusal(fsmpb.Reason_REASON_TOO_MANY_STREAMS)
+			return newRejection(fsmpb.Reason_REASON_TOO_MANY_STREAMS)
 		}
 		msg.StreamState, msg.AppendTimeMs = StreamOpen, msg.TimeMs
 	}
@@ -99,19 +99,19 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 
 // openTarget returns the access of the actor to the room of a new message. It
 // creates a direct room or a thread if necessary.
-func (t *tx) openTarget(c *SendMessage) (a access, refusal *Result) {
+func (t *tx) openTarget(c *SendMessage) (a access, rejection *Result) {
 	room := c.GetRoom()
 	switch to := c.Target.(type) {
 	case *fsmpb.SendMessage_Name:
-		room, refusal = t.findOrCreateDirectRoom(to.Name)
+		room, rejection = t.findOrCreateDirectRoom(to.Name)
 	case *fsmpb.SendMessage_RoomKey:
 		room = t.roomByKey(t.account, to.RoomKey)
 	}
-	if refusal == nil && c.ThreadRoot != 0 {
-		room, refusal = t.findOrCreateThread(room, c.ThreadRoot)
+	if rejection == nil && c.ThreadRoot != 0 {
+		room, rejection = t.findOrCreateThread(room, c.ThreadRoot)
 	}
-	if refusal != nil {
-		return a, refusal
+	if rejection != nil {
+		return a, rejection
 	}
 	return t.actorAccess(room)
 }
@@ -121,12 +121,12 @@ func (t *tx) openTarget(c *SendMessage) (a access, refusal *Result) {
 func (t *tx) checkSend(a *access, c *SendMessage) *Result {
 	switch peer := directPeer(a.parent, t.account); {
 	case peer != 0 && t.activeAccount(peer) == nil:
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	case t.isBlockedByPeer(a):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	case !a.maySend() || c.MentionsEveryone && !a.mayMentionEveryone(), !t.mayUseType(c.Type),
 		(c.Stream || len(c.Choices) > 0) && !t.mayStream():
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	// A bot of the host program answers all members, so the rate of one member
 	// would cost answers.
@@ -185,8 +185,8 @@ func (t *tx) setContent(room uint64, msg *fsmpb.Message, c content) {
 	msg.Mentions = nil
 	for _, name := range c.GetMentions() {
 		account := t.accountID(name)
-		_, refusal := t.access(account, room)
-		if refusal == nil && !t.blocks(account, t.account) && !slices.Contains(msg.Mentions, account) {
+		_, rejection := t.access(account, room)
+		if rejection == nil && !t.blocks(account, t.account) && !slices.Contains(msg.Mentions, account) {
 			msg.Mentions = append(msg.Mentions, account)
 		}
 	}
@@ -244,7 +244,7 @@ func (t *tx) openMessage(room, seq uint64) (*openedMessage, *Result) {
 	}
 	msg := t.loadMessage(room, seq)
 	if msg == nil || seq < a.firstReadable() {
-		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	}
 	msg.access = a
 	return msg, nil
@@ -255,7 +255,7 @@ func (t *tx) openMessage(room, seq uint64) (*openedMessage, *Result) {
 func (t *tx) openOwnMessage(room, seq uint64) (*openedMessage, *Result) {
 	m := t.loadMessage(room, seq)
 	if m == nil || m.Sender != t.account {
-		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	}
 	return m, nil
 }
@@ -264,7 +264,7 @@ func (t *tx) openOwnMessage(room, seq uint64) (*openedMessage, *Result) {
 func (t *tx) openExistingMessage(room, seq uint64) (*openedMessage, *Result) {
 	m, r := t.openMessage(room, seq)
 	if r == nil && m.DeleteTimeMs != 0 {
-		return nil, newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+		return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	}
 	return m, r
 }
@@ -309,16 +309,16 @@ func (t *tx) updateMessage(c *UpdateMessage) *Result {
 	case r != nil:
 		return r
 	case !validMessage(c, m.Type):
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case t.isBlockedByPeer(&m.access):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	case m.Sender != t.account || !m.maySend() || !t.mayUseType(m.Type),
 		c.MentionsEveryone && !m.MentionsEveryone && !m.mayMentionEveryone():
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	case t.isTooLate(m, t.settings().GetEditWindowMs()):
-		return newRefusal(fsmpb.Reason_REASON_TOO_LATE)
+		return newRejection(fsmpb.Reason_REASON_TOO_LATE)
 	case m.Payer != 0 && t.activeAccount(m.Payer) == nil:
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	t.inheritRequester(m.Message)
 	return t.editMessage(m, c)
@@ -327,10 +327,10 @@ func (t *tx) updateMessage(c *UpdateMessage) *Result {
 // editMessage carries out an edit that the actor may make.
 func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
 	if m.StreamState == StreamOpen { // the offsets of its writer must stay valid
-		return newRefusal(fsmpb.Reason_REASON_STREAM_OPEN)
+		return newRejection(fsmpb.Reason_REASON_STREAM_OPEN)
 	}
 	if c.Revision != nil && *c.Revision != m.Revision {
-		return newRefusal(fsmpb.Reason_REASON_REVISION_CHANGED)
+		return newRejection(fsmpb.Reason_REASON_REVISION_CHANGED)
 	}
 	if r := t.attachFiles(c.Room, c.Seq, m.Message, c.Attachments); r != nil {
 		return r
@@ -367,9 +367,9 @@ func (t *tx) deleteMessages(c *DeleteMessages) *Result {
 		switch {
 		case r != nil || m.role >= RoleModerator:
 		case !mayDelete(m.Message, t.account):
-			r = newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+			r = newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 		case !c.ByHost && m.DeleteTimeMs == 0 && t.isTooLate(m, windowMS):
-			r = newRefusal(fsmpb.Reason_REASON_TOO_LATE)
+			r = newRejection(fsmpb.Reason_REASON_TOO_LATE)
 		}
 		return m, r
 	})
@@ -384,7 +384,7 @@ func (t *tx) isTooLate(m *openedMessage, windowMS int64) bool {
 // refusal.
 func (t *tx) deleteEach(room uint64, seqs []uint64, open func(seq uint64) (*openedMessage, *Result)) *Result {
 	if len(seqs) == 0 || len(seqs) > MaxDelete {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	deleted := 0
 	for _, seq := range seqs {
@@ -435,13 +435,13 @@ func (t *tx) react(c *React) *Result {
 	case r != nil:
 		return r
 	case !validReaction(c.Key), c.Everybody && !c.Remove:
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case c.Everybody:
 		return t.clearReaction(m, c.Key)
 	case t.isBlockedByPeer(&m.access), !c.Remove && t.blocks(m.Sender, t.account):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	case !allows(m.parent.Rules.GetReact(), RoleReader, m.role):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	own := t.ownReactions(t.account, c.Room, c.Seq, m.Message)
 	i := slices.Index(own, c.Key)
@@ -459,7 +459,7 @@ func (t *tx) react(c *React) *Result {
 		}
 	}
 	if len(own) > MaxOwnReactions || len(m.Reactions) > MaxReactions {
-		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.putReactions(m, t.account, own)
 	if m.member.Left {
@@ -475,13 +475,13 @@ func (t *tx) pinMessage(c *PinMessage) *Result {
 	case r != nil:
 		return r
 	case t.isBlockedByPeer(&m.access):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	case m.parent.Kind != DirectRoom && !allows(m.parent.Rules.GetPin(), RoleModerator, m.role):
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	case (m.PinTimeMs == 0) == c.Remove:
 		return &Result{Room: c.Room, Seq: c.Seq} // no change
 	case !c.Remove && t.countEntries(key(keyList, c.Room, listPinned), MaxPins) == MaxPins:
-		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
 	}
 	if m.PinTimeMs = t.batch.meta.TimeMs; c.Remove {
 		m.PinTimeMs = 0
@@ -503,7 +503,7 @@ func (t *tx) saveMessage(c *SaveMessage) *Result {
 		return r
 	}
 	if t.countEntries(key(keyList, t.account, listSaved), MaxSaved) == MaxSaved {
-		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.set(k, nil)
 	return &Result{Room: c.Room, Seq: c.Seq}
@@ -516,12 +516,12 @@ func (t *tx) hideMessages(c *HideMessages) *Result {
 		return r
 	}
 	if len(c.Seqs) == 0 || len(c.Seqs) > MaxHide {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	var hidden []uint64
 	for _, seq := range c.Seqs {
 		if seq == 0 || seq > a.rec.LastSeq {
-			return newRefusal(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+			return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 		}
 		if k := key(keyHide, t.account, c.Room, seq); !t.has(k) {
 			t.set(k, nil)

@@ -19,11 +19,11 @@ func TestSendMessage(t *testing.T) {
 			t.Errorf("message %d: %v", i+1, r)
 		}
 	}
-	h.checkRefused(alice, nil, &SendMessage{Target: ToUser("bob")}, chaterr.ErrInvalid)
-	h.checkRefused(alice, nil, &SendMessage{Target: ToUser("bob"), Text: strings.Repeat("x", MaxText+1)}, chaterr.ErrInvalid)
-	h.checkRefused(alice, nil, &SendMessage{Target: ToUser("nobody"), Text: "x"}, chaterr.ErrNoSuchUser)
-	h.checkRefused(alice, nil, &SendMessage{Text: "x"}, chaterr.ErrNoSuchRoom)
-	h.checkRefused(Actor{}, nil, &SendMessage{Target: ToUser("bob"), Text: "x"}, chaterr.ErrUnauthenticated)
+	h.checkRejected(alice, nil, &SendMessage{Target: ToUser("bob")}, chaterr.ErrInvalid)
+	h.checkRejected(alice, nil, &SendMessage{Target: ToUser("bob"), Text: strings.Repeat("x", MaxText+1)}, chaterr.ErrInvalid)
+	h.checkRejected(alice, nil, &SendMessage{Target: ToUser("nobody"), Text: "x"}, chaterr.ErrNoSuchUser)
+	h.checkRejected(alice, nil, &SendMessage{Text: "x"}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(Actor{}, nil, &SendMessage{Target: ToUser("bob"), Text: "x"}, chaterr.ErrUnauthenticated)
 	for a, unread := range map[Actor]uint64{alice: 0, bob: 1} { // sending reads
 		if r, err := h.newView().Room(a.Account, first.Room); err != nil || r.LastSeq-r.ReadSeq != unread {
 			t.Errorf("unread %d, %v, want %d", r.LastSeq-r.ReadSeq, err, unread)
@@ -78,10 +78,10 @@ func TestHideMessages(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
 	room := h.mustApply(alice, &SendMessage{Target: ToUser("bob"), Text: "x"}).Room
-	h.checkRefused(alice, nil, &HideMessages{Room: room}, chaterr.ErrInvalid)
-	h.checkRefused(alice, nil, &HideMessages{Room: room, Seqs: make([]uint64, MaxHide+1)}, chaterr.ErrInvalid)
-	h.checkRefused(alice, nil, &HideMessages{Room: room, Seqs: []uint64{1, 2}}, chaterr.ErrNoSuchMessage)
-	h.checkRefused(alice, nil, &HideMessages{Room: room, Seqs: []uint64{0}}, chaterr.ErrNoSuchMessage)
+	h.checkRejected(alice, nil, &HideMessages{Room: room}, chaterr.ErrInvalid)
+	h.checkRejected(alice, nil, &HideMessages{Room: room, Seqs: make([]uint64, MaxHide+1)}, chaterr.ErrInvalid)
+	h.checkRejected(alice, nil, &HideMessages{Room: room, Seqs: []uint64{1, 2}}, chaterr.ErrNoSuchMessage)
+	h.checkRejected(alice, nil, &HideMessages{Room: room, Seqs: []uint64{0}}, chaterr.ErrNoSuchMessage)
 	h.mustApply(alice, &HideMessages{Room: room, Seqs: []uint64{1, 1}})
 	events := len(h.events)
 	h.mustApply(alice, &HideMessages{Room: room, Seqs: []uint64{1}})
@@ -101,8 +101,8 @@ func TestMarkRead(t *testing.T) {
 	for range 5 {
 		room = h.mustApply(alice, &SendMessage{Target: ToUser("bob"), Text: "x"}).Room
 	}
-	h.checkRefused(bob, nil, &MarkRead{Room: room, Seq: 6}, chaterr.ErrNoSuchMessage)
-	h.checkRefused(bob, nil, &MarkRead{Room: room}, chaterr.ErrNoSuchMessage)
+	h.checkRejected(bob, nil, &MarkRead{Room: room, Seq: 6}, chaterr.ErrNoSuchMessage)
+	h.checkRejected(bob, nil, &MarkRead{Room: room}, chaterr.ErrNoSuchMessage)
 	h.mustApply(bob, &MarkRead{Room: room, Seq: 3})
 	h.mustApply(bob, &MarkRead{Room: room, Seq: 2}) // never back
 	if r, err := h.newView().Room(bob.Account, room); err != nil || r.ReadSeq != 3 {
@@ -123,8 +123,8 @@ func TestDeleteMessages_ByHost(t *testing.T) {
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "hello"})
 	h.mustApply(bob, &SendMessage{Target: ToRoom(room), Text: "spam"})
 	h.mustApply(alice, &SetRole{Room: room, Name: "bob", Role: RoleBanned})
-	h.checkRefused(bob, nil, &DeleteMessages{Room: room, Seqs: []uint64{2}}, chaterr.ErrNotMember)
-	h.checkRefused(bob, nil, &DeleteMessages{Room: room, Seqs: []uint64{2, 1}, ByHost: true}, chaterr.ErrNoSuchMessage)
+	h.checkRejected(bob, nil, &DeleteMessages{Room: room, Seqs: []uint64{2}}, chaterr.ErrNotMember)
+	h.checkRejected(bob, nil, &DeleteMessages{Room: room, Seqs: []uint64{2, 1}, ByHost: true}, chaterr.ErrNoSuchMessage)
 	h.mustApply(bob, &DeleteMessages{Room: room, Seqs: []uint64{2}, ByHost: true})
 	if r, err := h.newView().Room(alice.Account, room); err != nil || r.LastMessage.DeleteTimeMS == 0 {
 		t.Errorf("the last message is %+v, %v", r.LastMessage, err)

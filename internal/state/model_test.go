@@ -48,7 +48,7 @@ type modelAccount struct {
 	displayName     string
 	avatar          string
 	nameFromHost    bool
-	refusesContacts bool
+	rejectsContacts bool
 	reports         int // the test ends on its first day
 	blocks          map[uint64]bool
 	kind            AccountKind
@@ -75,13 +75,13 @@ func (m *model) newID() uint64 {
 // apply returns the result of a command, without its position and time.
 func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *Result {
 	if isHostPayload(payload) && actor != (Actor{}) {
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	if actor != (Actor{}) && !slices.Contains(m.accounts[actor.Account].sessions, actor.Session) && !m.isHostSession(actor) {
-		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	}
 	if isAdminPayload(payload) && actor != (Actor{}) && !m.accounts[actor.Account].operator {
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	if first := m.done[string(operationID)]; first != nil {
 		first = proto.CloneOf(first)
@@ -90,12 +90,12 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	}
 	r := &Result{}
 	if r.Reason = m.applyPayload(actor, payload, r); r.Reason != fsmpb.Reason_REASON_UNSPECIFIED {
-		return newRefusal(r.Reason)
+		return newRejection(r.Reason)
 	}
 	m.endRights()
 	m.done[string(operationID)] = r
 	if _, ok := payload.(*RecordRefusal); ok {
-		m.done[string(operationID)] = newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		m.done[string(operationID)] = newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return r
 }
@@ -376,7 +376,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if a.nameFromHost && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
-		a.displayName, a.refusesContacts = *p.DisplayName, *p.RefuseNewContacts
+		a.displayName, a.rejectsContacts = *p.DisplayName, *p.RefuseNewContacts
 	case *BlockAccount:
 		switch other := m.accountIDs[p.Name]; other {
 		case 0:

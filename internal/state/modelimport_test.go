@@ -68,9 +68,9 @@ func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
 	return room, isNew
 }
 
-// refusesUser reports whether an import into a room that was not deleted has an
+// rejectsUser reports whether an import into a room that was not deleted has an
 // unconfirmed user who has a password or is no person.
-func (m *model) refusesUser(p *ImportMessages) bool {
+func (m *model) rejectsUser(p *ImportMessages) bool {
 	if room := m.rooms[m.importedRooms[p.RoomKey]]; room != nil && room.deleted ||
 		slices.ContainsFunc(p.Direct, func(user uint32) bool { return m.isDeletedUser(p.Users[user].Name) }) {
 		return false
@@ -83,7 +83,7 @@ func (m *model) refusesUser(p *ImportMessages) bool {
 }
 
 func (m *model) importMessages(p *ImportMessages, r *Result) fsmpb.Reason {
-	if m.refusesUser(p) || p.RoomKey != "" && m.importedRooms[p.RoomKey] == 0 && m.roomByKey(p.RoomKey) != 0 {
+	if m.rejectsUser(p) || p.RoomKey != "" && m.importedRooms[p.RoomKey] == 0 && m.roomByKey(p.RoomKey) != 0 {
 		return fsmpb.Reason_REASON_NAME_TAKEN
 	}
 	var isNew bool

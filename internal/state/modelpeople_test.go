@@ -102,7 +102,7 @@ func (m *model) isInDeletedRoom(thread uint64) bool {
 
 func (m *model) acceptsContact(account, from uint64) bool {
 	a, known := m.accounts[account], m.directRooms[[2]uint64{min(account, from), max(account, from)}] != 0
-	return account == from || !a.blocks[from] && (!a.refusesContacts || known)
+	return account == from || !a.blocks[from] && (!a.rejectsContacts || known)
 }
 
 func (m *model) isBlockedByPeer(room *modelRoom, account uint64) bool {

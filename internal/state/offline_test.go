@@ -23,7 +23,7 @@ func TestResetForNewCluster_WrongTime(t *testing.T) {
 	h.applyEntry() // with the wrong clock
 	h.nowMS = now
 	// all sessions have expired
-	h.checkRefused(alice, h.newULID(), send, chaterr.ErrUnauthenticated)
+	h.checkRejected(alice, h.newULID(), send, chaterr.ErrUnauthenticated)
 
 	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestResetForNewCluster_WrongTime(t *testing.T) {
 		t.Errorf("the session is alive: %v, %v", ok, err)
 	}
 	alice = h.login(alice.Account, 1)
-	h.checkRefused(alice, earlier, send, chaterr.ErrOperationTooOld)
+	h.checkRejected(alice, earlier, send, chaterr.ErrOperationTooOld)
 	h.nowMS++
 	if r := h.apply(alice, h.newULID(), send); Err(r) != nil || r.Duplicate || r.TimeMs != h.nowMS {
 		t.Errorf("got %v", r)

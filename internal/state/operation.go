@@ -15,16 +15,16 @@ import (
 // the log could be wrong when the command is applied.
 func (t *tx) checkOperation(c *Command) *Result {
 	if len(c.OperationId) != 16 {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	t.operationID = newOperationID(c)
 	switch made, now := ulidTime(c.OperationId), t.batch.meta.TimeMs; {
 	case made < max(now-OperationWindow.Milliseconds(), t.batch.meta.ForgottenMs):
 		// ForgottenMs is the later limit only after ResetForNewCluster has set
 		// the log time back.
-		return newRefusal(fsmpb.Reason_REASON_OPERATION_TOO_OLD)
+		return newRejection(fsmpb.Reason_REASON_OPERATION_TOO_OLD)
 	case made > now+OperationSkew.Milliseconds():
-		return newRefusal(fsmpb.Reason_REASON_OPERATION_FROM_FUTURE)
+		return newRejection(fsmpb.Reason_REASON_OPERATION_FROM_FUTURE)
 	case t.batch.state.recentOperations.isNew(&t.operationID):
 		return nil
 	}
@@ -33,7 +33,7 @@ func (t *tx) checkOperation(c *Command) *Result {
 		return nil
 	}
 	if !bytes.HasPrefix(t.intent[:], o.Intent) { // see storedIntent and BackupValue
-		return newRefusal(fsmpb.Reason_REASON_OPERATION_MISMATCH)
+		return newRejection(fsmpb.Reason_REASON_OPERATION_MISMATCH)
 	}
 	o.Result.Duplicate = true
 	return o.Result
@@ -155,15 +155,15 @@ func (v *View) HasExpiredOperations(nowMS int64) (expired bool, err error) {
 	return expired, v.err
 }
 
-// recordRefusal carries out RecordRefusal. Later attempts of the operation get
+// recordRejection carries out RecordRefusal. Later attempts of the operation get
 // the result that storedResult returns.
-func (t *tx) recordRefusal(*RecordRefusal) *Result { return &Result{} }
+func (t *tx) recordRejection(*RecordRefusal) *Result { return &Result{} }
 
 // storedResult returns the result that later attempts of an operation get. r is
 // the result of the command that was carried out.
 func storedResult(c *Command, r *Result) *Result {
 	if c.Kind == fsmpb.Kind_KIND_RECORD_REFUSAL {
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return r
 }

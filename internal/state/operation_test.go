@@ -41,8 +41,8 @@ func TestOperation_Mismatch(t *testing.T) {
 	if err := Err(h.apply(alice, op, &SendMessage{Target: ToUser("bob"), Text: "one"})); err != nil {
 		t.Fatal(err)
 	}
-	h.checkRefused(alice, op, &SendMessage{Target: ToUser("bob"), Text: "two"}, chaterr.ErrOperationMismatch)
-	h.checkRefused(alice, op, &CreateRoom{Name: "one"}, chaterr.ErrOperationMismatch)
+	h.checkRejected(alice, op, &SendMessage{Target: ToUser("bob"), Text: "two"}, chaterr.ErrOperationMismatch)
+	h.checkRejected(alice, op, &CreateRoom{Name: "one"}, chaterr.ErrOperationMismatch)
 	// The same ID is another operation for another account.
 	if r := h.apply(bob, op, &CreateRoom{Name: "one"}); Err(r) != nil || r.Duplicate {
 		t.Errorf("got %v", r)
@@ -62,23 +62,23 @@ func TestOperation_Intent(t *testing.T) {
 	if Err(first) != nil || Err(again) != nil || !again.Duplicate || again.Seq != 1 {
 		t.Errorf("got %v, %v", first, again)
 	}
-	h.checkRefused(alice, op, &SendMessage{Target: ToUser("alice"), Text: "d***"}, chaterr.ErrOperationMismatch)
+	h.checkRejected(alice, op, &SendMessage{Target: ToUser("alice"), Text: "d***"}, chaterr.ErrOperationMismatch)
 }
 
-// TestRecordRefusal: after a refusal was recorded, no attempt of the operation
+// TestRecordRejection: after a refusal was recorded, no attempt of the operation
 // succeeds. If one has succeeded before, the refusal gets its result.
-func TestRecordRefusal(t *testing.T) {
+func TestRecordRejection(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	for _, sameBatch := range []bool{false, true} {
 		note := &SendMessage{Target: ToUser("alice"), Text: "note"}
 		attempt, sent := h.newCommand(alice, h.newULID(), note), h.newCommand(alice, h.newULID(), note)
-		refusalOf := func(c *Command) *Command {
+		rejectionOf := func(c *Command) *Command {
 			r := h.newCommand(alice, c.OperationId, &RecordRefusal{})
 			r.Intent = Intent(c)
 			return r
 		}
-		commands := []*Command{refusalOf(attempt), attempt, refusalOf(attempt), sent, refusalOf(sent)}
+		commands := []*Command{rejectionOf(attempt), attempt, rejectionOf(attempt), sent, rejectionOf(sent)}
 		var results []*Result
 		if sameBatch {
 			results = h.applyEntry(commands...)
@@ -108,7 +108,7 @@ func TestOperation_Secrets(t *testing.T) {
 	if Err(first) != nil || Err(again) != nil || !again.Duplicate || again.Account != first.Account {
 		t.Errorf("got %v, %v", first, again)
 	}
-	h.checkRefused(Actor{}, op, &RegisterAccount{Name: "bob", PasswordHash: "salt three"}, chaterr.ErrOperationMismatch)
+	h.checkRejected(Actor{}, op, &RegisterAccount{Name: "bob", PasswordHash: "salt three"}, chaterr.ErrOperationMismatch)
 	alice := h.login(first.Account, 1)
 	op = h.newULID()
 	for i := range 2 {
@@ -126,13 +126,13 @@ func TestOperation_Secrets(t *testing.T) {
 	}
 }
 
-// TestOperation_Refused: a command that was refused may be tried again with the
+// TestOperation_Rejected: a command that was refused may be tried again with the
 // same operation ID.
-func TestOperation_Refused(t *testing.T) {
+func TestOperation_Rejected(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	op, hello := h.newULID(), &SendMessage{Target: ToUser("bob"), Text: "hello"}
-	h.checkRefused(alice, op, hello, chaterr.ErrNoSuchUser)
+	h.checkRejected(alice, op, hello, chaterr.ErrNoSuchUser)
 	h.addUser("bob")
 	if r := h.apply(alice, op, hello); Err(r) != nil || r.Duplicate {
 		t.Errorf("got %v", r)
@@ -157,13 +157,13 @@ func TestOperation_Window(t *testing.T) {
 	for _, age := range []int64{1, 1000, 10 * OperationWindow.Milliseconds()} {
 		h.nowMS = start + OperationWindow.Milliseconds() + age
 		h.applyEntry() // deletes old operations
-		h.checkRefused(alice, op, hello, chaterr.ErrOperationTooOld)
+		h.checkRejected(alice, op, hello, chaterr.ErrOperationTooOld)
 	}
 	if ops := h.countRecords(keyOperation); ops != 0 {
 		t.Errorf("%d operations are remembered", ops)
 	}
 	h.nowMS = start // the clock of a new leader is behind, but log time does not go back
-	h.checkRefused(alice, op, hello, chaterr.ErrOperationTooOld)
+	h.checkRejected(alice, op, hello, chaterr.ErrOperationTooOld)
 	if r, err := h.newView().Room(alice.Account, room); err != nil || r.LastSeq != 1 {
 		t.Errorf("the room has %d messages, %v", r.LastSeq, err)
 	}
@@ -181,7 +181,7 @@ func TestOperation_IntentSize(t *testing.T) {
 		if h.newView().get(operationKey(op, alice.Account), o); len(o.Intent) != want {
 			t.Errorf("a %T has an intent of %d bytes, want %d", first, len(o.Intent), want)
 		}
-		h.checkRefused(alice, op, second, chaterr.ErrOperationMismatch)
+		h.checkRejected(alice, op, second, chaterr.ErrOperationMismatch)
 	}
 	check(&SendMessage{Target: ToUser("alice"), Text: "a"}, &SendMessage{Target: ToUser("alice"), Text: "b"}, 8)
 	check(&CreateRoom{Name: "first"}, &CreateRoom{Name: "second"}, 16)
@@ -204,7 +204,7 @@ func TestOperation_Restored(t *testing.T) {
 	if again := h.apply(alice, op, hello); !again.Duplicate || again.Room != first.Room || again.Seq != first.Seq {
 		t.Errorf("got %v, want %v as a duplicate", again, first)
 	}
-	h.checkRefused(alice, op, &CreateRoom{Name: "room"}, chaterr.ErrOperationMismatch)
+	h.checkRejected(alice, op, &CreateRoom{Name: "room"}, chaterr.ErrOperationMismatch)
 }
 
 // TestExpireOperations: an idle cluster forgets its last operations, too.
@@ -232,6 +232,6 @@ func TestOperation_FromFuture(t *testing.T) {
 	if r := h.apply(alice, id(OperationSkew.Milliseconds()), &CreateRoom{Name: "a"}); Err(r) != nil {
 		t.Error(Err(r))
 	}
-	h.checkRefused(alice, id(OperationSkew.Milliseconds()+1), &CreateRoom{Name: "b"}, chaterr.ErrOperationFromFuture)
-	h.checkRefused(alice, []byte("short"), &CreateRoom{Name: "b"}, chaterr.ErrInvalid)
+	h.checkRejected(alice, id(OperationSkew.Milliseconds()+1), &CreateRoom{Name: "b"}, chaterr.ErrOperationFromFuture)
+	h.checkRejected(alice, []byte("short"), &CreateRoom{Name: "b"}, chaterr.ErrInvalid)
 }

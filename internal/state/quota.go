@@ -11,7 +11,7 @@ import (
 // of the accounts. It returns a refusal if the command adds to the records of
 // an actor who is then above the quota, or if checkRequester does. A command
 // that adds nothing is never rejected.
-func (t *tx) settleCharges(d decodedCommand) (refusal *Result) {
+func (t *tx) settleCharges(d decodedCommand) (rejection *Result) {
 	t.chargeChanges()
 	if r := t.checkRequester(); r != nil {
 		return r
@@ -43,7 +43,7 @@ func (t *tx) settleCharges(d decodedCommand) (refusal *Result) {
 		}
 		if isActor && !d.kind.admin {
 			if t.overQuota = t.actorExceedsQuota(u, own, pooled); t.overQuota && c.bytes > 0 {
-				return newRefusal(fsmpb.Reason_REASON_QUOTA_EXCEEDED)
+				return newRejection(fsmpb.Reason_REASON_QUOTA_EXCEEDED)
 			}
 		}
 	}

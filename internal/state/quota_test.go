@@ -59,7 +59,7 @@ func (h *harness) setQuota(bytes int64) {
 // refuse many of them. The counters must match the records, and must not depend
 // on batches.
 func TestQuota_Recount(t *testing.T) {
-	refused := 0
+	rejected := 0
 	for seed := range heavy.Choose[uint64](2, 10) {
 		want, got, g := newHarness(t), newHarness(t), statetest.NewGenerator(seed)
 		for i := range 500 {
@@ -77,7 +77,7 @@ func TestQuota_Recount(t *testing.T) {
 			g.Learn(cs, results)
 			for _, r := range results {
 				if errors.Is(Err(r), chaterr.ErrQuotaExceeded) {
-					refused++
+					rejected++
 				}
 			}
 		}
@@ -87,7 +87,7 @@ func TestQuota_Recount(t *testing.T) {
 		checkEqual(t, got, want)
 		got.checkUsage()
 	}
-	if refused == 0 {
+	if rejected == 0 {
 		t.Error("no command was refused")
 	}
 }
@@ -125,7 +125,7 @@ func TestQuota_Commands(t *testing.T) {
 		&SetRole{Room: room, Name: "carol", Role: RoleInvited},
 		&UpdateAccount{DisplayName: new("Eve")},
 	} {
-		h.checkRefused(eve, h.newULID(), p, chaterr.ErrQuotaExceeded)
+		h.checkRejected(eve, h.newULID(), p, chaterr.ErrQuotaExceeded)
 	}
 	for _, tt := range []struct {
 		payload proto.Message
@@ -195,7 +195,7 @@ func TestQuota_FormerRoomNames(t *testing.T) {
 	h.setQuota(h.usage(eve.Account).Bytes + heldNameBytes)
 	h.mustApply(eve, &UpdateRoom{Room: room, Name: new("second")})
 	third := &UpdateRoom{Room: room, Name: new("third")}
-	h.checkRefused(eve, nil, third, chaterr.ErrQuotaExceeded)
+	h.checkRejected(eve, nil, third, chaterr.ErrQuotaExceeded)
 	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
 	h.mustApply(eve, third)
 	h.mustApply(eve, &DeleteRoom{Room: room})
@@ -274,12 +274,12 @@ func TestQuota_NewAccounts(t *testing.T) {
 	for range PoolFactor {
 		a, send := add(1)
 		h.mustApply(a, send)
-		h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+		h.checkRejected(a, nil, send, chaterr.ErrQuotaExceeded)
 		h.mustApply(a, &DeleteAccount{PasswordVersion: 1})
 	}
 	h.mustApply(add(2))
 	a, send := add(1)
-	h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+	h.checkRejected(a, nil, send, chaterr.ErrQuotaExceeded)
 	h.nowMS += NewAccountTime.Milliseconds()
 	h.mustApply(a, send)
 	h.checkUsage()
@@ -313,7 +313,7 @@ func TestQuota_PoolsDrain(t *testing.T) {
 			seq := h.mustApply(add(), send).Seq
 			h.nowMS += OperationWindow.Milliseconds()
 			a := add()
-			h.checkRefused(a, nil, send, chaterr.ErrQuotaExceeded)
+			h.checkRejected(a, nil, send, chaterr.ErrQuotaExceeded)
 			if kind == Guest { // a person has left the pool by now
 				h.mustApply(owner, &DeleteMessages{Room: room, Seqs: []uint64{seq}})
 				h.mustApply(a, send)
@@ -342,7 +342,7 @@ func TestQuota_WayOut(t *testing.T) {
 	if r := h.applyEntry(last)[0]; !r.Duplicate || r.Seq != first.Seq || Err(r) != nil {
 		t.Errorf("the retry has the result %v", r)
 	}
-	h.checkRefused(eve, h.newULID(), send, chaterr.ErrQuotaExceeded)
+	h.checkRejected(eve, h.newULID(), send, chaterr.ErrQuotaExceeded)
 	for seq := range uint64(3) {
 		h.applyEntry(h.newCommand(eve, h.newULID(), &DeleteMessages{Room: first.Room, Seqs: []uint64{seq + 1}}))
 	}
@@ -367,5 +367,5 @@ func TestQuota_Years(t *testing.T) {
 		alice = h.login(alice.Account, 1)
 	}
 	send.Text = strings.Repeat("x", MaxText)
-	h.checkRefused(alice, nil, send, chaterr.ErrQuotaExceeded)
+	h.checkRejected(alice, nil, send, chaterr.ErrQuotaExceeded)
 }

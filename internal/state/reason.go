@@ -79,6 +79,6 @@ func Err(r *Result) error {
 	return fmt.Errorf("refused by a newer node for reason %d: %w", r.Reason, chaterr.ErrInvalid)
 }
 
-// newRefusal returns the result of a command that was refused and changes
+// newRejection returns the result of a command that was refused and changes
 // nothing.
-func newRefusal(r fsmpb.Reason) *Result { return &Result{Reason: r} }
+func newRejection(r fsmpb.Reason) *Result { return &Result{Reason: r} }

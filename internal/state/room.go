@@ -35,19 +35,19 @@ func (t *tx) openDirectRoom(c *OpenDirectRoom) *Result {
 
 // findOrCreateDirectRoom returns the direct room of the actor and the account
 // with a name, or a refusal.
-func (t *tx) findOrCreateDirectRoom(name string) (room uint64, refusal *Result) {
+func (t *tx) findOrCreateDirectRoom(name string) (room uint64, rejection *Result) {
 	peer := t.accountID(name)
 	if peer == 0 {
-		return 0, newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER)
+		return 0, newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	if id := t.readID(directKey(t.account, peer)); id != 0 {
 		return id, nil
 	}
 	if t.isGuest(t.account) {
-		return 0, newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return 0, newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	if !t.acceptsContact(peer) {
-		return 0, newRefusal(fsmpb.Reason_REASON_NOT_ACCEPTED)
+		return 0, newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	}
 	return t.createDirectRoom(peer), nil
 }
@@ -74,14 +74,14 @@ func (t *tx) createRoom(c *CreateRoom) *Result {
 	kind := cmp.Or(c.Kind, PublicRoom)
 	public := kind == PublicRoom
 	if !validName(c.Name) || !public && kind != PrivateRoom || !validDetails(details) || !ValidRules(c.Rules) {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	if t.isGuest(t.account) {
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	id := t.newID()
 	if public && !t.takeRoomName(id, t.account, details, c.Name, c.Skeleton) {
-		return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	}
 	if !proto.Equal(details, &fsmpb.RoomDetails{}) {
 		details.Payer = t.payer()
@@ -109,18 +109,18 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 	}
 	switch role := roleOf(rec, t.account, m); {
 	case rec.Kind == DirectRoom:
-		return newRefusal(fsmpb.Reason_REASON_DIRECT_ROOM)
+		return newRejection(fsmpb.Reason_REASON_DIRECT_ROOM)
 	case c.Name != nil && !validName(*c.Name) || !validDetails(details) || !ValidRules(c.Rules):
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	case !allows(rec.Rules.GetUpdate(), RoleModerator, role) && role != RoleOwner, c.Rules != nil && role != RoleOwner,
 		rec.Keyed && c.Name != nil && *c.Name != rec.Name:
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	if c.Name != nil && *c.Name != rec.Name {
 		if rec.Kind == PublicRoom {
 			t.holdRoomName(rec, details, t.account) // the new name may look like the old name
 			if !t.takeRoomName(c.Room, rec.Owner, details, *c.Name, c.Skeleton) {
-				return newRefusal(fsmpb.Reason_REASON_NAME_TAKEN)
+				return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 			}
 		}
 		rec.Name = *c.Name
@@ -176,13 +176,13 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 	m := t.member(t.account, c.Room)
 	switch {
 	case !isVisible(rec, m):
-		return newRefusal(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	case m != nil && !m.Left:
 		return t.archiveRoom(&ArchiveRoom{Room: c.Room, Restore: true})
 	case m.GetRole() == RoleBanned, t.needsInvitation(rec) && m.GetRole() != RoleInvited:
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	case !t.mayJoin(t.account, rec):
-		return newRefusal(fsmpb.Reason_REASON_LIMIT)
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
 	}
 	t.addMember(c.Room, rec, t.account, m)
 	return &Result{Room: c.Room}
@@ -322,9 +322,9 @@ func (v *View) Room(account, id uint64) (Room, error) {
 // LastSeq returns the number of the last message of a room, without the cost of
 // counting its unread messages. The errors are those of [View.Room].
 func (v *View) LastSeq(account, room uint64) (uint64, error) {
-	a, refusal := v.access(account, room)
-	if refusal != nil {
-		return 0, cmp.Or(v.err, Err(refusal))
+	a, rejection := v.access(account, room)
+	if rejection != nil {
+		return 0, cmp.Or(v.err, Err(rejection))
 	}
 	return a.rec.LastSeq, v.err
 }
@@ -335,9 +335,9 @@ func (v *View) LastSeq(account, room uint64) (uint64, error) {
 func (v *View) VisibleRoom(account, id uint64) (Room, error) {
 	rec, m := v.room(id), v.member(account, id)
 	if rec.GetKind() == Thread {
-		a, refusal := v.threadAccess(account, id, rec)
-		if refusal != nil {
-			return Room{}, cmp.Or(v.err, Err(refusal))
+		a, rejection := v.threadAccess(account, id, rec)
+		if rejection != nil {
+			return Room{}, cmp.Or(v.err, Err(rejection))
 		}
 		return v.threadView(&a), v.err
 	}
@@ -355,7 +355,7 @@ func (v *View) VisibleRoom(account, id uint64) (Room, error) {
 func (v *View) DirectRoom(account uint64, name string) (uint64, error) {
 	peer := v.accountID(name)
 	if peer == 0 && v.err == nil {
-		return 0, Err(newRefusal(fsmpb.Reason_REASON_NO_SUCH_USER))
+		return 0, Err(newRejection(fsmpb.Reason_REASON_NO_SUCH_USER))
 	}
 	return v.readID(directKey(account, peer)), v.err
 }

@@ -16,12 +16,12 @@ func TestOpenDirectRoom(t *testing.T) {
 	if again := h.mustApply(bob, &OpenDirectRoom{Name: "alice"}).Room; again != room {
 		t.Errorf("bob's room is %d, alice's %d", again, room)
 	}
-	h.checkRefused(alice, nil, &OpenDirectRoom{Name: "nobody"}, chaterr.ErrNoSuchUser)
-	h.checkRefused(alice, nil, &DeleteRoom{Room: room}, chaterr.ErrDirectRoom)
+	h.checkRejected(alice, nil, &OpenDirectRoom{Name: "nobody"}, chaterr.ErrNoSuchUser)
+	h.checkRejected(alice, nil, &DeleteRoom{Room: room}, chaterr.ErrDirectRoom)
 	// For other accounts, the room does not exist.
-	h.checkRefused(carol, nil, &JoinRoom{Room: room}, chaterr.ErrNoSuchRoom)
-	h.checkRefused(carol, nil, &SendMessage{Target: ToRoom(room), Text: "x"}, chaterr.ErrNoSuchRoom)
-	h.checkRefused(carol, nil, &LeaveRoom{Room: room}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(carol, nil, &JoinRoom{Room: room}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(carol, nil, &SendMessage{Target: ToRoom(room), Text: "x"}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(carol, nil, &LeaveRoom{Room: room}, chaterr.ErrNoSuchRoom)
 	if _, err := h.newView().Room(carol.Account, room); !errors.Is(err, chaterr.ErrNoSuchRoom) {
 		t.Errorf("carol sees it: %v", err)
 	}
@@ -42,10 +42,10 @@ func TestCreateRoom(t *testing.T) {
 	if id, err := h.newView().RoomByName("lobby"); id != lobby || err != nil {
 		t.Errorf("got %d, %v", id, err)
 	}
-	h.checkRefused(alice, nil, &CreateRoom{Name: "lobby"}, chaterr.ErrNameTaken)
-	h.checkRefused(alice, nil, &CreateRoom{}, chaterr.ErrInvalid)
-	h.checkRefused(alice, nil, &CreateRoom{Name: strings.Repeat("x", MaxName+1)}, chaterr.ErrInvalid)
-	h.checkRefused(Actor{}, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
+	h.checkRejected(alice, nil, &CreateRoom{Name: "lobby"}, chaterr.ErrNameTaken)
+	h.checkRejected(alice, nil, &CreateRoom{}, chaterr.ErrInvalid)
+	h.checkRejected(alice, nil, &CreateRoom{Name: strings.Repeat("x", MaxName+1)}, chaterr.ErrInvalid)
+	h.checkRejected(Actor{}, nil, &CreateRoom{Name: "bar"}, chaterr.ErrUnauthenticated)
 }
 
 func TestJoinAndLeaveRoom(t *testing.T) {
@@ -53,9 +53,9 @@ func TestJoinAndLeaveRoom(t *testing.T) {
 	alice, bob := h.addUser("alice"), h.addUser("bob")
 	lobby := h.mustApply(alice, &CreateRoom{Name: "lobby"}).Room
 	h.mustApply(alice, &SendMessage{Target: ToRoom(lobby), Text: "before"})
-	h.checkRefused(bob, nil, &LeaveRoom{Room: lobby}, chaterr.ErrNotMember)
-	h.checkRefused(bob, nil, &SendMessage{Target: ToRoom(lobby), Text: "x"}, chaterr.ErrNotMember)
-	h.checkRefused(bob, nil, &JoinRoom{Room: 77}, chaterr.ErrNoSuchRoom)
+	h.checkRejected(bob, nil, &LeaveRoom{Room: lobby}, chaterr.ErrNotMember)
+	h.checkRejected(bob, nil, &SendMessage{Target: ToRoom(lobby), Text: "x"}, chaterr.ErrNotMember)
+	h.checkRejected(bob, nil, &JoinRoom{Room: 77}, chaterr.ErrNoSuchRoom)
 	h.mustApply(bob, &JoinRoom{Room: lobby})
 	events := len(h.events)
 	h.mustApply(bob, &JoinRoom{Room: lobby})
@@ -73,8 +73,8 @@ func TestJoinAndLeaveRoom(t *testing.T) {
 		t.Errorf("members %q, want %q", names, want)
 	}
 	h.mustApply(bob, &LeaveRoom{Room: lobby})
-	h.checkRefused(bob, nil, &LeaveRoom{Room: lobby}, chaterr.ErrNotMember)
-	h.checkRefused(bob, nil, &MarkRead{Room: lobby, Seq: 1}, chaterr.ErrNotMember)
+	h.checkRejected(bob, nil, &LeaveRoom{Room: lobby}, chaterr.ErrNotMember)
+	h.checkRejected(bob, nil, &MarkRead{Room: lobby, Seq: 1}, chaterr.ErrNotMember)
 	if r, err := h.newView().Room(alice.Account, lobby); err != nil || r.Members != 1 {
 		t.Errorf("after leaving: %+v, %v", r, err)
 	}
@@ -121,7 +121,7 @@ func TestJoinRoom_HiddenHistory(t *testing.T) {
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "secret"})
 	h.mustApply(alice, &LeaveRoom{Room: room})
 	h.mustApply(eve, &JoinRoom{Room: room})
-	h.checkRefused(eve, nil, &UpdateRoom{Room: room, Rules: &Rules{}}, chaterr.ErrNotAllowed)
+	h.checkRejected(eve, nil, &UpdateRoom{Room: room, Rules: &Rules{}}, chaterr.ErrNotAllowed)
 	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "alice", Role: RoleOwner})
 	h.mustApply(alice, &UpdateRoom{Room: room, Rules: &Rules{}})
 }

@@ -25,7 +25,7 @@ type tx struct {
 	operationID  operationID
 	intent       [intentSize]byte
 
-	requester      uint64 // on whose behalf the command runs, or 0; see requester.go
+	requester      uint64 // on whose behalf the command runs, or 0; see host_requester.go
 	namesRequester bool   // the command itself sets the requester, perhaps to 0
 
 	ownerCandidates int               // see nextOwner
@@ -54,17 +54,17 @@ func (t *tx) reset(d decodedCommand) {
 // A retry gets the result of the first attempt.
 func (t *tx) run(d decodedCommand) *Result {
 	if d.payload == nil {
-		return newRefusal(fsmpb.Reason_REASON_INVALID)
+		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	c := d.command
 	switch {
 	case d.kind.noSession, (d.kind.admin || d.kind.hostOnly) && c.Account == 0:
 	case d.kind.hostOnly:
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	case !t.sessionActive(Actor{c.Account, c.Session}, t.batch.meta.TimeMs):
-		return newRefusal(fsmpb.Reason_REASON_UNAUTHENTICATED)
+		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	case d.kind.admin && !t.activeAccount(c.Account).GetOperator():
-		return newRefusal(fsmpb.Reason_REASON_NOT_ALLOWED)
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	if len(c.OperationId) == 0 {
 		return t.applyPayload(d)
@@ -87,10 +87,10 @@ func (t *tx) applyPayload(d decodedCommand) *Result {
 	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
 		t.startRevocations()
 		t.announceLargeRooms()
-		if refusal := t.trackFiles(); refusal != nil {
-			r = refusal
-		} else if refusal := t.settleCharges(d); refusal != nil {
-			r = refusal
+		if rejection := t.trackFiles(); rejection != nil {
+			r = rejection
+		} else if rejection := t.settleCharges(d); rejection != nil {
+			r = rejection
 		}
 	}
 	r.Index, r.TimeMs = t.batch.meta.Index, t.batch.meta.TimeMs

@@ -73,10 +73,10 @@ const (
 	// DuplicateNodeID means that a node asks to join with the ID of a server
 	// that still runs. The cluster refuses the new node.
 	DuplicateNodeID Code = "DUPLICATE_NODE_ID"
-	// SecondCluster means that two clusters have the same name and secret, for
+	// SplitBrain means that two clusters have the same name and secret, for
 	// example because a node has lost its data directory and has formed a
 	// cluster of its own.
-	SecondCluster Code = "SECOND_CLUSTER"
+	SplitBrain Code = "SPLIT_BRAIN"
 )
 
 // Findings about options and credentials.
@@ -174,3 +174,15 @@ const (
 	// have in its options.
 	SinkMissing Code = "SINK_MISSING"
 )
+
+// Critical returns a finding about a problem that affects clients, or that will
+// affect them after the next failure. id is the node that has the problem, or
+// empty for the whole cluster. text describes the problem, and fix the remedy.
+func Critical(code Code, id, text, fix string) Finding {
+	return Finding{Code: code, Node: id, Critical: true, Text: text, Fix: fix}
+}
+
+// Warning is like [Critical], for a finding that is not critical.
+func Warning(code Code, id, text, fix string) Finding {
+	return Finding{Code: code, Node: id, Text: text, Fix: fix}
+}

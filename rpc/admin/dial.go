@@ -70,7 +70,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 			return nil, fmt.Errorf("chat: dial cluster: %w: %w", chaterr.ErrInvalid, err)
 		}
 	}
-	c := newClient(remoteConn{peer.NewOperator(peer.Options{
+	c := NewClient(remoteConn{peer.NewOperator(peer.Options{
 		ID: cmp.Or(o.Operator, "operator"), Cluster: cmp.Or(o.ClusterName, nodeinfo.DefaultClusterName),
 		Secret: o.ClusterSecret, OldSecret: o.OldClusterSecret, TLS: o.PeerTLS, Dial: o.Dial, Logger: zap.NewNop(),
 	}, o.Addresses)})
@@ -109,7 +109,7 @@ func (c remoteConn) Invoke(ctx context.Context, method string, req, resp any) er
 func concernsNode(err error) bool {
 	return grpcerr.RetryDelay(err) > 0 ||
 		errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome) ||
-		errors.Is(err, chaterr.ErrPeerRefused) || errors.Is(err, chaterr.ErrClosed) ||
+		errors.Is(err, chaterr.ErrPeerRejected) || errors.Is(err, chaterr.ErrClosed) ||
 		errors.Is(err, chaterr.ErrUpgradeNeeded)
 }
 

@@ -10,22 +10,10 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"example.com/chat/internal/unexported"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
-
-// shared has functions of package client that are not part of its API.
-var shared = unexported.Client.(interface {
-	SendRequest(client.Draft, client.Target) *chatpb.SendRequest
-	ProtoRules(*client.Rules) *chatpb.Rules
-	Room(*chatpb.Room) client.Room
-	History(client.Target, client.Query,
-		func(*chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error)) iter.Seq2[client.Message, error]
-	NewMessageWriter(context.Context, client.Draft, func(context.Context, client.Draft) (client.Receipt, error),
-		func(context.Context, *chatpb.AppendMessageRequest) error) *client.MessageWriter
-})
 
 // Room describes a room of the host program for [Client.EnsureRoom]. Only Key
 // is required, and an empty field keeps what an existing room has.
@@ -73,9 +61,9 @@ type Room struct {
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
 		Key: r.Key, DisplayName: optional(r.DisplayName, r.ClearDisplayName), Data: optional(r.Data, r.ClearData),
-		Rules: shared.ProtoRules(r.Rules), Members: r.Members, Unread: r.Unread,
+		Rules: r.Rules.Proto(), Members: r.Members, Unread: r.Unread,
 	})
-	return shared.Room(resp.GetRoom()), describe("ensure room", err)
+	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
 }
 
 // optional returns nil for an empty text, unless it is meant to be empty.
@@ -92,7 +80,7 @@ func optional(text string, isMeant bool) *string {
 // Errors: [client.ErrNoSuchRoom].
 func (c *Client) RoomByKey(ctx context.Context, key string) (client.Room, error) {
 	resp, err := c.host.FindRoom(ctx, &adminpb.FindRoomRequest{Key: key})
-	return shared.Room(resp.GetRoom()), describe("find room", err)
+	return client.RoomFromProto(resp.GetRoom()), describe("find room", err)
 }
 
 // RemoveMembers ends the memberships and invitations of up to 100 users in a
@@ -133,7 +121,7 @@ func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (clien
 // Errors: those of Post, and [client.ErrNoSuchUser].
 func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d client.Draft) (client.Receipt, error) {
 	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
-	return c.post(ctx, sender, shared.SendRequest(d, to))
+	return c.post(ctx, sender, d.Proto(to))
 }
 
 func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest) (client.Receipt, error) {
@@ -154,9 +142,9 @@ func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest)
 // close the writer, which [client.Client.Stream] describes.
 func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d client.Draft) *client.MessageWriter {
 	d.OperationID = cmp.Or(d.OperationID, ulid.Make().String())
-	return shared.NewMessageWriter(ctx, d,
+	return client.NewMessageWriter(ctx, d,
 		func(ctx context.Context, d client.Draft) (client.Receipt, error) {
-			req := shared.SendRequest(d, to)
+			req := d.Proto(to)
 			req.Stream = true
 			return c.post(ctx, sender, req)
 		},
@@ -174,7 +162,7 @@ func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d 
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] also for a deleted
 // message, [client.ErrRevisionChanged] if [client.Draft.Revision] is set.
 func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.Draft) error {
-	content := shared.SendRequest(d, client.ToRoom(roomID))
+	content := d.Proto(client.ToRoom(roomID))
 	update := &chatpb.UpdateMessageRequest{
 		RoomId: roomID, Seq: seq, Revision: d.Revision,
 		Text: d.Text, Mentions: d.Mentions, MentionsEveryone: d.MentionsEveryone, Attachments: content.Attachments,
@@ -190,7 +178,7 @@ func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.D
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for a thread.
 func (c *Client) History(ctx context.Context, target client.Target, q client.Query) iter.Seq2[client.Message, error] {
-	return shared.History(target, q, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
+	return q.Run(target, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
 		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
 		return resp.GetPage(), describe("read messages", err)
 	})

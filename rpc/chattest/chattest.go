@@ -1,6 +1,6 @@
 // Package chattest runs clusters of complete chat nodes inside a test. The
 // nodes use the real raft, gossip and gRPC code, on a simulated network and
-// in-memory disks. A host program can test its own code while nodes fail:
+// in-memory disks. An application can test its own code while nodes fail:
 //
 //	func TestOrders(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
@@ -43,12 +43,12 @@
 //
 // The nodes share [Cluster.Bucket], a bucket in memory, so uploads work.
 //
-// # Testing a host program
+// # Testing an application
 //
 // [WithOptions] changes the options of the nodes. [WithServer] creates their
-// gRPC servers, with the credentials, interceptors and services of the host
-// program. [WithLogin] and [WithClient] configure the clients. A Node embeds
-// its [chat.Node], which a test can pass to the code of the host program.
+// gRPC servers, with the credentials, interceptors and services of the
+// application. [WithLogin] and [WithClient] configure the clients. A Node
+// embeds its [chat.Node], which a test can pass to the code of the application.
 // [TestHost] checks with one call that chat works in such a setup.
 //
 // # Cleanup
@@ -59,6 +59,7 @@ package chattest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,9 +78,8 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/testenv"
-	"example.com/chat/internal/unexported"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -134,7 +134,7 @@ type Node struct {
 
 	cluster *Cluster
 	server  *grpc.Server
-	disk    *memdisk.Disk // nil if the node stores its data in files
+	knobs   *testknobs.Knobs // the first Options.Test, for tests that replace all options
 }
 
 // Option configures a cluster. Pass options to [New], [Start] or [TestHost].
@@ -157,14 +157,14 @@ func WithOptions(f func(i int, o *chat.Options)) Option {
 }
 
 // WithServer calls f at each start of a node to create its gRPC server, for
-// example with the interceptors, limits and services of the host program. f
-// must not call [chat.Node.Register], because the cluster does that afterwards.
-// The default is a server without options.
+// example with the interceptors, limits and services of the application. f must
+// not call [chat.Node.Register], because the cluster does that afterwards. The
+// default is a server without options.
 func WithServer(f func(*chat.Node) *grpc.Server) Option {
 	return func(o *options) { o.newServer = f }
 }
 
-// WithLogin is for host programs that authenticate the users themselves, with
+// WithLogin is for applications that authenticate the users themselves, with
 // [chat.Options.Authenticator]. f returns the client option with the
 // credentials of a user. [Cluster.Client] then uses this option instead of
 // registering the user and logging in.
@@ -201,7 +201,6 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 // Start starts a cluster like [New], but returns before the nodes are ready.
 func Start(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
-	testenv.UseCheapHashes()
 	c := &Cluster{
 		Bucket:           buckettest.NewMemory(),
 		t:                t,
@@ -245,18 +244,18 @@ func (c *Cluster) Add(change func(*chat.Options)) *Node {
 	n.Options = chat.Options{
 		NodeID: name, DataDir: dir, Advertise: n.Addr, Seeds: c.seeds,
 		ClusterSecret: bytes.Repeat([]byte("s"), 32), Dial: c.net.Dialer(n.Addr), Bucket: c.Bucket,
-		// Tests send without pauses, so turn the rates off.
+		// Tests send without pauses, so turn the rate limits off.
 		Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
+	if n.knobs = testknobs.InMemory(dir); c.options.onDisk {
+		n.knobs.Disk = nil
+	}
+	n.Options.Test = n.knobs
 	if c.options.logToTest {
 		n.Options.Logger = zaptest.NewLogger(c.t).Named(name)
 	}
 	if change != nil {
 		change(&n.Options)
-	}
-	if !c.options.onDisk && n.Options.DataDir == dir {
-		n.disk = testenv.MountDisk(dir)
-		c.t.Cleanup(func() { testenv.UnmountDisk(dir) })
 	}
 	c.Nodes = append(c.Nodes, n)
 	n.Restart()
@@ -272,6 +271,7 @@ func (n *Node) Restart() {
 
 func (n *Node) createAndStart() {
 	n.cluster.t.Helper()
+	n.Options.Test = cmp.Or(n.Options.Test, n.knobs)
 	var err error
 	if n.Node, err = chat.New(n.Options); err != nil {
 		n.cluster.t.Fatal(err)
@@ -283,7 +283,7 @@ func (n *Node) createAndStart() {
 	go func() { _ = server.Serve(lis) }()
 }
 
-// Stop shuts the node down as a host program should: it calls
+// Stop shuts the node down as an application should: it calls
 // [chat.Node.Drain], [grpc.Server.GracefulStop] and [chat.Node.Close]. The test
 // fails if bots and sinks do not finish within a minute.
 func (n *Node) Stop() {
@@ -309,18 +309,21 @@ func (n *Node) Kill() {
 		n.cluster.net.Reset(n.Addr, o.Addr)
 	}
 	n.stopAbruptly()
-	if n.disk != nil {
-		n.disk.Crash()
+	if disk := n.memoryDisk(); disk != nil {
+		disk.Crash()
 	}
 }
+
+// memoryDisk returns nil if the node stores its data in files.
+func (n *Node) memoryDisk() *memdisk.Disk { return n.Options.Test.DiskFor(n.Options.DataDir) }
 
 // Wipe deletes all data of a stopped node, as if its disk had been replaced.
 // The bucket remains, so nodes that were all wiped form no new cluster until
 // they get another Options.Bucket.
 func (n *Node) Wipe() {
 	n.cluster.t.Helper()
-	if n.disk != nil {
-		n.disk = testenv.MountDisk(n.Options.DataDir)
+	if n.memoryDisk() != nil {
+		n.Options.Test.Disk = memdisk.New()
 	} else if err := os.RemoveAll(n.Options.DataDir); err != nil {
 		n.cluster.t.Fatal(err)
 	}
@@ -338,7 +341,8 @@ func (n *Node) Move(host string) {
 // leadership transfer.
 func (n *Node) stopAbruptly() {
 	n.server.Stop()
-	unexported.SkipDrain(n.Node)
+	n.Options.Test.SkipDrain.Store(true)
+	defer n.Options.Test.SkipDrain.Store(false)
 	n.closeNode()
 }
 
@@ -438,9 +442,9 @@ func (c *Cluster) runningNodes() []*Node {
 }
 
 // Leader waits until a node considers itself the leader, and returns that node.
-// An isolated leader does not know at once that it has lost its leadership, so
-// Leader ignores the nodes in except. The test fails after five minutes without
-// a leader.
+// An isolated leader does not know immediately that it has lost its leadership,
+// so Leader ignores the nodes in except. The test fails after five minutes
+// without a leader.
 func (c *Cluster) Leader(except ...*Node) (leader *Node) {
 	c.t.Helper()
 	c.Until("there is a leader", func() bool {
@@ -502,7 +506,7 @@ func (c *Cluster) Cut(a, b string) { c.net.Cut(hostAddr(a), hostAddr(b)) }
 func (c *Cluster) CutOneWay(from, to string) { c.net.CutOneWay(hostAddr(from), hostAddr(to)) }
 
 // Reset closes all connections between the two nodes with these names. The
-// nodes can connect again at once.
+// nodes can connect again immediately.
 func (c *Cluster) Reset(a, b string) { c.net.Reset(hostAddr(a), hostAddr(b)) }
 
 func hostAddr(name string) string { return name + ".sim:8443" }

@@ -32,9 +32,9 @@ func TestCluster_RealTime(t *testing.T) {
 	testFailovers(t)
 }
 
-// TestCluster_PowerCut kills all nodes at once. After the restart, they must
+// TestCluster_PowerLoss kills all nodes at once. After the restart, they must
 // have all acknowledged messages.
-func TestCluster_PowerCut(t *testing.T) {
+func TestCluster_PowerLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		alice := c.Client("alice")

@@ -74,12 +74,12 @@ func waitReady(c *Cluster) {
 // after a failure of the leader, and checks that each user receives them.
 func checkMessaging(c *Cluster) {
 	c.t.Helper()
-	isRefused := false
+	isRejected := false
 	for _, err := range c.Dial().Rooms(c.t.Context()) {
-		isRefused = err != nil
+		isRejected = err != nil
 		break
 	}
-	if !isRefused {
+	if !isRejected {
 		c.t.Error("chattest: a caller without credentials can list rooms")
 	}
 	var clients []*client.Client

@@ -40,7 +40,7 @@ func TestHost_Interceptors(t *testing.T) {
 // The interceptors of a host program may refuse all calls without credentials,
 // except those that return credentials. Clients must still connect, and
 // discover all nodes once they have credentials.
-func TestHost_RefusesAnonymous(t *testing.T) {
+func TestHost_RejectsAnonymous(t *testing.T) {
 	heavy.OrRace(t)
 	for name, opts := range map[string][]Option{
 		"passwords": nil,
@@ -57,7 +57,7 @@ func TestHost_RefusesAnonymous(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				opts := append(opts, WithServer(func(*chat.Node) *grpc.Server {
-					return grpc.NewServer(grpc.UnaryInterceptor(refuseAnonymousCall), grpc.StreamInterceptor(refuseAnonymousStream))
+					return grpc.NewServer(grpc.UnaryInterceptor(rejectAnonymousCall), grpc.StreamInterceptor(rejectAnonymousStream))
 				}))
 				TestHost(t, opts...)
 				c := New(t, 3, opts...)
@@ -69,7 +69,7 @@ func TestHost_RefusesAnonymous(t *testing.T) {
 	}
 }
 
-func refuseAnonymousCall(ctx context.Context, req any, i *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+func rejectAnonymousCall(ctx context.Context, req any, i *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	getsToken := strings.HasSuffix(i.FullMethod, "/Register") || strings.HasSuffix(i.FullMethod, "/Login")
 	if authorization(ctx) == "" && !getsToken {
 		return nil, status.Error(codes.Unauthenticated, "credentials are missing")
@@ -77,7 +77,7 @@ func refuseAnonymousCall(ctx context.Context, req any, i *grpc.UnaryServerInfo, 
 	return handle(ctx, req)
 }
 
-func refuseAnonymousStream(srv any, s grpc.ServerStream, i *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+func rejectAnonymousStream(srv any, s grpc.ServerStream, i *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	if authorization(s.Context()) == "" && !chat.IsPeerMethod(i.FullMethod) {
 		return status.Error(codes.PermissionDenied, "credentials are missing")
 	}
@@ -89,10 +89,10 @@ func authorization(ctx context.Context) string {
 }
 
 // newPeerInterceptor returns an interceptor that accepts all streams, except
-// those of other nodes if refusePeers is set.
-func newPeerInterceptor(refusePeers bool) grpc.StreamServerInterceptor {
+// those of other nodes if rejectPeers is set.
+func newPeerInterceptor(rejectPeers bool) grpc.StreamServerInterceptor {
 	return func(srv any, s grpc.ServerStream, i *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-		if chat.IsPeerMethod(i.FullMethod) && refusePeers {
+		if chat.IsPeerMethod(i.FullMethod) && rejectPeers {
 			return status.Error(codes.PermissionDenied, "peers are refused")
 		}
 		return handle(srv, s)

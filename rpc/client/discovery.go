@@ -15,11 +15,11 @@ const (
 	// the cluster while no node fails.
 	discoveryInterval = 10 * time.Minute
 
-	// minDiscoveryPause is the time between two requests after a node has
+	// minDiscoveryBackoff is the time between two requests after a node has
 	// failed. While no node is ready, the pause doubles up to
-	// maxDiscoveryPause.
-	minDiscoveryPause = time.Second
-	maxDiscoveryPause = time.Minute
+	// maxDiscoveryBackoff.
+	minDiscoveryBackoff = time.Second
+	maxDiscoveryBackoff = time.Minute
 )
 
 // discoverNodes keeps the endpoints up to date until the client is closed, so
@@ -40,11 +40,11 @@ func (c *Client) discoverNodes() {
 		// down knows its successors and cannot be asked later. It uses only
 		// open connections, because the calls that have failed connect to
 		// another node anyway. The next request can use that connection.
-		pause := minDiscoveryPause
-		for !c.requestNodes(pause > minDiscoveryPause) && sleepContext(c.ctx, pause) {
-			pause = min(2*pause, maxDiscoveryPause)
+		pause := minDiscoveryBackoff
+		for !c.requestNodes(pause > minDiscoveryBackoff) && sleepContext(c.ctx, pause) {
+			pause = min(2*pause, maxDiscoveryBackoff)
 		}
-		sleepContext(c.ctx, minDiscoveryPause)
+		sleepContext(c.ctx, minDiscoveryBackoff)
 	}
 }
 
@@ -52,7 +52,7 @@ func (c *Client) discoverNodes() {
 // a ready node has answered. It returns false if the request should be repeated
 // later, because no node is ready and none has refused the request.
 func (c *Client) requestNodes(mayConnect bool) bool {
-	wasRefused := false // for example by an interceptor of the host program
+	wasRejected := false // for example by an interceptor of the host program
 	for tried := map[*endpoint]bool{}; c.ctx.Err() == nil; {
 		conn := c.endpoints.pickUntried(tried, mayConnect)
 		if conn == nil {
@@ -62,7 +62,7 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 			&chatpb.GetStatusRequest{}, answerTimeout)
 		c.endpoints.release(conn)
 		if result.err != nil {
-			wasRefused = wasRefused || classifyError(result.err) == refused || isAccessDenied(result.err)
+			wasRejected = wasRejected || classifyError(result.err) == rejected || isAccessDenied(result.err)
 			continue
 		}
 		c.updateEndpoints(result.response)
@@ -70,7 +70,7 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 			return true
 		}
 	}
-	return wasRefused
+	return wasRejected
 }
 
 // updateEndpoints adds the nodes in a status to the endpoints. If the status is

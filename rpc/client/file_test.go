@@ -169,7 +169,7 @@ func TestUpload_Readers(t *testing.T) {
 
 // A node checks the hash only of a whole file, so the client must do it for a
 // download that has resumed.
-func TestDownload_Damaged(t *testing.T) {
+func TestDownload_Corrupt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster(t)
 		bad, good := c.startNode("n1:1"), c.startNode("n2:1")

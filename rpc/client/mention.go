@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"example.com/chat/internal/text/caseless"
+	"example.com/chat/rpc/internal/text/caseless"
 )
 
 // rpc/web/js/client/api/mention.ts has the same rule. testdata/mentions.json

@@ -169,7 +169,7 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 		case err == nil && room != "":
 			return Event{Kind: RoomChanged, RoomID: room}, nil
 		case err != nil && ctx.Err() == nil:
-			if classifyError(err) == refused || errors.Is(err, chaterr.ErrClosed) {
+			if classifyError(err) == rejected || errors.Is(err, chaterr.ErrClosed) {
 				return Event{}, err
 			}
 			continue // no node has answered

@@ -18,11 +18,11 @@ const (
 	// tokenTimeout is how long the client waits for the token function.
 	tokenTimeout = 10 * time.Second
 
-	// minTokenPause is the time between two calls of the token function, so
+	// minTokenBackoff is the time between two calls of the token function, so
 	// that refused calls cannot flood the issuer of the tokens. While the
-	// function fails, the pause doubles up to maxTokenPause.
-	minTokenPause = time.Second
-	maxTokenPause = 8 * time.Second
+	// function fails, the pause doubles up to maxTokenBackoff.
+	minTokenBackoff = time.Second
+	maxTokenBackoff = 8 * time.Second
 
 	// freshTokenTime is how long a token counts as new for the call that has
 	// waited for it. The refusal of a new token is final. A later refusal may
@@ -71,12 +71,12 @@ type renewal struct {
 // attempt that began at start. renewTime is the last result of renewToken for
 // the same call or subscription.
 func needsNewToken(token *sessionToken, err error, start, renewTime time.Time) bool {
-	return token.renewable && refusesToken(err) && start.Sub(renewTime) > freshTokenTime
+	return token.renewable && rejectsToken(err) && start.Sub(renewTime) > freshTokenTime
 }
 
-// refusesToken reports whether a node, the host program or a proxy has refused
+// rejectsToken reports whether a node, the host program or a proxy has refused
 // the token of a call, and not, for example, a password in the request.
-func refusesToken(err error) bool {
+func rejectsToken(err error) bool {
 	reason := grpcerr.Reason(err)
 	return errors.Is(err, chaterr.ErrUnauthenticated) ||
 		status.Code(err) == codes.Unauthenticated && (reason == "" || reason == grpcerr.HostRefused)
@@ -85,8 +85,8 @@ func refusesToken(err error) bool {
 // renewToken waits until the client has a successor for a refused token, and
 // returns the time at which the token function has supplied it. If the client
 // has a successor already, that token may be old too, and the time is zero.
-func (c *Client) renewToken(ctx context.Context, refused *sessionToken) (time.Time, error) {
-	r, err := c.startRenewal(refused)
+func (c *Client) renewToken(ctx context.Context, rejected *sessionToken) (time.Time, error) {
+	r, err := c.startRenewal(rejected)
 	if r == nil {
 		return time.Time{}, err
 	}
@@ -106,7 +106,7 @@ func (c *Client) renewToken(ctx context.Context, refused *sessionToken) (time.Ti
 
 // startRenewal returns the renewal in progress, or starts one. It returns nil
 // and no error if the refused token has a successor already.
-func (c *Client) startRenewal(refused *sessionToken) (*renewal, error) {
+func (c *Client) startRenewal(rejected *sessionToken) (*renewal, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -114,7 +114,7 @@ func (c *Client) startRenewal(refused *sessionToken) (*renewal, error) {
 		return nil, chaterr.ErrClosed
 	case !c.token.renewable:
 		return nil, errLoggedOut
-	case c.token != refused:
+	case c.token != rejected:
 		return nil, nil
 	}
 	if previous := c.renewal; previous == nil || !previous.end.IsZero() {
@@ -135,11 +135,11 @@ func (c *Client) runRenewal(r, previous *renewal) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r.err, r.end, r.pause = err, time.Now(), minTokenPause
+	r.err, r.end, r.pause = err, time.Now(), minTokenBackoff
 	if err == nil && c.token.renewable {
 		c.token = &sessionToken{value: token, renewable: true, login: c.token.login}
 	} else if previous != nil && previous.err != nil {
-		r.pause = min(2*previous.pause, maxTokenPause)
+		r.pause = min(2*previous.pause, maxTokenBackoff)
 	}
 	close(r.done)
 }

@@ -47,12 +47,12 @@ func (i *issuer) accepts(ctx context.Context) bool {
 // startIssuer returns a client with a token function. Its node refuses old
 // tokens with refusal. Each stream has the next message, and ends within a
 // second after its token has expired.
-func startIssuer(t *testing.T, c *fakeCluster, refusal error) (*issuer, *Client) {
+func startIssuer(t *testing.T, c *fakeCluster, rejection error) (*issuer, *Client) {
 	t.Helper()
 	i, n := &issuer{}, c.startNode("n1:1")
 	n.send = func(ctx context.Context, _ *chatpb.SendRequest) (*chatpb.SendResponse, error) {
 		if !i.accepts(ctx) {
-			return nil, refusal
+			return nil, rejection
 		}
 		return &chatpb.SendResponse{Receipt: &chatpb.Receipt{Seq: 1}}, nil
 	}
@@ -60,7 +60,7 @@ func startIssuer(t *testing.T, c *fakeCluster, refusal error) (*issuer, *Client)
 	var last atomic.Int32
 	n.subscribe = func(_ int, r *chatpb.SubscribeRequest, s subscribeServer) error {
 		if !i.accepts(s.Context()) {
-			return refusal
+			return rejection
 		}
 		seq := int(last.Add(1))
 		if seq > 1 && r.Cursor != cursorAt(seq-1) {
@@ -71,7 +71,7 @@ func startIssuer(t *testing.T, c *fakeCluster, refusal error) (*issuer, *Client)
 		}
 		for i.accepts(s.Context()) && sleepContext(s.Context(), time.Second) {
 		}
-		return refusal
+		return rejection
 	}
 	cl, err := Dial(t.Context(), []string{n.addr}, WithDialer(c.net.Dialer("client")), WithTokenFunc(i.token))
 	if err != nil {
@@ -86,7 +86,7 @@ func sendHello(ctx context.Context, cl *Client) error {
 	return err
 }
 
-var tokenRefusals = map[string]error{
+var tokenRejections = map[string]error{
 	"node":        wireError(chaterr.ErrUnauthenticated),
 	"host":        grpcerr.NameHostRefusal(status.Error(codes.Unauthenticated, "expired")),
 	"interceptor": status.Error(codes.Unauthenticated, "expired"),
@@ -96,10 +96,10 @@ var tokenRefusals = map[string]error{
 // refused the token. The refusal of the new token is final for a call, and for
 // a subscription if the refusal has a reason.
 func TestTokenFunc_Shared(t *testing.T) {
-	for name, refusal := range tokenRefusals {
+	for name, rejection := range tokenRejections {
 		t.Run(name, func(t *testing.T) {
 			runWithStreamAndUnary(t, func(t *testing.T, c *fakeCluster) {
-				i, cl := startIssuer(t, c, refusal)
+				i, cl := startIssuer(t, c, rejection)
 				s, err := cl.Subscribe(t.Context(), SubscribeOptions{OnLive: func(live bool) {
 					if !live && i.oldest.Load() < 100 {
 						t.Error("the subscription has reported an interruption")
@@ -123,14 +123,14 @@ func TestTokenFunc_Shared(t *testing.T) {
 				}
 
 				i.oldest.Store(100)
-				if err := sendHello(t.Context(), cl); !refusesToken(err) {
+				if err := sendHello(t.Context(), cl); !rejectsToken(err) {
 					t.Errorf("with a new token that is refused, Send has returned %v", err)
 				}
 				if name == "interceptor" {
 					if _, err := s.Next(t.Context()); err != nil { // waits for the hundredth token
 						t.Errorf("a denial without a reason has ended the subscription: %v", err)
 					}
-				} else if _, err := s.Next(t.Context()); !refusesToken(err) || i.calls.Load() > 12 {
+				} else if _, err := s.Next(t.Context()); !rejectsToken(err) || i.calls.Load() > 12 {
 					t.Errorf("Next has returned %v after %d calls of the function", err, i.calls.Load())
 				}
 			})
@@ -148,7 +148,7 @@ func TestTokenFunc_Fails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				i, cl := startIssuer(t, newFakeCluster(t), tokenRefusals["node"])
+				i, cl := startIssuer(t, newFakeCluster(t), tokenRejections["node"])
 				var live atomic.Bool
 				s, err := cl.Subscribe(t.Context(), SubscribeOptions{OnLive: live.Store})
 				if err != nil {
@@ -187,7 +187,7 @@ func TestTokenFunc_Fails(t *testing.T) {
 func TestTokenFunc_LoggedOut(t *testing.T) {
 	for _, byHost := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			i, cl := startIssuer(t, newFakeCluster(t), tokenRefusals["interceptor"])
+			i, cl := startIssuer(t, newFakeCluster(t), tokenRejections["interceptor"])
 			s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
 			if err != nil {
 				t.Fatal(err)

@@ -48,9 +48,9 @@ func (s StreamState) String() string {
 // message was stopped or interrupted, and [ErrNoSuchMessage] if it was deleted.
 func (c *Client) Stream(ctx context.Context, target Target, draft Draft) *MessageWriter {
 	draft.OperationID = cmp.Or(draft.OperationID, c.NewOperationID())
-	return newMessageWriter(ctx, draft,
+	return NewMessageWriter(ctx, draft,
 		func(ctx context.Context, d Draft) (Receipt, error) {
-			req := d.proto(target)
+			req := d.Proto(target)
 			req.Stream = true
 			return c.send(ctx, req)
 		},

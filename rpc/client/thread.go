@@ -26,7 +26,7 @@ func (c *Client) listThreads(ctx context.Context, roomID string, onlyFollowed bo
 		resp, err := callUnary(ctx, c, chatpb.NewRoomServiceClient, chatpb.RoomServiceClient.ListThreads,
 			&chatpb.ListThreadsRequest{RoomId: roomID, OnlyFollowed: onlyFollowed, PageToken: token})
 		return resp.GetThreads(), resp.GetNextPageToken(), err
-	}, toRoom)
+	}, RoomFromProto)
 }
 
 // Follow makes this user receive the events of a thread. threadID is the

@@ -15,8 +15,8 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/text/control"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/text/control"
 )
 
 const (
@@ -80,9 +80,10 @@ type MessageWriter struct {
 	err       error // the result of Close
 }
 
-// newMessageWriter returns a writer that begins each message with begin, and
-// continues it with appendText. The draft must have an operation ID.
-func newMessageWriter(ctx context.Context, draft Draft, begin func(context.Context, Draft) (Receipt, error),
+// NewMessageWriter returns a writer that begins each message with begin, and
+// continues it with appendText. The draft must have an operation ID. Most
+// programs get their writer from a [Client] or from package admin instead.
+func NewMessageWriter(ctx context.Context, draft Draft, begin func(context.Context, Draft) (Receipt, error),
 	appendText func(context.Context, *chatpb.AppendMessageRequest) error) *MessageWriter {
 	w := &MessageWriter{ctx: ctx, hurry: make(chan struct{}, 1), choices: slices.Clone(draft.Choices)}
 	w.changed.L = &w.mu
@@ -359,7 +360,7 @@ func repeatCall(ctx context.Context, call func(context.Context) error) error {
 		err := call(ctx)
 		mayPass := errors.Is(err, chaterr.ErrUnknownOutcome) || errors.Is(err, chaterr.ErrNoLeader) ||
 			errors.Is(err, chaterr.ErrOverloaded)
-		if !mayPass || !sleepContext(ctx, overloadPause(err)) {
+		if !mayPass || !sleepContext(ctx, overloadBackoff(err)) {
 			return err
 		}
 	}

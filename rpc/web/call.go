@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/transport"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // minCompressedSize is the size in bytes from which messages are compressed.
@@ -106,7 +106,7 @@ type transportStream struct {
 
 var (
 	_ grpc.ServerTransportStream = (*transportStream)(nil)
-	_ transport.BlockingCall     = (*transportStream)(nil)
+	_ httpcall.BlockingCall      = (*transportStream)(nil)
 )
 
 func (t *transportStream) Method() string                  { return t.method }

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/guard"
-	"example.com/chat/internal/transport"
+	"example.com/chat/rpc/internal/guard"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // message is a request or a response. Only the gRPC method knows the type of
@@ -41,7 +41,7 @@ func (m *message) decode(ctx context.Context, to any) error {
 // codec encodes and decodes messages for package connect.
 type codec struct {
 	name      string
-	format    transport.Format
+	format    httpcall.Format
 	marshal   func([]byte, proto.Message) ([]byte, error)
 	unmarshal func([]byte, proto.Message) error
 	turns     codingTurns
@@ -52,12 +52,12 @@ var _ connect.Codec = codec{}
 // newProtoCodec returns the binary format. It ignores unknown fields, so that a
 // newer client can call an older node.
 func newProtoCodec(turns codingTurns) codec {
-	return codec{"proto", transport.Binary, proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
+	return codec{"proto", httpcall.Binary, proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
 }
 
 // newJSONCodec returns a format that omits unset fields.
 func newJSONCodec(name string, turns codingTurns) codec {
-	return codec{name, transport.JSON, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
+	return codec{name, httpcall.JSON, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
 }
 
 func (c codec) Name() string                  { return c.name }
@@ -69,10 +69,10 @@ func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
 	if response, ok := m.(*message); ok {
 		m = response.value
 	}
-	if transport.Shared(m.(proto.Message)) == nil {
+	if httpcall.Shared(m.(proto.Message)) == nil {
 		return c.marshalInTurn(to, m.(proto.Message))
 	}
-	data, err := transport.Encode(m.(proto.Message), c.format, func(m proto.Message) ([]byte, error) {
+	data, err := httpcall.Encode(m.(proto.Message), c.format, func(m proto.Message) ([]byte, error) {
 		return c.marshalInTurn(nil, m)
 	})
 	return append(to, data...), err // connect reuses the memory of the result

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/mediatype"
-	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
+	"example.com/chat/rpc/internal/mediatype"
 )
 
 // filePolicy is the Content-Security-Policy of files. If a browser took a file
@@ -70,7 +70,7 @@ type downloadCall struct {
 	started bool            // the header was written
 }
 
-var _ transport.DownloadCall = (*downloadCall)(nil)
+var _ httpcall.DownloadCall = (*downloadCall)(nil)
 
 func (d *downloadCall) SignedURL() (uri, token string, ok bool) {
 	query := d.request.URL.Query()

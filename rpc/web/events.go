@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // The times after which an EventSource connects again: after a stream has
@@ -103,7 +103,7 @@ func (e *eventWriter) write(frame proto.Message) error {
 	if err := e.start(resumeDelay); err != nil {
 		return err
 	}
-	text, err := transport.Encode(frame, transport.EventStream, e.encode)
+	text, err := httpcall.Encode(frame, httpcall.EventStream, e.encode)
 	if err != nil {
 		return err
 	}

@@ -242,8 +242,8 @@ func TestFiles_Headers(t *testing.T) {
 	})
 }
 
-// TestUpload_Refused: each refusal arrives before the body is sent.
-func TestUpload_Refused(t *testing.T) {
+// TestUpload_Rejected: each refusal arrives before the body is sent.
+func TestUpload_Rejected(t *testing.T) {
 	forEachVersion(t, func(t *testing.T, version int) {
 		h := startFileHost(t, version, testOptions{
 			web: chat.WebOptions{AllowOrigin: func(origin string) bool { return origin == "https://app.example" }},
@@ -388,8 +388,8 @@ func TestTransfer_BucketHangs(t *testing.T) {
 	})
 }
 
-// TestDownload_Damaged: a download never succeeds with other content.
-func TestDownload_Damaged(t *testing.T) {
+// TestDownload_Corrupt: a download never succeeds with other content.
+func TestDownload_Corrupt(t *testing.T) {
 	forEachVersion(t, func(t *testing.T, version int) {
 		// Without Content-Length, as behind a middleware that compresses, a
 		// client cannot count the bytes.
@@ -398,8 +398,8 @@ func TestDownload_Damaged(t *testing.T) {
 		}})
 		alice, content := h.login("alice"), photo(100_000)
 		path := h.upload(content, alice)
-		for _, damaged := range []string{content[:99_999] + "?", content[:70_000]} {
-			if err := h.bucket.Put(t.Context(), path, strings.NewReader(damaged), int64(len(damaged))); err != nil {
+		for _, corrupt := range []string{content[:99_999] + "?", content[:70_000]} {
+			if err := h.bucket.Put(t.Context(), path, strings.NewReader(corrupt), int64(len(corrupt))); err != nil {
 				t.Fatal(err)
 			}
 			r, _ := http.NewRequestWithContext(t.Context(), "GET", h.url(h.sign(path, alice)), nil) // the URL is valid
@@ -482,7 +482,7 @@ type cookieKey struct{}
 func TestFileURL_Host(t *testing.T) {
 	for _, needsValue := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			var refuses atomic.Bool
+			var rejects atomic.Bool
 			h := startFileHost(t, 1, testOptions{
 				middleware: func(next http.Handler) http.Handler {
 					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -504,7 +504,7 @@ func TestFileURL_Host(t *testing.T) {
 					}
 					o.Authorizer = func(ctx context.Context, a chat.Action) error {
 						if needsValue && ctx.Value(cookieKey{}).(string) != a.User ||
-							refuses.Load() && a.Method == chatpb.MessageService_ListMessages_FullMethodName && a.Target == "alice" {
+							rejects.Load() && a.Method == chatpb.MessageService_ListMessages_FullMethodName && a.Target == "alice" {
 							return errors.New("refused")
 						}
 						return nil
@@ -520,7 +520,7 @@ func TestFileURL_Host(t *testing.T) {
 			h.expect(content, path, bob...)
 			h.expect("HOST_REFUSED", path)
 
-			refuses.Store(true)
+			rejects.Store(true)
 			h.expect("NOT_ALLOWED", path, bob...)
 			if h.sign(path, bob) != "" {
 				t.Error("a refused file has a URL")
@@ -528,7 +528,7 @@ func TestFileURL_Host(t *testing.T) {
 			if !needsValue {
 				h.expect("NOT_ALLOWED", url)
 			}
-			refuses.Store(false)
+			rejects.Store(false)
 			h.call(bob, "AccountService/Logout", "{}")
 			h.expect("UNAUTHENTICATED", url)
 			h.expect(content, h.sign(path, bob))

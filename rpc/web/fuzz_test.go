@@ -24,8 +24,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/guard"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/guard"
 )
 
 // scriptedConn is a connection that reads from a reader, and records what is

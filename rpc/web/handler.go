@@ -22,9 +22,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/guard"
-	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/guard"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // maxRequestSize is the maximum size of a request in bytes. It should be small,
@@ -70,8 +70,8 @@ func New(o Options) http.Handler {
 	if o.Tunnel != nil {
 		s.mux.Handle("GET /tunnel", o.Tunnel)
 	}
-	s.mux.HandleFunc(socketPath, refuseSocket)
-	s.mux.HandleFunc("/", refuseUnknownPath)
+	s.mux.HandleFunc(socketPath, rejectSocket)
+	s.mux.HandleFunc("/", rejectUnknownPath)
 	requests := withConnection(checkOrigin(o.AllowOrigin, &s.mux))
 	// A socket has no *connection, which would keep the buffers of net/http.
 	sockets := checkOrigin(o.AllowOrigin, http.HandlerFunc(s.serveSocket))
@@ -92,7 +92,7 @@ type serviceMux struct {
 	turns          codingTurns
 	handlerOptions connect.HandlerOption
 	socketMethods  map[string]*socketMethod // by path
-	socketService  transport.SocketService  // nil without the method Subscribe
+	socketService  httpcall.SocketService   // nil without the method Subscribe
 }
 
 var _ grpc.ServiceRegistrar = (*serviceMux)(nil)
@@ -124,7 +124,7 @@ func (s *serviceMux) RegisterService(d *grpc.ServiceDesc, service any) {
 		if m.StreamName == "Subscribe" {
 			s.mux.Handle("GET /events", longRunning(pollIfBuffered(prepareStream(s.eventsHandler(path, m, service)))))
 			s.addSocketMethod(&socketMethod{path: path, service: service, stream: m})
-			s.socketService, _ = service.(transport.SocketService)
+			s.socketService, _ = service.(httpcall.SocketService)
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (s *serviceMux) serveTracked(w http.ResponseWriter, r *http.Request, method
 	method.ServeHTTP(w, r.WithContext(ctx))
 }
 
-func refuseUnknownPath(w http.ResponseWriter, r *http.Request) {
+func rejectUnknownPath(w http.ResponseWriter, r *http.Request) {
 	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
 		"There are POST /raftchat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
 		"GET /client.js and GET /openapi.yaml, which describes all methods. "+

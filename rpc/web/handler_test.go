@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"example.com/chat/internal/guard"
+	"example.com/chat/rpc/internal/guard"
 )
 
 // TestHandler_CanceledCall: a response counts until it is written. net/http

@@ -22,8 +22,8 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/web"
 )
 
@@ -64,7 +64,6 @@ type testNode struct {
 // a testing/synctest bubble, and stops at the end of the test.
 func startHost(t *testing.T, o testOptions) *testHost {
 	t.Helper()
-	testenv.UseCheapHashes()
 	core, errors := observer.New(zap.ErrorLevel)
 	h := &testHost{t: t, options: o, network: simnet.New(0), bucket: buckettest.NewMemory(), errors: errors}
 	t.Cleanup(h.cleanUp)
@@ -88,8 +87,7 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	t := h.t
 	t.Helper()
 	o.DataDir = t.TempDir() + "/data"
-	testenv.MountDisk(o.DataDir)
-	t.Cleanup(func() { testenv.UnmountDisk(o.DataDir) })
+	o.Test = testknobs.InMemory(o.DataDir)
 	o.Advertise, o.Dial, o.ClusterSecret = addr, h.network.Dialer(addr), bytes.Repeat([]byte("s"), 32)
 	o.Bucket, o.Web = h.bucket, h.options.web
 	// tests send without pauses

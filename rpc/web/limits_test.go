@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/chat/internal/guard"
+	"example.com/chat/rpc/internal/guard"
 )
 
 func TestHandler_CompressedRequest(t *testing.T) {

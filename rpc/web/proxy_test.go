@@ -53,15 +53,17 @@ func TestHandler_ClosesConnWhenStalled(t *testing.T) {
 	}
 }
 
-// TestHandler_NamesRefusals: clients repeat a call after an error without a
+// TestHandler_NamesRejections: clients repeat a call after an error without a
 // reason. So the refusals of the host program have one, and its failures none.
-func TestHandler_NamesRefusals(t *testing.T) {
+func TestHandler_NamesRejections(t *testing.T) {
 	for code, named := range map[codes.Code]bool{codes.PermissionDenied: true, codes.NotFound: true, codes.Unavailable: false, codes.Internal: false} {
 		synctest.Test(t, func(t *testing.T) {
-			refusal := status.Error(code, "says the host")
+			rejection := status.Error(code, "says the host")
 			h := startHost(t, testOptions{web: chat.WebOptions{
-				UnaryInterceptor:  func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) { return nil, refusal },
-				StreamInterceptor: func(any, grpc.ServerStream, *grpc.StreamServerInfo, grpc.StreamHandler) error { return refusal },
+				UnaryInterceptor: func(context.Context, any, *grpc.UnaryServerInfo, grpc.UnaryHandler) (any, error) {
+					return nil, rejection
+				},
+				StreamInterceptor: func(any, grpc.ServerStream, *grpc.StreamServerInfo, grpc.StreamHandler) error { return rejection },
 			}})
 			_, unary := h.post("RoomService/ListRooms", "{}")
 			stream := readAll(t, h.do(h.newHTTPClient(1), "GET", h.url("events"), nil).Body)

@@ -16,7 +16,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"example.com/chat/internal/guard"
+	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/rpc/internal/guard"
 )
 
 const (
@@ -53,7 +54,7 @@ func Serve(ctx context.Context, l net.Listener, p Port) (err error) {
 	}
 	grpcServer, httpServer := p.newGRPCServer(), newServer(p.newHandler())
 	httpServer.TLSConfig, httpServer.ErrorLog = p.TLS.Clone(), log.New(newErrorLog(p.Logger), "", 0)
-	forGRPC, forHTTP := split(guard.NewListener(l, guard.Connections()))
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections()))
 
 	var servers sync.WaitGroup
 	ended := make(chan error, 2)

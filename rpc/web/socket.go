@@ -85,8 +85,8 @@ type socket struct {
 
 	// closing says how the socket closes as soon as all calls have their
 	// answers. Until then, new calls fail with refusal, if that is not nil.
-	closing *closeError
-	refusal error
+	closing   *closeError
+	rejection error
 }
 
 // isSocketHandshake reports whether a request asks for a socket with our
@@ -103,7 +103,7 @@ func isSocketHandshake(r *http.Request) bool {
 	return false
 }
 
-func refuseSocket(w http.ResponseWriter, _ *http.Request) {
+func rejectSocket(w http.ResponseWriter, _ *http.Request) {
 	writeError(w, http.StatusBadRequest, "open a WebSocket with the subprotocol %s; "+
 		"a proxy must pass on the headers Upgrade and Connection over HTTP/1.1", socketProtocol)
 }
@@ -240,7 +240,7 @@ func (c *socket) end(reason error) {
 		c.conn.close(closing)
 	}
 	c.mu.Lock()
-	c.refusal, c.closing = errSocketClosing, nil
+	c.rejection, c.closing = errSocketClosing, nil
 	c.idleTimer.Stop()
 	c.cancelCallsLocked()
 	c.mu.Unlock()
@@ -305,8 +305,8 @@ func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
 	switch {
 	case c.calls[r.Id] != nil:
 		return &closeError{ws.StatusInvalidFramePayloadData, "two calls have the same ID"}
-	case c.refusal != nil:
-		return c.refusal
+	case c.rejection != nil:
+		return c.rejection
 	case method == nil:
 		return errNoSocketMethod
 	case c.hasUser && (method.unary != nil || !maySubscribe), c.hasAuthorization && c.authorization != nil:
@@ -357,8 +357,8 @@ func (c *socket) closeIfIdle() {
 	isIdle := left <= 0
 	if isIdle {
 		c.cancelCallsLocked()
-		c.refusal = errSocketClosing
-	} else if c.refusal == nil {
+		c.rejection = errSocketClosing
+	} else if c.rejection == nil {
 		c.idleTimer.Reset(left)
 	}
 	c.mu.Unlock()
@@ -369,11 +369,11 @@ func (c *socket) closeIfIdle() {
 
 // closeAfterCalls closes the socket as soon as all its calls have their
 // answers. Until then, new calls fail with refusal, unless that is nil.
-func (c *socket) closeAfterCalls(closing *closeError, refusal error) {
+func (c *socket) closeAfterCalls(closing *closeError, rejection error) {
 	c.mu.Lock()
 	c.closing = closing
-	if refusal != nil {
-		c.refusal = refusal
+	if rejection != nil {
+		c.rejection = rejection
 	}
 	c.mu.Unlock()
 	c.closeIfDone()
@@ -383,8 +383,8 @@ func (c *socket) closeIfDone() {
 	c.mu.Lock()
 	closing := c.closing
 	isDone := closing != nil && len(c.calls) == 0
-	if isDone && c.refusal == nil {
-		c.refusal = errSocketClosing
+	if isDone && c.rejection == nil {
+		c.rejection = errSocketClosing
 	}
 	c.mu.Unlock()
 	if isDone {

@@ -19,9 +19,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/guard"
-	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/guard"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // maxMetadataSize limits the token of a socket, and the other metadata of a
@@ -90,7 +90,7 @@ type socketCall struct {
 
 var (
 	_ grpc.ServerTransportStream = (*socketCall)(nil)
-	_ transport.SocketCall       = (*socketCall)(nil)
+	_ httpcall.SocketCall        = (*socketCall)(nil)
 )
 
 // newCall returns the call for a request. size is the size of the whole message
@@ -208,7 +208,7 @@ func (c *socketCall) runSubscription() error {
 }
 
 func (c *socketCall) sendFrame(frame proto.Message) error {
-	data, err := transport.Encode(frame, transport.WebSocket, func(frame proto.Message) (data []byte, err error) {
+	data, err := httpcall.Encode(frame, httpcall.WebSocket, func(frame proto.Message) (data []byte, err error) {
 		err = c.socket.mux.turns.do(context.Background(), proto.Size(frame), func() error {
 			data, err = encodeSocketResponse(0, frameField, frame, 0)
 			return err
@@ -271,7 +271,7 @@ func (c *socketCall) Detach() (end func(error)) {
 
 func encodeFailure(id uint32, err error) []byte {
 	// This cannot fail, because the strings of a Failure are UTF-8.
-	data, _ := encodeSocketResponse(id, failureField, transport.ToFailure(toStatus(err).Err()), 0)
+	data, _ := encodeSocketResponse(id, failureField, httpcall.ToFailure(toStatus(err).Err()), 0)
 	return data
 }
 

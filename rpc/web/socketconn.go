@@ -16,7 +16,7 @@ import (
 	"github.com/gobwas/ws"
 	"golang.org/x/time/rate"
 
-	"example.com/chat/internal/guard"
+	"example.com/chat/rpc/internal/guard"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// checkRefused starts a subscription, and checks the reason of its refusal.
-func (s testSocket) checkRefused(fields *chatpb.SocketRequest, want string) {
+// checkRejected starts a subscription, and checks the reason of its refusal.
+func (s testSocket) checkRejected(fields *chatpb.SocketRequest, want string) {
 	s.t.Helper()
 	s.start("EventService/Subscribe", &chatpb.SubscribeRequest{}, fields)
 	if r := s.receive(); r.GetFailure().GetReason() != want {
@@ -104,16 +104,16 @@ func TestSocket_Handshake(t *testing.T) {
 		})
 		const friend, alice = "https://friend.example", "session=cookie-of-alice"
 		// A forbidden method does not hide the user of a cookie.
-		h.openSocket("Cookie", "session=cookie-of-bob", "Origin", friend).checkRefused(nil, "HTTP_REQUIRED")
+		h.openSocket("Cookie", "session=cookie-of-bob", "Origin", friend).checkRejected(nil, "HTTP_REQUIRED")
 
 		// A request cannot replace the token that the proxy has checked.
 		for _, origin := range []string{"", friend} {
-			h.openSocket("Authorization", "Bearer mallory", "Origin", origin).checkRefused(withToken("alice"), "HTTP_REQUIRED")
+			h.openSocket("Authorization", "Bearer mallory", "Origin", origin).checkRejected(withToken("alice"), "HTTP_REQUIRED")
 		}
 		h.openSocket("Authorization", "Bearer mallory").subscribe(nil)
 
 		// A page without TLS may be forged, so it can use only tokens.
-		h.openSocket("Cookie", alice, "Origin", "http://n1.sim:8443").checkRefused(nil, "HTTP_REQUIRED")
+		h.openSocket("Cookie", alice, "Origin", "http://n1.sim:8443").checkRejected(nil, "HTTP_REQUIRED")
 		h.openSocket("Cookie", alice, "Origin", "https://n1.sim:8443").subscribe(nil)
 		h.openSocket("Origin", "http://n1.sim:8443").subscribe(withToken("alice"))
 

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/guard"
+	"example.com/chat/internal/base/connlimit"
 )
 
 const (
@@ -23,9 +23,9 @@ const (
 	// it, because that server may not be running yet.
 	passTimeout = 10 * time.Second
 
-	// maxAcceptPause limits the pause after Accept has failed, for example
+	// maxAcceptBackoff limits the pause after Accept has failed, for example
 	// because of too many open files.
-	maxAcceptPause = time.Second
+	maxAcceptBackoff = time.Second
 )
 
 // split serves gRPC and HTTP on one port. Closing both listeners closes l. Each
@@ -80,14 +80,14 @@ func (s *splitter) acceptConns() {
 		case s.forHTTP.temporaryErrs <- err:
 		default:
 		}
-		pause = min(max(2*pause, 5*time.Millisecond), maxAcceptPause)
+		pause = min(max(2*pause, 5*time.Millisecond), maxAcceptBackoff)
 		time.Sleep(pause)
 	}
 }
 
 // passConn passes a connection to the server for its protocol.
 func (s *splitter) passConn(conn net.Conn) {
-	guard.SetUserTimeout(conn, guard.UserTimeout)
+	connlimit.SetUserTimeout(conn, connlimit.UserTimeout)
 	_ = conn.SetReadDeadline(time.Now().Add(firstBytesTimeout)) // fails if the connection is closed
 	start, isGRPC, err := readProtocol(conn)
 	if err != nil {

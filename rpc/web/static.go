@@ -48,10 +48,10 @@ func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch load := s[name]; {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
-		refuseStatic(w, http.StatusMethodNotAllowed)
+		rejectStatic(w, http.StatusMethodNotAllowed)
 	case load != nil:
 		if f, err := load(); err != nil {
-			refuseStatic(w, http.StatusInternalServerError)
+			rejectStatic(w, http.StatusInternalServerError)
 		} else {
 			f.serve(w, r)
 		}
@@ -61,13 +61,13 @@ func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", "./"+path.Base(name)+"/")
 		w.WriteHeader(http.StatusMovedPermanently)
 	default:
-		refuseStatic(w, http.StatusNotFound)
+		rejectStatic(w, http.StatusNotFound)
 	}
 }
 
-// refuseStatic writes an error that no cache may store, because the next
+// rejectStatic writes an error that no cache may store, because the next
 // version of the program may have the file.
-func refuseStatic(w http.ResponseWriter, status int) {
+func rejectStatic(w http.ResponseWriter, status int) {
 	w.Header().Set("Cache-Control", "no-store")
 	http.Error(w, http.StatusText(status), status)
 }

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/guard"
+	"example.com/chat/rpc/internal/guard"
 )
 
 // prepareStream asks proxies not to buffer a response, and gives the handler

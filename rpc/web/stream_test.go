@@ -432,10 +432,10 @@ func TestHandler_Interceptors(t *testing.T) {
 			return handle(ctx, request)
 		}
 		h := startHost(t, testOptions{web: chat.WebOptions{UnaryInterceptor: intercept}})
-		for refuse, want := range map[string]int{"": 200, "yes": 403} {
+		for reject, want := range map[string]int{"": 200, "yes": 403} {
 			header := []string{"Content-Type", "application/json", "Trace-Bin", "/w"}
-			if refuse != "" {
-				header = append(header, "Refuse", refuse)
+			if reject != "" {
+				header = append(header, "Refuse", reject)
 			}
 			res := h.do(h.newHTTPClient(1), "POST", h.url("raftchat.v1.ClusterService/GetStatus"), bytes.NewReader(nil), header...)
 			got := fmt.Sprintln(res.StatusCode, res.Header["Method"], res.Header["Trace-Bin"], len(res.Header["Trailer-Peer"])+len(res.Header["Peer"]))

@@ -24,11 +24,13 @@ const maxSmallSize = 4 << 10
 // heartbeats of raft would wait too long behind a hundred such messages. The
 // queue needs no limit of its own, because the limits for slow calls and unread
 // responses bound the number of waiting messages.
-type codingTurns struct{ turns *limit.Turns[netip.Prefix] }
+type codingTurns struct {
+	turns *limit.FairQueue[netip.Prefix]
+}
 
 func newCodingTurns() codingTurns {
 	slots := max(1, runtime.GOMAXPROCS(0)/2)
-	return codingTurns{limit.NewTurns[netip.Prefix](slots, slots, math.MaxInt)}
+	return codingTurns{limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt)}
 }
 
 // do runs the work for a message of size bytes. For large messages, the

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpcerr"
-	"example.com/chat/internal/transport"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // discardTimeout limits the time in which net/http reads the rest of a refused
@@ -120,7 +120,7 @@ func (u *uploadStream) RecvMsg(m any) error {
 		return nil
 	}
 	if u.buffer == nil {
-		u.buffer = make([]byte, transport.FileFrameBytes)
+		u.buffer = make([]byte, httpcall.FileFrameBytes)
 	}
 	n, err := io.ReadFull(u.body, u.buffer)
 	frame.Data = u.buffer[:n]

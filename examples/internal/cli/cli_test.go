@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
-	"example.com/chat/internal/testenv"
+	"example.com/chat/internal/base/testknobs"
 )
 
 // startNode starts a cluster with one node, and returns its address.
@@ -41,8 +41,7 @@ func listenLocally(t *testing.T) net.Listener {
 // waits until it is ready.
 func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 	t.Helper()
-	testenv.UseCheapHashes()
-	node, err := chat.New(chat.Options{NodeID: "server1", DataDir: t.TempDir(), Advertise: advertise, BootstrapExpect: 1, PublicDirectory: true})
+	node, err := chat.New(chat.Options{NodeID: "server1", DataDir: t.TempDir(), Advertise: advertise, BootstrapExpect: 1, PublicDirectory: true, Test: &testknobs.Knobs{CheapHashes: true}})
 	if err != nil {
 		t.Fatal(err)
 	}

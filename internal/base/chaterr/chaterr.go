@@ -275,10 +275,10 @@ var (
 	// another node.
 	ErrQuorumAtRisk = errors.New("the cluster would lose its majority")
 
-	// ErrPeerRefused means that the other node does not accept this node. The
+	// ErrPeerRejected means that the other node does not accept this node. The
 	// two have different secrets or belong to different clusters, or the node
 	// at the address is not the expected node.
-	ErrPeerRefused = errors.New("refused by the peer")
+	ErrPeerRejected = errors.New("refused by the peer")
 )
 
 // DelayError wraps an error after which a retry can succeed, but only after

@@ -94,7 +94,7 @@ var mappings = []mapping{
 	{chaterr.ErrQuorumAlive, codes.FailedPrecondition, "QUORUM_ALIVE", 0},
 	{chaterr.ErrNoSuchServer, codes.NotFound, "NO_SUCH_SERVER", 0},
 	{chaterr.ErrQuorumAtRisk, codes.FailedPrecondition, "QUORUM_AT_RISK", 0},
-	{chaterr.ErrPeerRefused, codes.PermissionDenied, "PEER_REFUSED", 0},
+	{chaterr.ErrPeerRejected, codes.PermissionDenied, "PEER_REFUSED", 0},
 	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
 	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
 	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},

@@ -52,7 +52,7 @@ func TestShares_Evict(t *testing.T) {
 // of another one wait only for the request that runs, and for the next one.
 func TestTurns_Fair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := NewTurns[string](1, 1, 64)
+		turns := NewFairQueue[string](1, 1, 64)
 		var goroutines sync.WaitGroup
 		ctx, cancel := context.WithCancel(t.Context())
 		for range 300 {
@@ -85,7 +85,7 @@ func TestTurns_Fair(t *testing.T) {
 
 func TestTurns_Limits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := NewTurns[int](3, 2, 4)
+		turns := NewFairQueue[int](3, 2, 4)
 		var goroutines sync.WaitGroup
 		finish := make(chan struct{})
 		started := map[int]int{}
@@ -123,7 +123,7 @@ func TestTurns_Limits(t *testing.T) {
 
 // TestTurns_ContextEnded: nothing runs for a caller whose context has ended.
 func TestTurns_ContextEnded(t *testing.T) {
-	turns := NewTurns[int](1, 1, 1)
+	turns := NewFairQueue[int](1, 1, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := turns.Do(ctx, 1, func() error { t.Error("run was called"); return nil }); !errors.Is(err, context.Canceled) {
@@ -231,7 +231,7 @@ func TestBackoff(t *testing.T) {
 // TestTurns_IsWanted: only a request that could take over a slot wants it.
 func TestTurns_IsWanted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, end := NewTurns[string](2, 1, 8), make(chan struct{})
+		turns, end := NewFairQueue[string](2, 1, 8), make(chan struct{})
 		defer close(end)
 		for _, step := range []struct {
 			caller string

@@ -2,11 +2,11 @@
 // from using up what all callers share.
 //
 //   - [Shares] bounds the number of requests that hold a resource.
-//   - [Turns] lets callers use a resource one after the other.
+//   - [FairQueue] lets callers use a resource one after the other.
 //   - [Rates] limits actions that have lasting costs, such as new messages.
 //   - [Backoff] slows down the guessing of passwords.
 //
-// Shares and Turns need no configured share for each caller: while nobody else
+// Shares and FairQueue need no configured share for each caller: while nobody else
 // needs a resource, one caller can use all of it.
 package limit
 

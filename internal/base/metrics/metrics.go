@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"example.com/chat/membership/cluster"
 )
 
 // State contains the values that are read from the node each time Prometheus
@@ -30,15 +28,20 @@ type State struct {
 	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
 	BackupAge                        float64           // seconds; NaN without a continuous backup
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
-	Findings                         []cluster.Finding
+	Findings                         []Finding
 }
 
-// Metrics is the [prometheus.Collector] of one node. The node updates the
+// Finding is a problem that needs an operator.
+type Finding struct {
+	Code     string
+	Critical bool
+}
+
+// Metrics are the metrics of one node. The node updates the
 // histograms and the error counter while it works. All other values are read
 // from a [State] at each collection. No label contains users, rooms or
 // addresses, so the number of time series is limited.
 type Metrics struct {
-	state     func() State
 	gauges    []gauge
 	lag       *prometheus.Desc
 	findings  *prometheus.Desc
@@ -49,8 +52,6 @@ type Metrics struct {
 	errors    *prometheus.CounterVec
 }
 
-var _ prometheus.Collector = (*Metrics)(nil)
-
 // gauge is a metric whose value comes from a State. For Prometheus, it is a
 // gauge or a counter, depending on kind.
 type gauge struct {
@@ -59,9 +60,9 @@ type gauge struct {
 	value func(State) float64
 }
 
-// New returns the metrics of a node, which call state at each collection. All
-// metrics have the label node_id, so that several nodes can share one registry.
-func New(nodeID string, state func() State) *Metrics {
+// New returns the metrics of a node. All metrics have the label node_id, so
+// that several nodes can share one registry.
+func New(nodeID string) *Metrics {
 	labels := prometheus.Labels{"node_id": nodeID}
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, variable, labels)
@@ -76,7 +77,6 @@ func New(nodeID string, state func() State) *Metrics {
 		}
 	}
 	m := &Metrics{
-		state: state,
 		lag: describe("chat_server_lag_entries",
 			"Number of log entries that a server has not applied yet. Only the leader has this metric.", "server"),
 		findings: describe("chat_findings", "1 for each problem that needs an operator.", "code", "severity"),
@@ -182,8 +182,17 @@ func (m *Metrics) updated() []prometheus.Collector {
 	return []prometheus.Collector{m.proposals, m.logWrites, m.applies, m.requests, m.errors}
 }
 
+// Collector returns the metrics for Prometheus. It calls state at each
+// collection.
+func (m *Metrics) Collector(state func() State) prometheus.Collector { return &collector{m, state} }
+
+type collector struct {
+	*Metrics
+	state func() State
+}
+
 // Describe implements [prometheus.Collector].
-func (m *Metrics) Describe(descs chan<- *prometheus.Desc) {
+func (m *collector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- m.lag
 	descs <- m.findings
 	for _, g := range m.gauges {
@@ -195,7 +204,7 @@ func (m *Metrics) Describe(descs chan<- *prometheus.Desc) {
 }
 
 // Collect implements [prometheus.Collector].
-func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
+func (m *collector) Collect(metrics chan<- prometheus.Metric) {
 	s := m.state()
 	for _, g := range m.gauges {
 		metrics <- prometheus.MustNewConstMetric(g.desc, g.kind, g.value(s))
@@ -207,15 +216,15 @@ func (m *Metrics) Collect(metrics chan<- prometheus.Metric) {
 	for _, f := range s.Findings {
 		// Several servers can have a finding with the same code, and Prometheus
 		// refuses a time series that appears twice.
-		if reported[string(f.Code)] {
+		if reported[f.Code] {
 			continue
 		}
-		reported[string(f.Code)] = true
+		reported[f.Code] = true
 		severity := "warning"
 		if f.Critical {
 			severity = "critical"
 		}
-		metrics <- prometheus.MustNewConstMetric(m.findings, prometheus.GaugeValue, 1, string(f.Code), severity)
+		metrics <- prometheus.MustNewConstMetric(m.findings, prometheus.GaugeValue, 1, f.Code, severity)
 	}
 	for _, c := range m.updated() {
 		c.Collect(metrics)

@@ -1,4 +1,5 @@
-// Package sysinfo finds out how much memory the process may use.
+// Package sysinfo finds out how much memory and how many files the process may
+// use.
 package sysinfo
 
 import (

@@ -13,7 +13,7 @@ import (
 )
 
 // publicPackages are the packages that other modules use.
-var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest"}
+var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest", module + "/rpc/webpush", module + "/rpc/slackhook", module + "/rpc/admin/importer"}
 
 // privateTypes lists the exported identifiers of a package that have a type of
 // another package of this module, unless that package is public. go doc does
@@ -67,7 +67,7 @@ func (c *typeChecker) checkType(t types.Type) {
 		}
 	case *types.Struct:
 		for f := range t.Fields() {
-			if f.Exported() {
+			if f.Exported() && c.identifier+"."+f.Name() != "chat.Options.Test" { // opaque on purpose
 				c.checkType(f.Type())
 			}
 		}
@@ -116,10 +116,10 @@ func loadPackages(t *testing.T, paths ...string) (pkgs []*types.Package) {
 
 // TestPublicAPI_NoPrivateTypes expects that the API of the public packages has
 // only types that a host program can import, and whose fields go doc shows.
-// Package fsm is not public, and shows that the test finds private types in
+// Package store is not public, and shows that the test finds private types in
 // functions, fields and methods.
 func TestPublicAPI_NoPrivateTypes(t *testing.T) {
-	fsm := module + "/fsm"
+	fsm := module + "/fsm/internal/store"
 	for _, pkg := range loadPackages(t, append([]string{fsm}, publicPackages...)...) {
 		uses := strings.Join(privateTypes(pkg), "\n")
 		if pkg.Path() != fsm {
@@ -128,7 +128,7 @@ func TestPublicAPI_NoPrivateTypes(t *testing.T) {
 			}
 			continue
 		}
-		for _, want := range []string{"fsm.Results has", "fsm.Options has", "fsm.FSM has"} {
+		for _, want := range []string{"store.Results has", "store.Options has", "store.FSM has"} {
 			if !strings.Contains(uses, want) {
 				t.Errorf("%q is missing in:\n%s", want, uses)
 			}

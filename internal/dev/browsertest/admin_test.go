@@ -38,7 +38,7 @@ func TestAdmin(t *testing.T) {
 	a.testMembers()
 	a.testRetention()
 	a.testGuest()
-	a.testRefusals()
+	a.testRejections()
 	a.testDeletion()
 	a.testPaging()
 	a.testEmbedded()
@@ -212,7 +212,7 @@ func (a adminTest) testGuest() {
 	guest.sees("chat-login", "")
 }
 
-func (a adminTest) testRefusals() {
+func (a adminTest) testRejections() {
 	ben := a.openPage(a.ben, "/admin/#accounts")
 	ben.sees(".notice", "Only operators")
 	ben.misses("button", "Create")

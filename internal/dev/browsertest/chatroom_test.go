@@ -89,15 +89,15 @@ func TestRoom_States(t *testing.T) {
 	tab.misses(".row", "")
 }
 
-// TestRoom_Refused: if the Authorizer begins to refuse a room, with whatever
+// TestRoom_Rejected: if the Authorizer begins to refuse a room, with whatever
 // final error, the other rooms go on.
-func TestRoom_Refused(t *testing.T) {
+func TestRoom_Rejected(t *testing.T) {
 	waits.enter(t)
-	var refusals sync.Map // by the ID of the room
+	var rejections sync.Map // by the ID of the room
 	s := startSite(t, func(o *chat.Options) {
 		o.Authorizer = func(_ context.Context, a chat.Action) error {
-			if refusal, ok := refusals.Load(a.RoomID); ok && a.Method == chatpb.RoomService_GetRoom_FullMethodName {
-				return refusal.(error)
+			if rejection, ok := rejections.Load(a.RoomID); ok && a.Method == chatpb.RoomService_GetRoom_FullMethodName {
+				return rejection.(error)
 			}
 			return nil
 		}
@@ -105,18 +105,18 @@ func TestRoom_Refused(t *testing.T) {
 	ann, ben := s.newUser("ann"), s.newUser("ben")
 	lobby := s.newRoom(ben, ann)
 	tab := ann.openRoom(lobby)
-	for _, refusal := range []error{
+	for _, rejection := range []error{
 		errors.New("the ticket is closed"),
 		status.Error(codes.PermissionDenied, "the ticket has moved"),
 		status.Error(codes.FailedPrecondition, "the ticket is not paid"),
 	} {
 		ticket := s.newRoom(ben, ann)
 		tab.waitFor(`!!ui.session.mirror.get(%q)`, ticket.ID)
-		refusals.Store(ticket.ID, refusal)
+		rejections.Store(ticket.ID, rejection)
 		must(t, ben.SetRole(t.Context(), ticket.ID, ann.name, client.RoleModerator)) // the mirror reads the room again
 		tab.waitFor(`!ui.session.mirror.get(%q)`, ticket.ID)
-		ben.send(lobby, refusal.Error())
-		tab.hasOnce(refusal.Error())
+		ben.send(lobby, rejection.Error())
+		tab.hasOnce(rejection.Error())
 	}
 }
 

@@ -25,7 +25,7 @@ type response struct {
 var sent = response{200, "application/proto", ""}
 
 // refuse returns the error of a node. A retryDelay is in seconds, or 0.
-func refuse(reason string, retryDelay byte) response {
+func reject(reason string, retryDelay byte) response {
 	type detail struct {
 		Type  string `json:"type"`
 		Value string `json:"value"`
@@ -51,25 +51,25 @@ func TestClient_Errors(t *testing.T) {
 		wantResult string
 	}
 	tests := []test{
-		{"slow mode", []response{refuse("SLOW_DOWN", 1), sent}, "sent"},
-		{"long slow mode", []response{refuse("SLOW_DOWN", 60)}, "SLOW_DOWN: text of SLOW_DOWN"},
-		{"rate", []response{refuse("RATE_LIMITED", 1), sent}, "sent"},
-		{"long rate", []response{refuse("RATE_LIMITED", 60)}, "RATE_LIMITED: text of RATE_LIMITED"},
-		{"rate after an unknown outcome", []response{refuse("UNKNOWN_OUTCOME", 0), refuse("RATE_LIMITED", 60)},
+		{"slow mode", []response{reject("SLOW_DOWN", 1), sent}, "sent"},
+		{"long slow mode", []response{reject("SLOW_DOWN", 60)}, "SLOW_DOWN: text of SLOW_DOWN"},
+		{"rate", []response{reject("RATE_LIMITED", 1), sent}, "sent"},
+		{"long rate", []response{reject("RATE_LIMITED", 60)}, "RATE_LIMITED: text of RATE_LIMITED"},
+		{"rate after an unknown outcome", []response{reject("UNKNOWN_OUTCOME", 0), reject("RATE_LIMITED", 60)},
 			"UNKNOWN_OUTCOME: the outcome is unknown: text of RATE_LIMITED"},
-		{"session ends after an unknown outcome", []response{refuse("UNKNOWN_OUTCOME", 0), refuse("UNAUTHENTICATED", 0)},
+		{"session ends after an unknown outcome", []response{reject("UNKNOWN_OUTCOME", 0), reject("UNAUTHENTICATED", 0)},
 			"UNKNOWN_OUTCOME: the outcome is unknown: the session has ended since the first attempt"},
 		{"proxy", []response{{502, "text/plain", "bad gateway"}, sent}, "sent"},
 		{"page of a proxy", []response{{200, "text/html", "<!doctype html>"}, {404, "text/html", "no route"}, {500, "text/html", "oops"}, sent}, "sent"},
 		{"short denial", []response{{403, "text/html", "reloading"}, sent}, "sent"},
 		{"lasting denial", []response{{401, "text/plain", "log in first"}}, "UNKNOWN_OUTCOME: the outcome is unknown: HTTP 401"},
-		{"host program", []response{refuse("HOST_REFUSED", 0)}, "INTERNAL: text of HOST_REFUSED"},
+		{"host program", []response{reject("HOST_REFUSED", 0)}, "INTERNAL: text of HOST_REFUSED"},
 	}
 	for _, reason := range []string{"NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "DIVERGED", "OVERLOADED", "UNKNOWN_OUTCOME"} {
-		tests = append(tests, test{reason, []response{refuse(reason, 0), sent}, "sent"})
+		tests = append(tests, test{reason, []response{reject(reason, 0), sent}, "sent"})
 	}
 	for _, reason := range []string{"NOT_MEMBER", "LIMIT", "UPGRADE_NEEDED", "OPERATION_MISMATCH", "QUARANTINED", "INTERNAL"} {
-		tests = append(tests, test{reason, []response{refuse(reason, 0)}, reason + ": text of " + reason})
+		tests = append(tests, test{reason, []response{reject(reason, 0)}, reason + ": text of " + reason})
 	}
 
 	var mu sync.Mutex // guards operationIDs

@@ -126,7 +126,7 @@ func openURL(t *testing.T, name, address string, o pageOptions) person {
 	if o.dark {
 		a.setDark(true)
 	}
-	a.refuseOtherHosts()
+	a.rejectOtherHosts()
 	t.Cleanup(func() {
 		if t.Failed() && a.Err() == nil {
 			a.screenshot(strings.ReplaceAll(t.Name(), "/", "-") + "-" + randomName())
@@ -141,8 +141,8 @@ type profileKey struct{}
 // profile returns the profile of a tab from open, for [pageOptions.profile].
 func (a person) profile() profile { return a.Value(profileKey{}).(profile) }
 
-// refuseOtherHosts fails the test if the tab requests a URL of another machine.
-func (a person) refuseOtherHosts() {
+// rejectOtherHosts fails the test if the tab requests a URL of another machine.
+func (a person) rejectOtherHosts() {
 	ctx, cancel := context.WithCancel(a)
 	requests, ended := chromedp.Events(ctx, network.RequestWillBeSent), make(chan struct{})
 	go func() {

@@ -59,10 +59,10 @@ func TestDisk_Space(t *testing.T) {
 	}
 	occupySpace(t, members[1].volume)
 	sendUntil(client.ErrNoSpace)
-	saysRefused := func(f cluster.Finding) bool {
+	saysRejected := func(f cluster.Finding) bool {
 		return f.Code == "LOW_DISK" && strings.HasPrefix(f.Text, "the cluster refuses")
 	}
-	if s, err := members[2].Admin().Status(ctx); err != nil || !slices.ContainsFunc(s.Findings, saysRefused) {
+	if s, err := members[2].Admin().Status(ctx); err != nil || !slices.ContainsFunc(s.Findings, saysRejected) {
 		t.Errorf("the status does not say that messages are refused: %+v, %v", s.Findings, err)
 	}
 	if _, err := c.Login(ctx, "alice", "correct horse"); err != nil {

@@ -203,9 +203,9 @@ func TestSmallDisks(t *testing.T) {
 		n.stop(t)
 	}
 	fillVolume(t, volumes[0])
-	refused := startProcess(t, "n1", filepath.Join(volumes[0].dir, "data"), listeners[0], addrs)
-	if err := refused.cmd.Wait(); err == nil || !strings.Contains(refused.output.String(), "bytes of free space") {
-		t.Errorf("start on a full disk: got %v, want an error about free space\n%s", err, refused.output.String())
+	rejected := startProcess(t, "n1", filepath.Join(volumes[0].dir, "data"), listeners[0], addrs)
+	if err := rejected.cmd.Wait(); err == nil || !strings.Contains(rejected.output.String(), "bytes of free space") {
+		t.Errorf("start on a full disk: got %v, want an error about free space\n%s", err, rejected.output.String())
 	}
 	for _, v := range volumes {
 		if err := os.Remove(filepath.Join(v.dir, "filler")); err != nil {

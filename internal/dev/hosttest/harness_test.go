@@ -14,17 +14,12 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/testenv"
+	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
 const password = "correct horse"
-
-func TestMain(m *testing.M) {
-	testenv.UseCheapHashes()
-	os.Exit(m.Run())
-}
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -43,6 +38,7 @@ func testContext(t *testing.T) context.Context {
 func startNode(t *testing.T, o chat.Options) *chat.Node {
 	t.Helper()
 	o.DataDir, o.Bucket = t.TempDir(), buckettest.NewMemory()
+	o.Test = &testknobs.Knobs{CheapHashes: true}
 	node, err := chat.New(o)
 	check(t, err)
 	t.Cleanup(func() { check(t, node.Close()) })

@@ -74,7 +74,7 @@ func TestDocuments_Reachable(t *testing.T) {
 		}
 	}
 	for _, want := range append(trackedFiles(t, "*.md", ":!*/testdata/*"),
-		"rpc/message.go", "internal/state/message.go", "internal/state/DESIGN.md#records",
+		"rpc/internal/handler/message.go", "internal/state/message.go", "internal/state/DESIGN.md#records",
 		"examples/standalone/OPERATIONS.md#remove-a-server", "examples/standalone/OPERATIONS.md#server_lags",
 	) {
 		if !slices.Contains(reached, want) {

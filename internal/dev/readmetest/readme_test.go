@@ -23,7 +23,7 @@ const (
 	operations = "examples/standalone/OPERATIONS.md"
 	promises   = "internal/e2e/README.md"
 	guide      = "examples/README.md"
-	guard      = "internal/guard/DESIGN.md"
+	guard      = "rpc/internal/guard/DESIGN.md"
 )
 
 // block is the text between two fences of a document. If the paragraph before

@@ -29,9 +29,9 @@ type Net struct {
 type linkState uint8
 
 const (
-	up      linkState = iota
-	cut               // bytes and dials wait
-	refused           // dials fail at once
+	up       linkState = iota
+	cut                // bytes and dials wait
+	rejected           // dials fail at once
 )
 
 // New returns a network that delivers each byte after delay.
@@ -55,9 +55,9 @@ func (n *Net) CutOneWay(a, b string) {
 	n.setLinksLocked(cut, [2]string{a, b})
 }
 
-// Refuse makes dials between two hosts fail at once. Existing connections
+// Reject makes dials between two hosts fail at once. Existing connections
 // continue to work.
-func (n *Net) Refuse(a, b string) { n.setBothWays(refused, a, b) }
+func (n *Net) Reject(a, b string) { n.setBothWays(rejected, a, b) }
 
 // Heal ends the effects of Cut, CutOneWay and Refuse between two hosts.
 func (n *Net) Heal(a, b string) { n.setBothWays(up, a, b) }
@@ -140,7 +140,7 @@ func (n *Net) Dialer(from string) func(ctx context.Context, to string) (net.Conn
 		for {
 			forward, changed := n.linkState(from, to)
 			backward, _ := n.linkState(to, from)
-			if forward == refused || backward == refused {
+			if forward == rejected || backward == rejected {
 				return nil, fmt.Errorf("dial %s: %w", to, syscall.ECONNREFUSED)
 			}
 			if forward == up && backward == up {

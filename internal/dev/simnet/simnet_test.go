@@ -60,7 +60,7 @@ func TestNet_LinkStates(t *testing.T) {
 		"whole":     {func(*Net) {}, delay, delay, nil, nil},
 		"cut":       {func(n *Net) { n.Cut("a", "b") }, 0, 0, context.DeadlineExceeded, context.DeadlineExceeded},
 		"one way":   {func(n *Net) { n.CutOneWay("a", "b") }, 0, delay, context.DeadlineExceeded, context.DeadlineExceeded},
-		"refused":   {func(n *Net) { n.Refuse("a", "b") }, delay, delay, syscall.ECONNREFUSED, syscall.ECONNREFUSED},
+		"refused":   {func(n *Net) { n.Reject("a", "b") }, delay, delay, syscall.ECONNREFUSED, syscall.ECONNREFUSED},
 		"blackhole": {func(n *Net) { n.Blackhole("a", "b") }, 0, 0, nil, nil},
 		"healed":    {func(n *Net) { n.Cut("a", "b"); n.HealAll() }, delay, delay, nil, nil},
 	} {

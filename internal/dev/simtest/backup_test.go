@@ -69,7 +69,7 @@ func (s *simulation) compareRestore() {
 	got, err := offline.RestoreAt(context.Background(), time.Time{}, offline.RestoreOptions{
 		Bucket: s.bucket, NodeID: "restored", DataDir: filepath.Join(s.t.TempDir(), "restored"), Advertise: "restored:1",
 	})
-	if err != nil || got.LastEntry < want.Applied || got.ConfirmedEntry < want.Verified || len(got.Damage) > 0 {
+	if err != nil || got.LastEntry < want.Applied || got.ConfirmedEntry < want.Verified || len(got.Corruption) > 0 {
 		s.history.recordViolation("the restore gave %+v and the error %v; the cluster has entry %d, and has compared entry %d",
 			got, err, want.Applied, want.Verified)
 	}

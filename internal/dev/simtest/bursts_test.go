@@ -8,7 +8,6 @@ import (
 
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/simnet"
-	"example.com/chat/internal/testenv"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -108,7 +107,7 @@ func (s *simulation) delayWrite(n *chattest.Node) {
 func (s *simulation) delayWriteUpTo(n *chattest.Node, longest time.Duration) {
 	d := simnet.LogUniform(s.rng, 50*time.Millisecond, longest).Round(time.Millisecond)
 	s.log("delay the next write of %s by %v", n.Name, d)
-	testenv.Disk(n.Options.DataDir).SetWriteFault(func() error { time.Sleep(d); return nil })
+	n.Options.Test.Disk.SetWriteFault(func() error { time.Sleep(d); return nil })
 }
 
 // delayWrites makes one write of each node slow, and so that of a new leader.
@@ -125,7 +124,7 @@ var errDisk = errors.New("input/output error")
 func (s *simulation) failWrite(n *chattest.Node) {
 	if n.Node != nil {
 		s.log("fail the next write of %s", n.Name)
-		testenv.Disk(n.Options.DataDir).SetWriteFault(func() error { return errDisk })
+		n.Options.Test.Disk.SetWriteFault(func() error { return errDisk })
 	}
 }
 

@@ -26,7 +26,6 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/testenv"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -42,7 +41,7 @@ type simulation struct {
 	load     *load
 	steps    []string           // for people
 	bucket   *buckettest.Memory // nil without a continuous backup
-	logBytes uint64             // see testenv.SetLogBytes
+	logBytes uint64             // see testknobs.Knobs
 
 	// one for each node ID: the nodes that the operator wants in the cluster
 	members []*chattest.Node
@@ -71,7 +70,7 @@ var schedules = []struct {
 	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
-	{"founders", []int{1}, (*simulation).runFounders},
+	{"founders", []int{1}, (*simulation).runBootstrapNodes},
 	{"backups", []int{3}, (*simulation).runBackups},
 }
 
@@ -151,7 +150,7 @@ func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule
 // configure completes the options of a new node.
 func (s *simulation) configure(o *chat.Options) {
 	s.setBackup(o)
-	testenv.SetLogBytes(o.DataDir, s.logBytes)
+	o.Test.LogBytes = s.logBytes
 }
 
 // runFaults disturbs the cluster in random ways.
@@ -188,9 +187,9 @@ func (s *simulation) runReplacements() {
 	s.rounds(2, func() { s.replace(s.randomMember()) })
 }
 
-// runFounders empties the disk of the node that has formed the cluster alone,
+// runBootstrapNodes empties the disk of the node that has formed the cluster alone,
 // which then joins it.
-func (s *simulation) runFounders() {
+func (s *simulation) runBootstrapNodes() {
 	s.rounds(2, func() { s.loseDisk(s.members[0]) })
 }
 
@@ -223,7 +222,7 @@ func (s *simulation) settle() {
 	s.log("heal the network, start all nodes")
 	s.Heal()
 	for _, n := range s.Nodes {
-		testenv.Disk(n.Options.DataDir).SetWriteFault(nil)
+		n.Options.Test.Disk.SetWriteFault(nil)
 	}
 	synctest.Wait() // a write that has just failed stops its node
 	s.killFailed()

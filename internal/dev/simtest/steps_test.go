@@ -236,7 +236,7 @@ func (s *simulation) loseDisk(n *chattest.Node) {
 	n.Wipe()
 	if n.Options.BootstrapExpect == 1 {
 		if s.rng.IntN(2) == 0 {
-			s.formSecondCluster(n)
+			s.formSplitBrain(n)
 		}
 		n.Options.BootstrapExpect = 0
 	}
@@ -248,10 +248,10 @@ func (s *simulation) loseDisk(n *chattest.Node) {
 	s.cutDuringCatchUp(n)
 }
 
-// formSecondCluster starts the node that has formed the cluster alone with an
+// formSplitBrain starts the node that has formed the cluster alone with an
 // empty disk and the same options, by mistake. It must refuse clients once the
 // other servers reach it.
-func (s *simulation) formSecondCluster(n *chattest.Node) {
+func (s *simulation) formSplitBrain(n *chattest.Node) {
 	s.log("%s forms a second cluster", n.Name)
 	s.Heal()
 	s.start(slices.DeleteFunc(slices.Clone(s.members), func(m *chattest.Node) bool { return m == n }))

@@ -112,17 +112,17 @@ func TestEncoding_SameAsProtobuf(t *testing.T) {
 				}
 				for range 4 {
 					checkUnmarshal(t, want, decoded)
-					want = damage(r, want)
+					want = corruption(r, want)
 				}
 			}
 		})
 	}
 }
 
-// TestUnmarshalEntry_Damaged decodes valid and damaged entries into the same
+// TestUnmarshalEntry_Corrupt decodes valid and damaged entries into the same
 // memory. It requires the results of proto.Unmarshal, errors included, and that
 // nothing of the previous entry remains.
-func TestUnmarshalEntry_Damaged(t *testing.T) {
+func TestUnmarshalEntry_Corrupt(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	got := new(Entry)
 	for range 10_000 {
@@ -144,13 +144,13 @@ func TestUnmarshalEntry_Damaged(t *testing.T) {
 			if err := UnmarshalEntry(b, got); (err == nil) != (wantErr == nil) || err == nil && !proto.Equal(got, want) {
 				t.Fatalf("%x: got %v, want %v", b, err, wantErr)
 			}
-			b = damage(r, b)
+			b = corruption(r, b)
 		}
 	}
 }
 
 // damage changes a byte, cuts off the end, or repeats a part.
-func damage(r *rand.Rand, b []byte) []byte {
+func corruption(r *rand.Rand, b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) == 0 {
 		return []byte{byte(r.Uint32())}

@@ -62,11 +62,11 @@ func (c *checker) check(in room, m *adminpb.ImportedMessage) (kind adminpb.Impor
 	case m.Text == "" && m.Data == "" && len(m.Attachments) == 0:
 		return empty, "the message has no content"
 	case c.has(in, m.Id):
-		return refused, "an earlier message of the room has the same id; make the IDs unique, or remove the line"
+		return rejected, "an earlier message of the room has the same id; make the IDs unique, or remove the line"
 	case m.CreateTime.AsTime().After(c.now):
-		return refused, "time is in the future; correct it or its zone"
+		return rejected, "time is in the future; correct it or its zone"
 	case timeMS > 0 && timeMS < c.lastMS[conversation]:
-		return refused, "time is before that of an earlier message in the room or thread; sort the lines by time"
+		return rejected, "time is before that of an earlier message in the room or thread; sort the lines by time"
 	}
 	c.lastMS[conversation], c.lastMS[c.key(in, m.Id)] = max(timeMS, c.lastMS[conversation]), timeMS
 	if isReply {

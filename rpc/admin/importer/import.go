@@ -32,7 +32,7 @@ const (
 	workerCount = 8
 	// retryTime is how long a batch is repeated. The client gives up after some
 	// seconds, which a busy cluster can exceed once in a long import.
-	retryTime, retryPause = 2 * time.Minute, 200 * time.Millisecond
+	retryTime, retryBackoff = 2 * time.Minute, 200 * time.Millisecond
 )
 
 // Options configure [Import].
@@ -303,7 +303,7 @@ func (im *importer) flush(r room) {
 func (im *importer) send(ctx context.Context, b *batch) error {
 	resp, err := im.cluster.ImportMessages(ctx, b.request)
 	for end := time.Now().Add(retryTime); isTemporary(err) && ctx.Err() == nil && time.Now().Before(end); {
-		time.Sleep(retryPause)
+		time.Sleep(retryBackoff)
 		resp, err = im.cluster.ImportMessages(ctx, b.request)
 	}
 	if err != nil {

@@ -65,7 +65,7 @@ func readLines(r io.Reader, yield func(record) error) error {
 		}
 		rec, err := parseLine(text)
 		if err != nil {
-			rec = record{note: err.Error(), kind: refused}
+			rec = record{note: err.Error(), kind: rejected}
 		}
 		rec.line, rec.done = number, done
 		if err := yield(rec); err != nil {

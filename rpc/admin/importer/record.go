@@ -77,9 +77,9 @@ type record struct {
 
 // These are the kinds of notes.
 const (
-	cleaned = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
-	empty   = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
-	refused = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
+	cleaned  = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
+	empty    = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
+	rejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
 )
 
 // maxRecordBytes limits a line of JSON and a message of Slack.

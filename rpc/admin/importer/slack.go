@@ -141,7 +141,7 @@ func (e *slackExport) read(yield func(record) error) error {
 	}
 	for _, dir := range slices.Sorted(maps.Keys(e.days)) {
 		const note = "no channel has the name of this directory; add it to channels.json, or correct the name"
-		if err := yield(record{place: place{dir, 1}, note: note, kind: refused}); err != nil {
+		if err := yield(record{place: place{dir, 1}, note: note, kind: rejected}); err != nil {
 			return err
 		}
 	}
@@ -271,37 +271,37 @@ func decodeList[T any](e *slackExport, f *zip.File, maxBytes int64, visit func(*
 		return nil
 	}
 	at := place{f.Name, 1}
-	damaged := func(err error) error {
+	corrupt := func(err error) error {
 		return fmt.Errorf("%v is damaged, cut short or too large (%w); download the export again", at, err)
 	}
 	content, err := readEntry(f)
 	if err != nil {
-		return damaged(err)
+		return corrupt(err)
 	}
 	e.done += int64(len(content))
 	// The decoder keeps a whole element in memory, so each one has a limit.
 	limited := &io.LimitedReader{R: bytes.NewReader(content), N: maxBytes}
 	d := json.NewDecoder(limited)
 	if first, err := d.Token(); first != json.Delim('[') {
-		return damaged(cmp.Or(err, errors.New("not a list")))
+		return corrupt(cmp.Or(err, errors.New("not a list")))
 	}
 	for count, counted := 0, 0; d.More(); count++ {
 		start := len(content) - len(bytes.TrimLeft(content[d.InputOffset():], ", \t\r\n"))
 		at.line += bytes.Count(content[counted:start], []byte("\n"))
 		counted, limited.N = start, maxBytes
 		if count == maxListLength {
-			return damaged(fmt.Errorf("more than %d elements", maxListLength))
+			return corrupt(fmt.Errorf("more than %d elements", maxListLength))
 		}
 		var element T
 		if err := d.Decode(&element); err != nil {
-			return damaged(err)
+			return corrupt(err)
 		}
 		if err := visit(&element, at, content[start:d.InputOffset()]); err != nil {
 			return err
 		}
 	}
 	if _, err := d.Token(); err != nil {
-		return damaged(err)
+		return corrupt(err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ const maxMentions, maxAttachments = 50, 10
 func (e *slackExport) convertMessage(text []byte) (rec record) {
 	var s slackMessage
 	if err := json.Unmarshal(text, &s); err != nil || parseSlackTime(s.TS).IsZero() {
-		return record{note: "not a message of Slack with a ts; correct or remove it", kind: refused}
+		return record{note: "not a message of Slack with a ts; correct or remove it", kind: rejected}
 	}
 	if slackNotice.MatchString(s.Subtype) {
 		return record{note: "a notice of Slack, such as that a user has joined", kind: empty}
@@ -99,7 +99,7 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 		m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: shortcode.Emoji(":" + name + ":"), Users: r.Users})
 	}
 	if m.Text == "" && len(m.Attachments) == 0 && len(s.Blocks) > len("null") {
-		return record{note: "the message has only blocks, which are not imported; add a text to it", kind: refused}
+		return record{note: "the message has only blocks, which are not imported; add a text to it", kind: rejected}
 	}
 	rec.message = m
 	return rec

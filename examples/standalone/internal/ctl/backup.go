@@ -33,7 +33,7 @@ func writeBackup(ctx context.Context, c *call) error {
 	default:
 		err = writeBackupFile(ctx, c)
 	}
-	if err == nil && hasFinding(status.Findings, cluster.SecondCluster) {
+	if err == nil && hasFinding(status.Findings, cluster.SplitBrain) {
 		return fmt.Errorf("the backup is from cluster %s, but there is a split brain; "+
 			"the command status shows the next step", status.ClusterID)
 	}

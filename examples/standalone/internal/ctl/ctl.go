@@ -153,7 +153,7 @@ func (c *call) checkOneCluster(ctx context.Context) error {
 		return nil
 	}
 	s, err := c.cluster.Status(ctx)
-	if err == nil && hasFinding(s.Findings, cluster.SecondCluster) {
+	if err == nil && hasFinding(s.Findings, cluster.SplitBrain) {
 		return fmt.Errorf("nothing was done, because cluster %s has detected a split brain; "+
 			"the command status shows the next step", s.ClusterID)
 	}

@@ -44,7 +44,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 	} else {
 		line("node %s would become the only node of a new cluster", r.NodeID)
 	}
-	if r.Address == "" && len(r.Damage) == 0 {
+	if r.Address == "" && len(r.Corruption) == 0 {
 		line("  warning: it was removed, or has not joined completely; " +
 			"prefer the directory of one of these servers, or a newer backup")
 	}
@@ -58,12 +58,12 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 		line("  %s %s at %s %s", s.Role, s.ID, s.Address, reason)
 	}
 	lost := slices.Clone(ids)
-	if len(r.Damage) > 0 {
+	if len(r.Corruption) > 0 {
 		lost = append(lost, r.NodeID)
 		line("  warning: the directory is corrupt, so acknowledged changes may be lost, " +
 			"and the list of servers may be incomplete;")
 		line("  compare it with the other nodes and your newest backup; the old directory is kept")
-		line("    %s", strings.Join(r.Damage, "\n    "))
+		line("    %s", strings.Join(r.Corruption, "\n    "))
 	}
 	line("  the new cluster has all usable log entries of this node, %d, including unacknowledged ones", r.LastEntry)
 	line("  its last change is from %s; later messages, deletions, bans, logouts and passwords are lost",
@@ -76,7 +76,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 	return c.print(map[string]any{
 		"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
 		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids,
-		"unreachable": append([]string{}, r.Unreachable...), "corruption": append([]string{}, r.Damage...),
+		"unreachable": append([]string{}, r.Unreachable...), "corruption": append([]string{}, r.Corruption...),
 	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), c.dataDir, strings.Join(lost, ","))
 }
 

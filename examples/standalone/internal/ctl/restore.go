@@ -54,7 +54,7 @@ func restoreBackup(ctx context.Context, c *call) error {
 	}
 	object["old_cluster"], object["cluster"], object["newest"] = r.OldClusterID, r.NewClusterID, r.Newest
 	object["last_entry"], object["last_time"], object["confirmed_entry"] = r.LastEntry, r.LastTime, r.ConfirmedEntry
-	object["warnings"], object["corruption"] = append([]string{}, r.Warnings...), append([]string{}, r.Damage...)
+	object["warnings"], object["corruption"] = append([]string{}, r.Warnings...), append([]string{}, r.Corruption...)
 	return c.print(object, "%s%s", describeRestored(r, at), c.stepsAfterRestore(o))
 }
 
@@ -111,7 +111,7 @@ func describeRestored(r offline.Restored, at time.Time) string {
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&text, "  warning: %s\n", warning)
 	}
-	for _, corruption := range r.Damage {
+	for _, corruption := range r.Corruption {
 		fmt.Fprintf(&text, "  warning: %s; other objects had the same data\n", corruption)
 	}
 	return text.String()

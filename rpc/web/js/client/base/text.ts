@@ -6,7 +6,7 @@ const encoder = new TextEncoder();
  * other control characters except tabs.
  */
 export const cleanText = (text: string): string =>
-  // CleanText of package internal/text has the same rule.
+  // CleanText of package rpc/internal/text has the same rule.
   text
     .replace(/\r\n|[\r\v\f\x85]/g, "\n")
     .replace(/(?:\x1b\[|\x9b)[0-?]*[@-~]|\x1b\][^\0-\x1f]*(?:\x07|\x1b\\)|\x1b[()][0-~]|[^\P{Cc}\n\t]/gu, "");

@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"sync"
+	"time"
+
+	"example.com/chat/internal/peer/nodeinfo"
+)
+
+// progress is what a node knows about the backup of its cluster. It is safe for
+// concurrent use.
+type progress struct {
+	mu sync.Mutex // guards the fields below
+	progressState
+	// completeAt is a time before which all applied entries can be restored.
+	completeAt time.Time
+}
+
+type progressState struct {
+	// off is true if the bucket belongs to another cluster, or if the leader
+	// has no window.
+	off bool
+
+	// position is the entry after which the upload of the log continues. It is
+	// 0 until the node has learned it from the leader or from the bucket.
+	position uint64
+	// afterGap is true if the log in the bucket ends before position.
+	afterGap bool
+
+	// needsBase is true if no complete base leads to position. breaks counts
+	// the reasons for that, because a base mends only those before its start.
+	needsBase bool
+	breaks    int
+
+	oldest                time.Time // see cluster.Backup
+	baseBytes, stateBytes int64     // see cluster.Backup
+
+	// logErr and baseErr are the causes for which the last attempts of logLoop
+	// and of the keeper have failed, or nil.
+	logErr, baseErr error
+	// baseErrSince is when the keeper began to fail, if baseErr is not nil.
+	baseErrSince time.Time
+}
+
+func (p *progress) get() progressState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.progressState
+}
+
+// update calls change under the lock.
+func (p *progress) update(change func(*progressState)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change(&p.progressState)
+}
+
+// requireBase records that the present cannot be restored without a new base.
+func (s *progressState) requireBase() { s.needsBase, s.breaks = true, s.breaks+1 }
+
+// turnOff forgets the position, because the log may be gone when the backup is
+// turned on again.
+func (s *progressState) turnOff() { *s = progressState{off: true, breaks: s.breaks} }
+
+// markComplete records that the backup was complete at a time, if it has the
+// entries that the node had applied then.
+func (p *progress) markComplete(at time.Time, applied uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if (p.off || p.position >= applied && !p.needsBase) && at.After(p.completeAt) {
+		p.completeAt = at
+	}
+}
+
+// describe returns the progress for a node that has applied the given entry.
+func (p *progress) describe(window time.Duration, applied uint64) nodeinfo.Backup {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.off || window == 0 {
+		return nodeinfo.Backup{}
+	}
+	b := nodeinfo.Backup{
+		Window: window, Oldest: p.oldest, BaseBytes: p.baseBytes, StateBytes: p.stateBytes,
+		Position: p.position, AfterGap: p.afterGap, NeedsBase: p.needsBase,
+	}
+	if p.position < applied || p.needsBase {
+		b.Age = max(time.Since(p.completeAt), time.Millisecond)
+	}
+	return b
+}
+
+// follow adopts the progress of the leader.
+func (p *progress) follow(leader nodeinfo.Backup) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.completeAt = time.Now().Add(-leader.Age); leader.Window == 0 {
+		p.turnOff()
+		return
+	}
+	p.off, p.logErr = false, nil
+	p.oldest, p.baseBytes, p.stateBytes = leader.Oldest, leader.BaseBytes, leader.StateBytes
+	if leader.Position > 0 {
+		p.position, p.afterGap, p.needsBase = leader.Position, leader.AfterGap, leader.NeedsBase
+	}
+}

@@ -1,0 +1,259 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/store"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/membership/cluster"
+)
+
+const (
+	// pollInterval is how often a node looks for new entries, and for a change
+	// of the leader.
+	pollInterval = 100 * time.Millisecond
+	// drainTimeout limits how long the backup delays a shutdown.
+	drainTimeout = 2 * time.Second
+	// closeTimeout limits how long a failed node waits for its goroutines,
+	// which may hang in a disk operation.
+	closeTimeout = 5 * time.Second
+	// maxAge is the age from which the backup is reported as behind.
+	maxAge = time.Minute
+	// maxKeeperFailure is how long bases and expiry may fail without a finding,
+	// if the log is uploaded meanwhile.
+	maxKeeperFailure = 10 * time.Minute
+)
+
+// Replica has the methods of replica.Replica that an [Uploader] uses.
+type Replica interface {
+	Leading() bool
+	Leader() string
+	Term() uint64
+	Err() error
+	Done() <-chan struct{}
+	Applied() uint64
+	Committed() uint64
+	Linearizable(context.Context) error
+	ReadEntry(index uint64, entry *raft.Log) error
+	Snapshot() error
+	Clock() (wall, now time.Time)
+	ExpiryTime(context.Context) (time.Time, error)
+}
+
+// State has the methods of [store.FSM] that an [Uploader] uses.
+type State interface {
+	ClusterID() string
+	SnapshotSpace() (total, replaced uint64)
+	WriteBase(io.Writer) (store.Position, error)
+}
+
+// OwnedBucket has the methods of bucketowner.Bucket that an [Uploader] uses.
+type OwnedBucket interface {
+	bucket.Bucket
+	Exists() error
+	Check(context.Context) error
+}
+
+// Options configure an [Uploader]. All fields are required.
+type Options struct {
+	// Window is how far a restore can go back. With 0, the Uploader changes
+	// nothing in the bucket.
+	Window  time.Duration
+	Bucket  OwnedBucket
+	Replica Replica
+	State   State
+	Logger  *zap.Logger
+
+	// BeforeBase removes data that a base must not contain.
+	BeforeBase func(context.Context)
+	// LowDisk reports whether the node has little free disk space.
+	LowDisk func() bool
+}
+
+// Uploader keeps the continuous backup of a cluster up to date. Each node has
+// one, but mostly that of the leader works. It is safe for concurrent use. Its
+// goroutines are logLoop and termLoop, and on the leader those of a keeper.
+type Uploader struct {
+	options  Options
+	progress *progress
+	draining atomic.Bool // see Drain
+	// abandoned is true if the bucket has a backup although Window is 0.
+	abandoned atomic.Bool
+
+	mu         sync.Mutex // orders Start and Close, and guards cancel
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
+}
+
+// NewUploader returns an Uploader that does nothing before [Uploader.Start].
+func NewUploader(o Options) *Uploader {
+	return &Uploader{options: o, progress: &progress{completeAt: time.Now()}}
+}
+
+// Start runs the backup until ctx ends or [Uploader.Close] is called. The
+// replica must have started.
+func (u *Uploader) Start(ctx context.Context) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.cancel != nil || u.options.Bucket.Exists() != nil {
+		return
+	}
+	ctx, u.cancel = context.WithCancel(ctx)
+	u.goroutines.Go(func() { u.termLoop(ctx) })
+	if u.options.Window > 0 {
+		u.goroutines.Go(func() { u.logLoop(ctx) })
+	}
+}
+
+// Drain uploads the entries that this node has applied, and stops the backup.
+// It also uploads on a follower, because all nodes may be shutting down. It
+// gives up after two seconds, when the bucket fails, or when ctx ends.
+func (u *Uploader) Drain(ctx context.Context) {
+	defer u.stop()
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	u.draining.Store(true)
+	r := u.options.Replica
+	for applied := r.Applied(); u.options.Window > 0 && r.Err() == nil; {
+		s := u.progress.get()
+		waits := s.position < applied && (s.position > 0 || r.Leading()) || s.needsBase && r.Leading()
+		if !waits || s.off || s.logErr != nil || !wait.Sleep(ctx, pollInterval/10) {
+			return
+		}
+	}
+}
+
+// Close stops the backup and waits for its goroutines. Call it after the
+// replica was closed, which ends the wait for a snapshot, and before the state
+// and the log are closed. It can be called before Start, and more than once.
+func (u *Uploader) Close() {
+	u.stop()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		u.goroutines.Wait()
+	}()
+	select {
+	case <-done:
+		return
+	case <-u.options.Replica.Done():
+	}
+	select {
+	case <-done:
+	case <-time.After(closeTimeout):
+	}
+}
+
+func (u *Uploader) stop() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.cancel == nil {
+		u.cancel = func() {} // prevents Start
+	}
+	u.cancel()
+}
+
+// Hold returns the oldest log entry that this node must keep. Any node may
+// become the leader, so all nodes keep what the bucket lacks. A low disk comes
+// first, because it would stop the messages. Hold does not block.
+func (u *Uploader) Hold() (first uint64, ok bool) {
+	s := u.progress.get()
+	return s.position, u.options.Window > 0 && !s.off && !u.options.LowDisk()
+}
+
+// Status returns the state of the backup. It does not block.
+func (u *Uploader) Status() cluster.Backup {
+	p := u.Progress()
+	return cluster.Backup{Window: p.Window, Age: p.Age, Oldest: p.Oldest, BaseBytes: p.BaseBytes, StateBytes: p.StateBytes}
+}
+
+// Progress returns what followers need from the leader, for [Uploader.Follow].
+// It does not block.
+func (u *Uploader) Progress() nodeinfo.Backup {
+	return u.progress.describe(u.options.Window, u.options.Replica.Applied())
+}
+
+// Follow passes the result of the leader's [Uploader.Progress] to a follower.
+// It does not block.
+func (u *Uploader) Follow(leader nodeinfo.Backup) {
+	if !u.options.Replica.Leading() {
+		u.progress.follow(leader)
+	}
+}
+
+// Findings returns BACKUP_BEHIND if the backup is more than a minute old, if
+// nobody continues it, or if its old parts cannot expire. It does not block.
+func (u *Uploader) Findings() []cluster.Finding {
+	if u.abandoned.Load() {
+		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+			"the bucket has a continuous backup, but the leader has no backup window: "+
+				"the backup gets no changes, keeps its deleted text, and loses deleted files",
+			"give all nodes a backup window again, or delete all objects below "+Prefix+" in the bucket")}
+	}
+	status, s := u.Status(), u.progress.get()
+	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxKeeperFailure {
+		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
+				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
+			"check the free disk space of the leader, and that the bucket allows deletions")}
+	}
+	if status.Age < maxAge || u.options.Replica.Leader() == "" {
+		return nil
+	}
+	text := fmt.Sprintf("the continuous backup lacks the changes of the last %v", status.Age.Round(time.Second))
+	fix := "check the bucket, and the link from the leader to it"
+	switch {
+	case s.logErr != nil && u.options.Replica.Leading():
+		text += fmt.Sprintf(": %.500v", s.logErr)
+	case status.StateBytes > 0 && s.needsBase:
+		text += fmt.Sprintf(": it needs a new base, which has %d of about %d MiB",
+			status.BaseBytes>>20, status.StateBytes>>20)
+		fix = "wait for the base, and do not restart the leader meanwhile"
+	case s.baseErr != nil:
+		text += fmt.Sprintf(": %.500v", s.baseErr)
+	}
+	return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "", text, fix)}
+}
+
+// termLoop runs a keeper during each term in which this node leads.
+func (u *Uploader) termLoop(ctx context.Context) {
+	r := u.options.Replica
+	for wait.Sleep(ctx, pollInterval) {
+		k := &keeper{Options: u.options, progress: u.progress, clusterID: u.options.State.ClusterID(), term: r.Term()}
+		if !k.leads() || k.clusterID == "" {
+			continue
+		}
+		termCtx, cancel := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		if u.options.Window > 0 {
+			running.Go(func() { k.run(termCtx) })
+		} else {
+			running.Go(func() { u.watchAbandoned(termCtx) })
+		}
+		for wait.Sleep(ctx, pollInterval) && k.leads() {
+		}
+		cancel()
+		running.Wait()
+	}
+}
+
+// watchAbandoned looks for a backup that nobody continues. It deletes nothing,
+// because a forgotten option must not destroy a backup.
+func (u *Uploader) watchAbandoned(ctx context.Context) {
+	defer u.abandoned.Store(false)
+	for ok := true; ok; ok = wait.Sleep(ctx, time.Minute) {
+		ids, err := ListClusters(ctx, u.options.Bucket)
+		// Package fencing reports the errors.
+		u.abandoned.Store(err == nil && len(ids) > 0 && u.options.Bucket.Check(ctx) == nil)
+	}
+}

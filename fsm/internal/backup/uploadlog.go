@@ -1,0 +1,187 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+)
+
+const (
+	// uploadInterval is the shortest time between the starts of two uploads of
+	// new entries. Two seconds must also suffice for an upload that fails with
+	// its leader, the time until the followers miss that leader, and another
+	// upload.
+	uploadInterval = 700 * time.Millisecond
+	// maxUploadBackoff is the longest pause after an upload has failed.
+	maxUploadBackoff = 5 * time.Second
+	// entryOverhead is about what an entry needs in memory besides its data.
+	entryOverhead = 128
+)
+
+// logLoop uploads the entries that this node has applied, unless that is the
+// task of another node.
+func (u *Uploader) logLoop(ctx context.Context) {
+	r := u.options.Replica
+	var next time.Time // of the next upload
+	for pause := uploadInterval; wait.Sleep(ctx, pollInterval); {
+		start, applied, s := time.Now(), r.Applied(), u.progress.get()
+		// Committed entries are the same on all nodes. So the nodes need not
+		// wait for an election, which may never end.
+		mayUpload := r.Leading() || s.position > 0 && (r.Leader() == "" || u.draining.Load())
+		isDue := !start.Before(next) || u.draining.Load() && s.logErr == nil
+		// A state from another node can be ahead of its snapshot. The log may
+		// then still have entries that conflict with that state.
+		last := min(applied, r.Committed())
+		if s.position < last && mayUpload && isDue && r.Err() == nil && u.options.State.ClusterID() != "" {
+			err := u.uploadLog(ctx, last)
+			if ctx.Err() != nil {
+				return
+			}
+			if u.recordUpload(err); err == nil {
+				pause = uploadInterval
+			}
+			next, pause = start.Add(pause), min(2*pause, maxUploadBackoff)
+		}
+		u.progress.markComplete(start, applied)
+	}
+}
+
+// recordUpload stores the result of uploadLog, and logs the first of a series
+// of failures.
+func (u *Uploader) recordUpload(err error) {
+	if errors.Is(err, chaterr.ErrNoBucket) { // package fencing reports the other owner
+		u.progress.update((*progressState).turnOff)
+		return
+	}
+	if err = fencing.Cause(err); err != nil && u.progress.get().logErr == nil {
+		u.options.Logger.Warn("cannot upload the log; trying again", zap.Error(err))
+	}
+	u.progress.update(func(s *progressState) { s.off, s.logErr = false, err })
+}
+
+// uploadLog uploads the entries up to last. It stores one object after the
+// other, so that the loss of all nodes leaves no hole in the bucket.
+func (u *Uploader) uploadLog(ctx context.Context, last uint64) error {
+	for s := u.progress.get(); s.position < last; s = u.progress.get() {
+		entries, err := u.readEntries(s.position, last)
+		if errors.Is(err, raft.ErrLogNotFound) && u.options.Replica.Leading() {
+			// The bucket may end later than this node has heard.
+			if err := u.findPosition(ctx); err != nil {
+				return err
+			}
+			continue
+		} else if err != nil {
+			return err
+		}
+		end := s.position
+		if s.afterGap {
+			end = 0
+		}
+		o, err := WriteLog(ctx, u.options.Bucket, u.options.State.ClusterID(), end, entries)
+		if err != nil {
+			return err
+		}
+		u.progress.update(func(s *progressState) {
+			if s.position > 0 && s.position < o.Last { // the leader may have told another position meanwhile
+				s.position, s.afterGap = o.Last, false
+			}
+		})
+	}
+	return nil
+}
+
+// readEntries returns the entries for one object, which begins after position.
+// An unknown position gives [raft.ErrLogNotFound].
+func (u *Uploader) readEntries(position, last uint64) (entries []*raft.Log, _ error) {
+	if position == 0 {
+		return nil, raft.ErrLogNotFound
+	}
+	for i, size := position+1, 0; i <= last && size < LogObjectSize; i++ {
+		e := new(raft.Log)
+		if err := u.options.Replica.ReadEntry(i, e); err != nil && len(entries) > 0 {
+			break // the next call returns the error
+		} else if err != nil {
+			return nil, fmt.Errorf("read entry %d: %w", i, err)
+		}
+		entries, size = append(entries, e), size+entryOverhead+len(e.Data)
+	}
+	return entries, nil
+}
+
+// findPosition asks the bucket where the log continues. If this node cannot
+// continue the log or the newest base, the log begins again at the present.
+func (u *Uploader) findPosition(ctx context.Context) error {
+	b, r, clusterID := u.options.Bucket, u.options.Replica, u.options.State.ClusterID()
+	if err := b.Check(ctx); err != nil {
+		return err
+	}
+	bases, err := ListBases(ctx, b, clusterID)
+	if err != nil {
+		return err
+	}
+	base := newestBase(bases)
+	end, err := LogEnd(ctx, b, clusterID, r.Applied())
+	if err != nil {
+		return err
+	}
+	if err := r.Linearizable(ctx); err != nil {
+		return err
+	}
+	if last := max(end.Last, base.Index); last > r.Committed() {
+		return fmt.Errorf("the bucket has entry %d, but the log of the cluster ends with entry %d; "+
+			"nodes may have been started with old copies of their directories", last, r.Committed())
+	}
+	isOwn, err := u.isOwnHistory(ctx, end)
+	if err != nil {
+		return err
+	}
+	applied := r.Applied()
+	continues := func(position uint64) bool {
+		return isOwn && position > 0 && (position >= applied || r.ReadEntry(position+1, new(raft.Log)) == nil)
+	}
+	position, needsBase := applied, false
+	switch {
+	case continues(end.Last):
+		position, needsBase = end.Last, !base.Done || end.AfterGap && end.First > base.Index+1
+	case base.Index > end.Last && continues(base.Index):
+		position = base.Index
+	default:
+		if needsBase = true; base.Done {
+			u.options.Logger.Warn("the log does not continue the backup; the times until the next base are lost",
+				zap.Uint64("after_entry", max(end.Last, base.Index)), zap.Uint64("continues_after", position))
+		}
+	}
+	u.progress.update(func(s *progressState) {
+		if s.off, s.position, s.afterGap = false, position, position != end.Last; needsBase {
+			s.requireBase()
+		}
+	})
+	return nil
+}
+
+// isOwnHistory reports whether the last entry of an object can be an entry of
+// this node. It is not if the object is damaged, or if the cluster has lost
+// entries and has used their indexes again.
+func (u *Uploader) isOwnHistory(ctx context.Context, o LogObject) (bool, error) {
+	var own raft.Log
+	if o.Last == 0 || u.options.Replica.ReadEntry(o.Last, &own) != nil {
+		return true, nil
+	}
+	entries, err := ReadLog(ctx, u.options.Bucket, o)
+	if errors.Is(err, chaterr.ErrCorrupt) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	stored := entries[len(entries)-1]
+	return stored.Term == own.Term && bytes.Equal(stored.Data, own.Data), nil
+}

@@ -1,0 +1,363 @@
+package datadir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/fsm/internal/diskfs"
+	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/peer/nodeinfo"
+)
+
+// TestOpenMemory crashes a node with a disk in memory. The disk must keep the
+// identity, the term and the log entries, and must not be opened twice or by
+// another node.
+func TestOpenMemory(t *testing.T) {
+	disk := memdisk.New()
+	d, err := OpenMemory(disk, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	serverID := d.ServerID()
+	if _, err := OpenMemory(disk, "a"); !errors.Is(err, chaterr.ErrDataDirInUse) {
+		t.Errorf("while the directory is open: %v", err)
+	}
+	if _, err := OpenMemory(disk, "b"); !errors.Is(err, chaterr.ErrOtherNode) {
+		t.Errorf("with another node ID: %v", err)
+	}
+	entry := raft.Log{Index: 1, Term: 7, Data: []byte("x")}
+	snapshots := filepath.Join(d.StateDir(), "snapshots")
+	err = errors.Join(disk.Files().MkdirAll(snapshots, 0o700), d.SyncStateDir())
+	if err := errors.Join(err, raftlog.SetTerm(d.log, 7), d.log.StoreLog(&entry), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	disk.Crash()
+	if _, err := disk.Files().Stat(snapshots); err != nil {
+		t.Errorf("after SyncStateDir: %v", err)
+	}
+	if d, err = OpenMemory(disk, "a"); err != nil {
+		t.Fatal(err)
+	}
+	term, err := raftlog.Term(d.log)
+	var got raft.Log
+	if err := errors.Join(err, d.log.GetLog(1, &got), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if d.ServerID() != serverID || term != 7 || string(got.Data) != "x" {
+		t.Errorf("server ID %q, want %q; term %d; entry %q", d.ServerID(), serverID, term, got.Data)
+	}
+}
+
+// TestOpen_Rejects opens directories of another node, with damage, and of a
+// newer version. Open must fail and must not change node.json.
+func TestOpen_Rejects(t *testing.T) {
+	for name, tt := range map[string]struct {
+		prepare func(t *testing.T, path string)
+		nodeID  string
+		want    error
+	}{
+		"another node": {func(*testing.T, string) {}, "b", chaterr.ErrOtherNode},
+		"a flipped bit": {func(t *testing.T, path string) {
+			name := filepath.Join(path, identityFile)
+			b, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			b[10] ^= 1
+			if err := os.WriteFile(name, b, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}, "a", chaterr.ErrCorrupt},
+		"a newer format": {replaceIdentity(`{"format":2,"node_id":"a","serverID":"x"}`), "a", chaterr.ErrUpgradeNeeded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "data", "a")
+			d, err := Open(path, "a")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := d.Close(); err != nil {
+				t.Fatal(err)
+			}
+			tt.prepare(t, path)
+			before, err := os.ReadFile(filepath.Join(path, identityFile))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Open(path, tt.nodeID); !errors.Is(err, tt.want) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+			after, err := os.ReadFile(filepath.Join(path, identityFile))
+			if err != nil || string(after) != string(before) {
+				t.Errorf("node.json was changed to %q, %v", after, err)
+			}
+		})
+	}
+}
+
+// replaceIdentity returns a function that replaces node.json in a data
+// directory.
+func replaceIdentity(text string) func(*testing.T, string) {
+	return func(t *testing.T, path string) {
+		t.Helper()
+		if err := os.WriteFile(filepath.Join(path, identityFile), []byte(text+"\n"+checksum(text)+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// newEntries returns the log entries 1 to n.
+func newEntries(n uint64) (entries []*raft.Log) {
+	for i := range n {
+		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogCommand, Data: []byte("x")})
+	}
+	return entries
+}
+
+// TestOpen_MissingFiles opens a directory after files were lost. Open must fail
+// if the log has entries or has lost them, and must create the directory again
+// if nothing is left of it, as after a power cut.
+func TestOpen_MissingFiles(t *testing.T) {
+	for name, tt := range map[string]struct {
+		missing []string
+		want    error
+	}{
+		"node.json":             {[]string{identityFile}, chaterr.ErrCorrupt},
+		"node.json and entries": {[]string{identityFile, "raft.db", "log"}, chaterr.ErrCorrupt},
+		"all files":             {[]string{identityFile, "raft.db", "log", "raft.head"}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "data")
+			d, err := Open(path, "a")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(d.log.StoreLogs(newEntries(500)), d.Close()); err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range tt.missing {
+				if err := os.RemoveAll(filepath.Join(path, name)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if d, err = Open(path, "a"); !errors.Is(err, tt.want) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+			if err == nil {
+				if err := d.Close(); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}
+
+// TestOpen_LittleSpace creates a directory with too little free space. Open
+// must fail without creating files, and must say how much space is missing.
+func TestOpen_LittleSpace(t *testing.T) {
+	on := vfs.NewMem()
+	at := raftlog.Location{Memory: memdisk.New(), FS: diskfs.FS{FS: on}, Path: "/data"}
+	if err := at.FS.MakeDir(at.Path); err != nil {
+		t.Fatal(err)
+	}
+	on.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: minFreeSpace - 1, TotalBytes: 1 << 30})
+	_, err := OpenAt(at, "a")
+	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "/data has 16777215 bytes of free space and needs 16777216") {
+		t.Errorf("got %v", err)
+	}
+	if names, err := on.List(at.Path); len(names) > 0 || err != nil {
+		t.Errorf("the directory contains %v, %v", names, err)
+	}
+	on.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: minFreeSpace, TotalBytes: 1 << 30})
+	d, err := OpenAt(at, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := d.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestOpen_Locked opens a directory a second time, before and after Close.
+func TestOpen_Locked(t *testing.T) {
+	heavy.Only(t)
+	path := t.TempDir()
+	d, err := Open(path, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(path, "a"); !errors.Is(err, chaterr.ErrDataDirInUse) {
+		t.Errorf("Open: %v", err)
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if d, err = Open(path, "a"); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestOpen_Private checks that only the owner has access to a new directory,
+// and that Open refuses a directory with access for other users, and a file.
+func TestOpen_Private(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "data")
+	d, err := Open(path, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	err = filepath.WalkDir(path, func(name string, e os.DirEntry, err error) error {
+		if err != nil || !e.IsDir() { // the mode of the directory protects its files
+			return err
+		}
+		info, err := os.Stat(name)
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%s has mode %v", name, info.Mode())
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(path, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(path, "a"); err == nil {
+		t.Error("Open accepted a directory that other users can read")
+	}
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(file, "a"); err == nil {
+		t.Error("Open accepted a file")
+	}
+}
+
+// TestDataDir_FSGroup gives the group access to all files of a data directory,
+// as Kubernetes does at the start of a pod with fsGroup. Open must restore the
+// mode of the directory, but leave a directory with other files alone.
+func TestDataDir_FSGroup(t *testing.T) {
+	volume := t.TempDir()
+	path := filepath.Join(volume, "chat")
+	for _, first := range []bool{true, false, false} {
+		d, err := Open(path, "a")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info, err := os.Stat(path); err != nil || info.Mode() != fs.ModeDir|0o700 {
+			t.Errorf("mode %v, %v", info.Mode(), err)
+		}
+		if err := d.Close(); err != nil {
+			t.Fatal(err)
+		}
+		err = filepath.WalkDir(volume, func(name string, e fs.DirEntry, err error) error {
+			if err != nil || !e.IsDir() {
+				return errors.Join(err, os.Chmod(name, 0o660))
+			}
+			return os.Chmod(name, fs.ModeSetgid|0o770)
+		})
+		if first {
+			// as after a crash while Open creates the directory
+			err = errors.Join(err, os.Remove(filepath.Join(path, identityFile)))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "use a new directory inside it") {
+		t.Errorf("the root of the volume: %v", err)
+	}
+	if info, err := os.Stat(volume); err != nil || info.Mode().Perm() != 0o770 {
+		t.Errorf("the root of the volume has mode %v, %v", info.Mode(), err)
+	}
+}
+
+// TestDir_Durable closes and opens a directory. It must keep its serverID, the
+// promise and the cluster, and another directory must have another serverID.
+func TestDir_Durable(t *testing.T) {
+	path := t.TempDir()
+	d, err := Open(path, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	serverID := d.ServerID()
+	c := nodeinfo.Cluster{ID: "c", Servers: []nodeinfo.Info{{ID: "a", Address: "x:1", ServerID: serverID}, {ID: "b", Address: "y:1", ServerID: "i"}}}
+	if err := errors.Join(d.Promise("7.a"), d.Adopt(c), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if d, err = Open(path, "a"); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close() }()
+	got := d.Cluster()
+	if d.ServerID() != serverID || d.Promised() != "7.a" || got.ID != "c" || len(got.Servers) != 2 || got.Servers[1].Address != "y:1" {
+		t.Errorf("got %q, %q, %+v", d.ServerID(), d.Promised(), got)
+	}
+	other, err := Open(t.TempDir(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = other.Close() }()
+	if other.ServerID() == serverID {
+		t.Error("two directories have the same serverID")
+	}
+}
+
+// concurrentStart is a file system on which another process uses the directory
+// while this one reads the free space.
+type concurrentStart struct {
+	vfs.FS
+	run func()
+}
+
+func (s *concurrentStart) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	if run := s.run; run != nil {
+		s.run = nil
+		run()
+	}
+	return s.FS.GetDiskUsage(path)
+}
+
+// TestOpen_ConcurrentStart opens a new directory that another process creates
+// at the same time, and closes again. The promise of that process must not be
+// lost.
+func TestOpen_ConcurrentStart(t *testing.T) {
+	path := t.TempDir()
+	at := DiskLocation(path)
+	at.FS.FS = &concurrentStart{FS: at.FS.FS, run: func() {
+		d, err := OpenAt(DiskLocation(path), "a")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(d.Promise("attempt"), d.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}}
+	d, err := OpenAt(at, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := d.Promised(); got != "attempt" {
+		t.Errorf("the promise is %q", got)
+	}
+	if err := d.Close(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,86 @@
+package diskfs
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
+
+// TestWatched_LacksDescriptors makes a call without a free file descriptor. The
+// call waits for one up to the limit, and only then counts as a fault of the
+// disk.
+func TestWatched_LacksDescriptors(t *testing.T) {
+	for _, lack := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE} {
+		synctest.Test(t, func(t *testing.T) {
+			var until time.Time
+			w := NewWatched(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpOpen || op.Kind == errorfs.OpLock) && time.Now().Before(until) {
+					return fmt.Errorf("wrapped: %w", lack)
+				}
+				return nil
+			})))
+			stop := make(chan struct{})
+			watched := make(chan error, 1)
+			go func() { watched <- w.Watch(time.Minute, stop) }()
+			synctest.Wait()
+			var fault error
+			w.OnFailure(func(err error) { fault = err })
+			if err := (FS{w}).WriteFile("a", nil); err != nil {
+				t.Fatal(err)
+			}
+			for name, open := range map[string]func() error{
+				"create": func() error { return FS{w}.WriteFile("c", nil) },
+				"open":   func() error { _, err := w.Open("a"); return err },
+				"lock":   func() error { _, err := w.Lock("b"); return err },
+			} {
+				until = time.Now().Add(50 * time.Second)
+				if err := open(); err != nil || fault != nil || time.Now().Before(until) {
+					t.Errorf("%s: %v, fault %v", name, err, fault)
+				}
+			}
+			until = time.Now().Add(time.Hour)
+			start := time.Now()
+			err := FS{w}.WriteFile("c", nil)
+			if took := time.Since(start); !errors.Is(err, lack) || !errors.Is(fault, lack) || took < time.Minute || took > 61*time.Second {
+				t.Errorf("after %v: %v, fault %v", took, err, fault)
+			}
+			close(stop)
+			if err := <-watched; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// TestWatched_ReusesRenamed reuses a file for which there is no descriptor
+// after it was renamed. It is opened under its new name.
+func TestWatched_ReusesRenamed(t *testing.T) {
+	on := vfs.NewMem()
+	if err := (FS{on}).WriteFile("old", []byte("content")); err != nil {
+		t.Fatal(err)
+	}
+	f, err := NewWatched(&renamesFirst{FS: on}).ReuseForWrite("old", "new", vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Close(); err != nil {
+		t.Error(err)
+	}
+	if b, err := (FS{on}).ReadFile("new"); string(b) != "content" || err != nil {
+		t.Errorf("%q, %v", b, err)
+	}
+}
+
+// renamesFirst is a file system that renames a file and then lacks a descriptor
+// for it.
+type renamesFirst struct{ vfs.FS }
+
+func (r *renamesFirst) ReuseForWrite(from, to string, _ vfs.DiskWriteCategory) (vfs.File, error) {
+	return nil, errors.Join(r.Rename(from, to), syscall.EMFILE)
+}

@@ -1,0 +1,184 @@
+// Package fencing is the only way from a node to the bucket of the host
+// program. It keeps a node from changing a bucket that is not that of its
+// cluster, and from waiting for a bucket that hangs. DESIGN.md has the rules.
+package fencing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"sync"
+	"sync/atomic"
+
+	"go.uber.org/zap"
+	"golang.org/x/time/rate"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+	"example.com/chat/membership/cluster"
+)
+
+// Options configure a [Bucket]. All fields are required, except for Bucket.
+type Options struct {
+	// Bucket is the bucket of the host program, or nil if there is none.
+	Bucket bucket.Bucket
+	// NodeID is the ID of this node, for findings.
+	NodeID  string
+	Replica Replica
+	Logger  *zap.Logger
+}
+
+// Replica has the methods of replica.Replica that a [Bucket] uses.
+type Replica interface {
+	View() (*state.View, error)
+	Servers() (servers []nodeinfo.Server, version uint64, err error)
+	Linearizable(ctx context.Context) error
+	ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error)
+}
+
+// Bucket is the bucket of a cluster, as one node sees it. It is safe for
+// concurrent use. Its methods return when their context ends, after
+// [Bucket.Close], and when the bucket has made no progress for 30 seconds.
+// Users may see their errors, and [Cause] has the details for operators:
+//
+//   - [chaterr.ErrNoBucket]: the node has no bucket, or the call is a change
+//     and the bucket belongs to another cluster.
+//   - [chaterr.ErrBucketUnavailable]: the bucket fails or hangs, or is not the
+//     one that the cluster uses. A change may have been made.
+//   - [fs.ErrNotExist] from Open, and the error of the reader from Put.
+//   - The errors of the context and of a proposal, and [chaterr.ErrClosed].
+//
+// Each call of the host's bucket has a goroutine, which can outlive Close if
+// that bucket ignores its context.
+type Bucket struct {
+	options Options
+
+	ctx    context.Context // canceled by Close
+	cancel context.CancelCauseFunc
+
+	abandoned atomic.Int64   // calls that still run although nobody waits
+	hangs     atomic.Bool    // the last check by Run has got no answer
+	logRate   rate.Sometimes // for failed calls
+
+	// marking has an element while a goroutine is in claim.
+	marking chan struct{}
+	// newMark is the mark that claim is about to propose. marking guards it.
+	newMark string
+	// claimed is true if the mark is younger than this Bucket.
+	claimed atomic.Bool
+
+	mu       sync.Mutex       // guards the fields below
+	failure  error            // the last failure of the bucket, until Run finds that it works
+	mismatch *cluster.Finding // why the last check has refused the bucket, or nil
+}
+
+var _ bucket.Bucket = (*Bucket)(nil)
+
+// New returns the bucket of a node. It calls nothing.
+func New(o Options) *Bucket {
+	b := &Bucket{options: o, marking: make(chan struct{}, 1), logRate: rate.Sometimes{Interval: logInterval}}
+	b.ctx, b.cancel = context.WithCancelCause(context.Background())
+	return b
+}
+
+// Close ends all calls and [Bucket.Run]. It does not block.
+func (b *Bucket) Close() { b.cancel(chaterr.ErrClosed) }
+
+// Exists returns [chaterr.ErrNoBucket] if the node has no bucket, and otherwise
+// nil. It does not block.
+func (b *Bucket) Exists() error {
+	if b.options.Bucket == nil {
+		return fmt.Errorf("%w: an operator must set Options.Bucket, or --bucket for standalone", chaterr.ErrNoBucket)
+	}
+	return nil
+}
+
+// Ready is like [Bucket.Exists], but also fails while the bucket does not
+// answer the checks of [Bucket.Run]. A user then need not wait 30 seconds for
+// the error of each attempt.
+func (b *Bucket) Ready() error {
+	if b.hangs.Load() {
+		return privateError{chaterr.ErrBucketUnavailable, errStalled}
+	}
+	return b.Exists()
+}
+
+// Put implements [bucket.Bucket], if [Bucket.Check] succeeds. Only the calling
+// goroutine reads r, and the time that r takes does not count as the time of
+// the bucket.
+func (b *Bucket) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	if err := b.Check(ctx); err != nil {
+		return err
+	}
+	return b.put(ctx, key, r, size)
+}
+
+// Delete implements [bucket.Bucket], if [Bucket.Check] succeeds.
+func (b *Bucket) Delete(ctx context.Context, key string) error {
+	if err := b.Check(ctx); err != nil {
+		return err
+	}
+	return b.delete(ctx, key)
+}
+
+// Open implements [bucket.Bucket], also for the bucket of another cluster. The
+// reader has the same errors and the same limit of time as the other methods.
+func (b *Bucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+	if err := b.Exists(); err != nil {
+		return nil, err
+	}
+	r, err := b.open(ctx, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := b.checkComplete(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return r, err
+}
+
+// List implements [bucket.Bucket], also for the bucket of another cluster.
+func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		err := b.checkComplete(ctx)
+		if err == nil {
+			err = b.list(ctx, prefix, after, func(key string) bool { return yield(key, nil) })
+		}
+		if err != nil {
+			yield("", err)
+		}
+	}
+}
+
+// checkComplete fails if the absence of an object means nothing, because the
+// node sees the wrong bucket. A restored cluster may read the bucket of its
+// predecessor.
+func (b *Bucket) checkComplete(ctx context.Context) error {
+	if err := b.check(ctx, false); !errors.Is(err, errOtherCluster) {
+		return err
+	}
+	return nil
+}
+
+// privateError is an error for users that has a cause for operators. The cause
+// can contain paths, addresses and the IDs of credentials.
+type privateError struct {
+	error
+	cause error
+}
+
+func (e privateError) Unwrap() error { return e.error }
+
+// Cause returns what an operator needs to know about an error of a [Bucket].
+// Users must not see the result. Other errors are returned unchanged.
+func Cause(err error) error {
+	if private, ok := errors.AsType[privateError](err); ok {
+		return private.cause
+	}
+	return err
+}

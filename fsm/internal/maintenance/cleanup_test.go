@@ -1,0 +1,203 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/internal/store"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+)
+
+// fakeLeader applies commands to a real state at once, without raft. The state
+// has one account with one room. The tests of package replica run the services
+// on real replicas with faults.
+type fakeLeader struct {
+	*store.FSM
+	t     *testing.T
+	actor state.Actor
+	room  uint64
+
+	ahead  time.Duration // of the time for expiry
+	reject func() bool   // whether the queue is full; may be nil
+	mu     sync.Mutex    // held while a command is applied
+}
+
+func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
+	f, err := store.Open(store.Options{
+		Dir: "/state", FS: vfs.NewMem(), Logger: zap.NewNop(),
+		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(err error) { t.Error(err) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = f.Close() })
+	l := &fakeLeader{FSM: f, t: t}
+	account := l.mustApply(&state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
+	session := l.mustApply(&state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1})
+	l.actor = state.Actor{Account: account, Session: session.Session}
+	l.room = l.mustApply(&state.CreateRoom{Name: "room"}).Room
+	return l, &Cleanup{replica: l, log: zap.NewNop()}
+}
+
+func (l *fakeLeader) Leading() bool                      { return true }
+func (l *fakeLeader) Linearizable(context.Context) error { return nil }
+
+func (l *fakeLeader) ExpiryTime(context.Context) (time.Time, error) {
+	return time.Now().Add(l.ahead), nil
+}
+
+func (l *fakeLeader) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
+	if l.reject != nil && l.reject() {
+		return nil, chaterr.ErrOverloaded
+	}
+	return l.apply(state.Actor{}, payload)
+}
+
+func (l *fakeLeader) apply(actor state.Actor, payload proto.Message) (*state.Result, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, err := state.NewCommand(actor, nil, payload)
+	if err != nil {
+		return nil, err
+	}
+	data, err := state.EncodeEntry(time.Now().UnixMilli(), []*state.Command{c})
+	if err != nil {
+		return nil, err
+	}
+	results, err := store.Results(l.Apply(&raft.Log{Index: l.Applied() + 1, Term: 1, Data: data}))
+	if err != nil {
+		return nil, err
+	}
+	return results[0], state.Err(results[0])
+}
+
+// mustApply applies a command of the account.
+func (l *fakeLeader) mustApply(payload proto.Message) *state.Result {
+	l.t.Helper()
+	result, err := l.apply(l.actor, payload)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return result
+}
+
+// sendExpired sends n messages, and lets them expire.
+func (l *fakeLeader) sendExpired(n int, retention time.Duration) {
+	for range n {
+		l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), Text: "x"})
+	}
+	settings := &state.Settings{RetentionMs: new(retention.Milliseconds())}
+	if _, err := l.apply(state.Actor{}, &state.AdminUpdateSettings{Settings: settings}); err != nil {
+		l.t.Fatal(err)
+	}
+	l.ahead = retention + time.Second
+}
+
+// expectRemoved checks how many messages were removed from the room.
+func (l *fakeLeader) expectRemoved(c *Cleanup, want uint64) {
+	l.t.Helper()
+	room, err := readState(c, func(v *state.View) (state.Room, error) { return v.Room(l.actor.Account, l.room) })
+	if got := max(room.FirstSeq, 1) - 1; err != nil || got != want {
+		l.t.Errorf("removed %d messages, %v, want %d", got, err, want)
+	}
+}
+
+// An erasure stops when its time is over, and the next pass continues with the
+// next room.
+func TestCleanup_ErasureInTurns(t *testing.T) {
+	l, c := newFakeLeader(t)
+	l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), Text: "x"})
+	thread := l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
+	l.mustApply(&state.DeleteAccount{PasswordVersion: 1, Erase: true})
+	erased := erasedRooms{}
+	for pass, want := range []int{2, 1, 0} { // the reply and the account; the account; nothing
+		if err := c.eraseAccount(t.Context(), l.actor.Account, erased, time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+		got, err := readState(c, func(v *state.View) (int, error) {
+			seqs, _, _ := v.MessagesOf(l.actor.Account, thread, 1, 10)
+			accounts, err := v.ErasedAccounts()
+			return len(seqs) + len(accounts), err
+		})
+		if err != nil || got != want {
+			t.Errorf("pass %d: %d items remain, %v, want %d", pass, got, err, want)
+		}
+	}
+}
+
+// The name of a deleted account is taken for 30 days, and free afterwards.
+func TestCleanup_HeldName(t *testing.T) {
+	l, c := newFakeLeader(t)
+	l.mustApply(&state.DeleteAccount{PasswordVersion: 1})
+	for _, want := range []error{chaterr.ErrNameTaken, nil} {
+		if l.ahead = 30*24*time.Hour + time.Minute; want != nil {
+			l.ahead -= 2 * time.Minute
+		}
+		if err := c.removeExpiredData(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_, err := l.apply(state.Actor{}, &state.RegisterAccount{Name: "alice", PasswordHash: "h"})
+		if !errors.Is(err, want) {
+			t.Errorf("after %v: got %v, want %v", l.ahead, err, want)
+		}
+	}
+}
+
+// A pass continues if a full queue refuses some of its commands.
+func TestCleanup_FullQueue(t *testing.T) {
+	l, c := newFakeLeader(t)
+	const messages = 4 * state.MaxTrim
+	l.sendExpired(messages, time.Minute)
+	var commands atomic.Int64
+	l.reject = func() bool { return commands.Add(1) == 2 } // the first command is proposed alone
+	if err := c.trimAllRooms(t.Context()); err != nil {
+		t.Error(err)
+	}
+	l.expectRemoved(c, messages)
+}
+
+// The leader repeats a failed pass after a minute, also if passes are days
+// apart.
+func TestCleanup_PassAfterFailedPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, c := newFakeLeader(t)
+		l.sendExpired(1, 365*24*time.Hour)
+		var isFull atomic.Bool
+		l.reject = isFull.Load
+		go c.Run(t.Context())
+		for removed, full := range []bool{true, false} {
+			isFull.Store(full)
+			time.Sleep(cleanupInterval + time.Second)
+			l.expectRemoved(c, uint64(removed))
+		}
+	})
+}
+
+func TestCleanup_Invitations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, c := newFakeLeader(t)
+		l.mustApply(&state.RegisterAccount{Name: "bob", PasswordHash: "h"})
+		l.mustApply(&state.SetRole{Room: l.room, Name: "bob", Role: state.RoleInvited})
+		for _, past := range []time.Duration{-time.Minute, time.Minute} {
+			l.ahead = state.InvitationLifetime + past
+			if err := c.removeExpiredData(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			isOpen, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(v.TimeMS() + 1) })
+			if err != nil || isOpen != (past < 0) {
+				t.Errorf("%v after the expiry, the invitation is open: %v, %v", past, isOpen, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,226 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state"
+)
+
+const (
+	// parallelDeletions is the number of objects that are deleted at once.
+	parallelDeletions = 8
+
+	// maxFailedDeletions is the number of failures after which a pass takes the
+	// whole bucket for unavailable.
+	maxFailedDeletions = 1000
+
+	// One pass lists at most maxListedObjects. When the last object was listed,
+	// the next listing begins after listingPause.
+	maxListedObjects = 10_000
+	listingPause     = 24 * time.Hour
+)
+
+// Bucket has the methods of [fencing.Bucket] that [Files] uses.
+type Bucket interface {
+	bucket.Bucket
+	// Check returns nil if the cluster may change the bucket.
+	Check(context.Context) error
+}
+
+// Files deletes the bytes of the files that the state has queued, and finds
+// objects that the state does not know. It continues the work of [Cleanup] in
+// another goroutine, so that a bucket that hangs delays nothing else.
+type Files struct {
+	cleanup      *Cleanup
+	bucket       Bucket
+	backupWindow time.Duration
+
+	usage atomic.Pointer[state.FileUsage]
+
+	// Only Run uses the fields below.
+
+	// A directory reads all its names for each call of List. So one listing
+	// stays open from pass to pass. Both functions are nil while none is open.
+	nextKey     func() (string, error, bool)
+	stopListing func()
+
+	lastListed  string // key after which an interrupted listing continues
+	nextListing time.Time
+}
+
+// Run makes a pass every minute while this node leads, until ctx ends.
+func (f *Files) Run(ctx context.Context) {
+	defer f.closeListing()
+	awaitDisk(ctx, f.readUsage)
+	for range wait.Ticks(ctx, cleanupInterval) {
+		if r := f.cleanup.replica; f.bucket == nil || !r.Leading() || r.Err() != nil {
+			f.closeListing()
+		} else if err := f.runPass(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, chaterr.ErrNoBucket) {
+			// A missing bucket is no fault, and that of another cluster is a
+			// finding.
+			f.cleanup.log.Info("cannot delete files; trying again in a minute", zap.Error(fencing.Cause(err)))
+		}
+		awaitDisk(ctx, f.readUsage)
+	}
+}
+
+// Usage returns the number and the total size of the files of all accounts. It
+// does not wait for the disk, so the result can be a minute old.
+func (f *Files) Usage() (files, bytes int64) {
+	if u := f.usage.Load(); u != nil {
+		return u.Files, u.Bytes
+	}
+	return 0, 0
+}
+
+func (f *Files) readUsage() {
+	u, err := readState(f.cleanup, func(v *state.View) (state.FileUsage, error) { return v.FileUsage(0) })
+	if err == nil { // a state that fails is a finding
+		f.usage.Store(&u)
+	}
+}
+
+func (f *Files) runPass(ctx context.Context) error {
+	return errors.Join(f.deleteQueued(ctx), f.listObjects(ctx))
+}
+
+// deleteQueued deletes the queued files that no restore can need. An object
+// that cannot be deleted, for example because of a legal hold, must not hold up
+// the queue. So the pass skips it, and returns its error at the end.
+func (f *Files) deleteQueued(ctx context.Context) error {
+	now, err := f.cleanup.replica.ExpiryTime(ctx)
+	if err != nil {
+		return err
+	}
+	oldest := now.Add(-f.backupWindow)
+	failed := map[string]bool{}
+	readDeletable := func(v *state.View) ([]string, error) {
+		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli(), failed)
+	}
+	ids, err := readState(f.cleanup, readDeletable)
+	if err == nil && len(ids) > 0 && f.backupWindow > 0 {
+		if oldest, err = f.limitByBases(ctx, oldest); err == nil {
+			ids, err = readState(f.cleanup, readDeletable)
+		}
+	}
+	var failure error // the first one
+	for err == nil && len(ids) > 0 && len(failed) < maxFailedDeletions {
+		var deleted []string
+		for i, err := range f.deleteObjects(ctx, ids) {
+			if err == nil {
+				deleted = append(deleted, ids[i])
+				continue
+			}
+			failed[ids[i]], failure = true, cmp.Or(failure, err)
+		}
+		if len(deleted) > 0 {
+			err = f.cleanup.propose(ctx, &state.ForgetFiles{Ids: deleted})
+		}
+		if err = cmp.Or(err, ctx.Err()); err == nil {
+			ids, err = readState(f.cleanup, readDeletable)
+		}
+	}
+	return cmp.Or(err, failure)
+}
+
+// limitByBases returns the start of the oldest complete base in the bucket, if
+// that is before a time. The backup keeps one base from before its window, and
+// those of earlier clusters can be restored, too.
+func (f *Files) limitByBases(ctx context.Context, oldest time.Time) (time.Time, error) {
+	clusters, err := backup.ListClusters(ctx, f.bucket)
+	if err != nil {
+		return oldest, err
+	}
+	for _, id := range clusters {
+		bases, err := backup.ListBases(ctx, f.bucket, id)
+		if err != nil {
+			return oldest, err
+		}
+		for _, base := range bases {
+			if base.Done && base.Start.Before(oldest) {
+				oldest = base.Start
+			}
+		}
+	}
+	return oldest, nil
+}
+
+// deleteObjects deletes the objects of files, and returns the result for each.
+func (f *Files) deleteObjects(ctx context.Context, ids []string) []error {
+	errs := make([]error, len(ids))
+	for start := 0; start < len(ids); start += parallelDeletions {
+		var goroutines sync.WaitGroup
+		for i := start; i < min(start+parallelDeletions, len(ids)); i++ {
+			goroutines.Go(func() { errs[i] = f.bucket.Delete(ctx, state.FileKeyPrefix+ids[i]) })
+		}
+		goroutines.Wait()
+	}
+	return errs
+}
+
+// listObjects lists the next objects, and queues those without a record. If
+// that fails, the next listing finds them again.
+func (f *Files) listObjects(ctx context.Context) error {
+	if time.Now().Before(f.nextListing) {
+		return nil
+	}
+	if f.nextKey == nil {
+		f.nextKey, f.stopListing = iter.Pull2(f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed))
+	}
+	var ids []string
+	for len(ids) < maxListedObjects {
+		key, err, ok := f.nextKey()
+		if err != nil {
+			f.closeListing()
+			return err
+		}
+		if !ok {
+			f.closeListing()
+			f.lastListed, f.nextListing = "", time.Now().Add(listingPause)
+			return f.queueOrphans(ctx, ids)
+		}
+		ids = append(ids, strings.TrimPrefix(key, state.FileKeyPrefix))
+	}
+	f.lastListed = state.FileKeyPrefix + ids[len(ids)-1]
+	return f.queueOrphans(ctx, ids)
+}
+
+func (f *Files) closeListing() {
+	if f.nextKey != nil {
+		f.stopListing()
+		f.nextKey, f.stopListing = nil, nil
+	}
+}
+
+// queueOrphans queues those of some objects that have no record, unless the
+// bucket is that of another cluster.
+func (f *Files) queueOrphans(ctx context.Context, ids []string) error {
+	orphans, err := readState(f.cleanup, func(v *state.View) ([]string, error) { return v.OrphanFiles(ids) })
+	if err != nil || len(orphans) == 0 { // Check can write to the log, which an idle cluster must not
+		return err
+	}
+	if err := f.bucket.Check(ctx); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(orphans, state.MaxFileIDs) {
+		if err := f.cleanup.propose(ctx, &state.QueueOrphanFiles{Ids: part}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

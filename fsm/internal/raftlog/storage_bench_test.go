@@ -1,0 +1,57 @@
+package raftlog
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/fsm/internal/diskfs"
+)
+
+// BenchmarkStorage stores batches of entries of 300 bytes and deletes old
+// entries, as a running node does.
+func BenchmarkStorage(b *testing.B) {
+	for _, batch := range []int{1, 16, 64, 1024} {
+		b.Run(fmt.Sprint("batch=", batch), func(b *testing.B) {
+			fs := diskfs.FS{FS: diskfs.NewWatched(diskfs.Disk)}
+			dir := filepath.Join(b.TempDir(), "data")
+			if err := fs.MakeDir(dir); err != nil {
+				b.Fatal(err)
+			}
+			l, err := Location{Dir: dir, FS: fs, Path: dir}.Open(true)
+			if err != nil {
+				b.Fatal(err)
+			}
+			s, err := NewStorage(l, time.Minute, func(err error) { b.Error(err) })
+			if err != nil {
+				b.Fatal(err)
+			}
+			const trailing = 8192
+			data, first, last := make([]byte, 300), uint64(1), uint64(0)
+			for b.Loop() {
+				logs := make([]*raft.Log, batch)
+				for i := range logs {
+					last++
+					logs[i] = &raft.Log{Index: last, Term: 1, Data: data}
+				}
+				if err := s.StoreLogs(logs); err != nil {
+					b.Fatal(err)
+				}
+				if last > first+2*trailing {
+					if err := s.DeleteRange(first, last-trailing); err != nil {
+						b.Fatal(err)
+					}
+					first = last - trailing + 1
+				}
+			}
+			b.ReportMetric(float64(last)/b.Elapsed().Seconds(), "entries/s")
+			b.StopTimer()
+			if err := l.Close(); err != nil {
+				b.Fatal(err)
+			}
+		})
+	}
+}

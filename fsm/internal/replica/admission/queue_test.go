@@ -1,0 +1,163 @@
+package admission
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+)
+
+// newProposal returns a proposal of an account, whose command has the given
+// number of bytes. It appends the error of its outcome to errs.
+func newProposal(account uint64, size int, errs *[]error) *Proposal {
+	c := &state.Command{Account: account}
+	c.Payload = make([]byte, max(0, size-proto.Size(c)-3))
+	return &Proposal{Command: c, Done: func(o Outcome) { *errs = append(*errs, o.Err) }}
+}
+
+// TestQueue_Limits checks that a full queue refuses the newest proposals of the
+// account with the largest share.
+func TestQueue_Limits(t *testing.T) {
+	var attacker, user []error
+	rejected := func() [2]int {
+		for _, err := range slices.Concat(attacker, user) {
+			if !errors.Is(err, chaterr.ErrOverloaded) {
+				t.Errorf("got %v", err)
+			}
+		}
+		return [2]int{len(attacker), len(user)}
+	}
+	q := NewQueue(5, 5000, nil)
+	first := newProposal(1, 10, &attacker)
+	q.Push(first)
+	for range 6 {
+		q.Push(newProposal(1, 10, &attacker))
+	}
+	if got := rejected(); got != [2]int{2, 0} || q.senders[sender{party: 1}].waiting[0] != first {
+		t.Errorf("refused %v", got)
+	}
+	q.Push(newProposal(2, 10, &user), newProposal(2, 10, &user))
+	if got := rejected(); got != [2]int{4, 0} {
+		t.Errorf("the user needs two places: refused %v", got)
+	}
+	q.Push(newProposal(2, 10, &user))
+	if got := rejected(); got != [2]int{4, 1} {
+		t.Errorf("both have the same share: refused %v", got)
+	}
+	q.Push(newProposal(2, 5001, &user))
+	if got := rejected(); got != [2]int{4, 2} {
+		t.Errorf("one command is larger than the queue: refused %v", got)
+	}
+	q.Push(newProposal(3, 4900, &user))
+	if got := rejected(); got != [2]int{4, 3} {
+		t.Errorf("too many bytes: refused %v", got)
+	}
+	if batch := q.NextBatch(); len(batch) != 5 || batch[0] != first || q.pendingCount != 5 {
+		t.Errorf("took %d of %d pending", len(batch), q.pendingCount)
+	}
+	attacker, user = nil, nil
+	q.Push(newProposal(1, 10, &attacker), newProposal(2, 10, &user))
+	q.Close()
+	q.Push(newProposal(1, 10, &attacker))
+	for _, err := range slices.Concat(attacker, user) {
+		if !errors.Is(err, chaterr.ErrClosed) {
+			t.Errorf("after close: got %v", err)
+		}
+	}
+	if len(attacker) != 2 || len(user) != 1 || q.pendingCount != 5 || q.waiting != (load{}) || q.ready != (load{}) || len(q.senders)+len(q.shares) != 0 || q.first != nil {
+		t.Errorf("after close: %d and %d outcomes, %d pending, %v waiting", len(attacker), len(user), q.pendingCount, q.waiting)
+	}
+}
+
+// TestQueue_Turns checks that log entries contain the same number of bytes of
+// each account, in the order of each account.
+func TestQueue_Turns(t *testing.T) {
+	var errs []error
+	q := NewQueue(10000, 200<<20, nil)
+	size := map[uint64]int{1: 20, 2: 1000, 3: 60_000}
+	number := map[*Proposal]int{}
+	for account, bytes := range size {
+		for i := range 2000 {
+			p := newProposal(account, bytes, &errs)
+			number[p] = i
+			q.Push(p)
+		}
+	}
+	late := newProposal(4, 1000, &errs)
+	q.Push(late)
+	sum, next := map[uint64]int{}, map[uint64]int{}
+	for i := range 5 {
+		batch := q.NextBatch()
+		if i == 0 && !slices.Contains(batch, late) {
+			t.Error("the only command of an account is not in the first entry")
+		}
+		for _, p := range batch {
+			account := p.Command.Account
+			if p != late && number[p] != next[account] {
+				t.Fatalf("account %d: got command %d, want %d", account, number[p], next[account])
+			}
+			next[account]++
+			sum[account] += p.cost()
+		}
+		q.Finish(batch, func(int) Outcome { return Outcome{} })
+	}
+	if largest, smallest := max(sum[1], sum[2], sum[3]), min(sum[1], sum[2], sum[3]); largest-smallest > 60_000+2*turnCredit {
+		t.Errorf("entries contain %d bytes of the accounts", sum)
+	}
+}
+
+// TestQueue_Take checks when NextBatch returns commands: if none is in flight,
+// if as many wait as are in flight, or if they fill an entry.
+func TestQueue_Take(t *testing.T) {
+	q := NewQueue(4*MaxBatch, 4*MaxBatch, nil)
+	inFlight := map[int][]*Proposal{}
+	for i, step := range []struct {
+		// number of new proposals, step whose batch is finished before, size of
+		// the next batch
+		push, finish, want int
+	}{
+		{push: 1, want: 1},
+		{push: 1, want: 1},
+		{push: 1},            // two are in flight
+		{push: 1, want: 2},   // two wait, and two are in flight
+		{push: 3},            // four are in flight
+		{finish: 1, want: 3}, // three are in flight
+		{push: MaxBatch - 1, want: MaxBatch - 1},
+		{push: MaxBatch - 1},
+		{push: 2, want: MaxBatch}, // full
+		{finish: 7},
+		{finish: 9},
+		{finish: 2},
+		{finish: 4},
+		{finish: 6, want: 1}, // none is in flight
+	} {
+		if step.finish > 0 {
+			q.Finish(inFlight[step.finish-1], func(int) Outcome { return Outcome{} })
+		}
+		for range step.push {
+			q.Push(&Proposal{Command: &state.Command{}, Done: func(Outcome) {}})
+		}
+		if inFlight[i] = q.NextBatch(); len(inFlight[i]) != step.want {
+			t.Errorf("step %d: took %d, want %d", i, len(inFlight[i]), step.want)
+		}
+	}
+}
+
+// TestQueue_Cost: small commands for many messages fill an entry, and
+// let a cheap command of another account go first.
+func TestQueue_Cost(t *testing.T) {
+	q := NewQueue(1000, 1<<20, nil)
+	expensive, _ := state.NewCommand(state.Actor{Account: 1}, nil, &state.DeleteMessages{Seqs: make([]uint64, state.MaxDelete)})
+	cheap, _ := state.NewCommand(state.Actor{Account: 2}, nil, &state.SendMessage{Text: "x"})
+	for range 100 {
+		q.Push(&Proposal{Command: expensive})
+	}
+	q.Push(&Proposal{Command: cheap})
+	if batch := q.NextBatch(); len(batch) > 7 || batch[0].Command != cheap {
+		t.Errorf("the entry has %d commands, and begins with %v", len(batch), batch[0].Command.Kind)
+	}
+}

@@ -1,0 +1,142 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+)
+
+// Bootstrap writes raft's first configuration, with the founders of the cluster
+// that the data directory has adopted. Every founder may call it, because all
+// founders write the same entry. Bootstrap has no effect if the node has a log
+// or is not a founder. Before Start it has no effect either, because Start does
+// the same.
+func (r *Replica) Bootstrap() error {
+	run := r.raft.Load()
+	if run == nil || len(r.options.Dir.Cluster().Servers) == 0 || run.LastIndex() > 0 || run.CurrentTerm() > 0 {
+		return nil
+	}
+	// The BootstrapCluster method of a running raft never returns if the disk
+	// fails. So restart raft, which writes the configuration first.
+	if err := r.restartRaft(); err != nil {
+		r.Fail(fmt.Errorf("bootstrap: %w", err))
+		return r.Err()
+	}
+	return nil
+}
+
+// leadershipLoop forms the cluster when this node becomes the leader of a
+// cluster that has no ID yet.
+func (r *Replica) leadershipLoop(run *raftRun) {
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-run.replaced:
+			return
+		case leading := <-run.LeaderCh():
+			if !leading {
+				continue
+			}
+		}
+		for r.Leading() && r.ctx.Err() == nil {
+			err := r.formCluster()
+			if err == nil {
+				break
+			}
+			r.log.Info("cannot form the cluster", zap.Error(err))
+			select {
+			case <-time.After(r.options.Heartbeat):
+			case <-run.replaced:
+				return
+			case <-r.ctx.Done():
+			}
+		}
+	}
+}
+
+// formCluster sets the level of a new cluster and then its ID. It has no effect
+// if the cluster has an ID. Nodes are ready when they have applied the ID, and
+// from then on all commands of the level must work.
+func (r *Replica) formCluster() error {
+	// Formed is up to date only after a confirmed read.
+	if _, err := r.leaderReads.do(r.ctx); err != nil || r.Formed() {
+		return err
+	}
+	c := r.options.Dir.Cluster()
+	if level := commonLevel(r.options.FSM.MaxLevel(), c.Servers); level > r.Level() {
+		if err := r.RaiseLevel(level); err != nil {
+			return err
+		}
+	}
+	if r.subscribers.form != nil {
+		if err := r.subscribers.form(r.ctx); err != nil {
+			return err
+		}
+	}
+	_, err := r.ProposeInternal(r.ctx, &state.FormCluster{ClusterId: c.ID})
+	return err
+}
+
+// commonLevel returns the highest level that this binary and all founders of a
+// cluster support. The founders stated their levels before the cluster was
+// formed, so this does not depend on whether they answer now.
+func commonLevel(own uint32, founders []nodeinfo.Info) uint32 {
+	level := own
+	for _, s := range founders {
+		level = min(level, s.Level)
+	}
+	return level
+}
+
+// prepareStart checks whether raft can start with the log on disk. snapshot is
+// the index of the newest snapshot, 0 if there is none.
+//
+// It also repairs an interrupted bootstrap. BootstrapCluster writes term 1 and
+// then the first entry, and refuses to run when there is a term. After a power
+// cut between the two writes, a node would wait forever, and so would a cluster
+// in which this happened to all nodes. Resetting the term is safe, because no
+// node votes in term 1.
+func prepareStart(logs raft.LogStore, stable raft.StableStore, snapshot uint64) error {
+	first, err := logs.FirstIndex()
+	if err != nil {
+		return err
+	}
+	// Raft would not find the configurations between the snapshot and the log.
+	if first > snapshot+1 {
+		return fmt.Errorf("the log begins with entry %d, but the newest snapshot ends with entry %d: %w",
+			first, snapshot, chaterr.ErrCorrupt)
+	}
+	term, err := raftlog.Term(stable)
+	if err != nil {
+		return err
+	}
+	if first == 0 && snapshot == 0 && term == 1 {
+		return raftlog.SetTerm(stable, 0)
+	}
+	return nil
+}
+
+// bootstrapCluster writes the first configuration if this node is a founder of
+// the cluster that the data directory has adopted. It runs before raft starts,
+// and has no effect if there is a log.
+func (r *Replica) bootstrapCluster(logs raft.LogStore, snapshots raft.SnapshotStore, t raft.Transport) error {
+	c := r.options.Dir.BootstrapNodes()
+	if !slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return s.ID == r.raftConfig.LocalID }) {
+		return nil
+	}
+	err := raft.BootstrapCluster(r.raftConfig, logs, r.storage, snapshots, t, c)
+	if err == nil || errors.Is(err, raft.ErrCantBootstrap) {
+		return nil
+	}
+	return fmt.Errorf("bootstrap: %w", err)
+}

@@ -1,0 +1,194 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/fsm/internal/replica/admission"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// nextLevel is the feature level of the next version, and nextLevelCommand is a
+// command that needs this level.
+const nextLevel = state.CurrentLevel + 1
+
+var nextLevelCommand = state.AddTestCommand()
+
+// runBeforeRaise runs f on three nodes of the next version, whose cluster is
+// still at level 1.
+func runBeforeRaise(t *testing.T, f func(t *testing.T, s *simulation)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 3, 0, bugs{})
+		s.maxLevel = nextLevel
+		s.run()
+		for _, m := range s.machines {
+			for !m.node().replica.Formed() {
+				time.Sleep(10 * time.Millisecond)
+			}
+			if level := m.node().replica.Level(); level != 1 {
+				t.Fatalf("%s starts at level %d", m.id, level)
+			}
+		}
+		f(t, s)
+		s.converge()
+		for _, m := range s.machines {
+			if err := m.node().replica.Err(); err != nil {
+				t.Errorf("%s: %v", m.id, err)
+			}
+		}
+		for _, fault := range s.violations {
+			t.Error(fault)
+		}
+	})
+}
+
+// registerCommand returns a command that works at every level.
+func registerCommand(name string) *state.Command {
+	return newCommand(state.Actor{}, nil, &state.RegisterAccount{Name: name, PasswordHash: "h"})
+}
+
+// TestPropose_AboveLevel: during a rolling upgrade, every node refuses a
+// command that the cluster's level does not include, writes nothing, and goes
+// on. When the level is raised, the command works.
+func TestPropose_AboveLevel(t *testing.T) {
+	runBeforeRaise(t, func(t *testing.T, s *simulation) {
+		s.converge() // so that no comparison of the states is due
+		leader := s.leader().node().replica
+		applied := leader.Applied()
+		for _, m := range s.machines {
+			if _, err := m.node().replica.Propose(t.Context(), nextLevelCommand); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+				t.Errorf("%s: got %v", m.id, err)
+			}
+		}
+		b, err := proto.Marshal(nextLevelCommand)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := leader.Forwarded(t.Context(), [][]byte{b}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
+			t.Errorf("the leader returned to a node that forwards: %v", err)
+		}
+		time.Sleep(time.Second)
+		if now := leader.Applied(); now != applied {
+			t.Errorf("entries %d to %d were written", applied+1, now)
+		}
+		if err := leader.RaiseLevel(nextLevel); err != nil {
+			t.Fatal(err)
+		}
+		s.converge()
+		for _, m := range s.machines {
+			if r, err := m.node().replica.Propose(t.Context(), nextLevelCommand); err != nil || state.Err(r) != nil {
+				t.Errorf("%s at the next level: %v, %v", m.id, r, err)
+			}
+		}
+	})
+}
+
+// TestSubmit_AboveLevel: of several commands, only those above the cluster's
+// level are refused.
+func TestSubmit_AboveLevel(t *testing.T) {
+	runBeforeRaise(t, func(t *testing.T, s *simulation) {
+		next := nextLevelCommand
+		commands := []*state.Command{next, registerCommand("alice"), next, next, registerCommand("bob"), next}
+		for _, m := range s.machines {
+			type answer struct {
+				i   int
+				err error
+			}
+			answers := make(chan answer, 2*len(commands))
+			m.node().replica.Submit(context.Background(), commands, func(i int, _ *state.Result, err error) { answers <- answer{i, err} })
+			time.Sleep(time.Second)
+			seen := map[int]bool{}
+			for range len(answers) {
+				a := <-answers
+				if above := commands[a.i] == nextLevelCommand; seen[a.i] || errors.Is(a.err, chaterr.ErrUpgradeNeeded) != above || !above && a.err != nil {
+					t.Errorf("%s: command %d, answered before: %v, got %v", m.id, a.i, seen[a.i], a.err)
+				}
+				seen[a.i] = true
+			}
+			if len(seen) != len(commands) {
+				t.Errorf("%s: %d of %d commands were answered", m.id, len(seen), len(commands))
+			}
+		}
+	})
+}
+
+// TestForwarded_NewerVersion: a leader writes nothing that only the newer
+// version of the forwarding node knows, and the other commands of the same call
+// are carried out.
+func TestForwarded_NewerVersion(t *testing.T) {
+	field := protowire.AppendVarint(protowire.AppendTag(nil, 1000, protowire.VarintType), 1)
+	for name, newer := range map[string]func(*state.Command){
+		"a kind":                 func(c *state.Command) { c.Kind = 999 },
+		"a field of the command": func(c *state.Command) { c.ProtoReflect().SetUnknown(field) },
+		"a field of the payload": func(c *state.Command) { c.Payload = append(c.Payload, field...) },
+		"a level": func(c *state.Command) {
+			c.Kind, c.Payload = fsmpb.Kind_KIND_RAISE_LEVEL, newCommand(state.Actor{}, nil, &state.RaiseLevel{Level: nextLevel + 1}).Payload
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runBeforeRaise(t, func(t *testing.T, s *simulation) {
+				bad := registerCommand("bob")
+				newer(bad)
+				outcomes := map[int]admission.Outcome{}
+				var batch []*admission.Proposal
+				for i, c := range []*state.Command{registerCommand("alice"), bad, registerCommand("carol")} {
+					batch = append(batch, &admission.Proposal{Command: c, Done: func(o admission.Outcome) { outcomes[i] = o }})
+				}
+				s.followers()[0].node().replica.forwardBatch(batch)()
+				for i, o := range outcomes {
+					if i == 1 && !errors.Is(o.Err, chaterr.ErrUpgradeNeeded) || i != 1 && (o.Err != nil || state.Err(o.Result) != nil) {
+						t.Errorf("command %d: %v, %v", i, o.Result, o.Err)
+					}
+				}
+				if len(outcomes) != len(batch) {
+					t.Errorf("%d of %d commands were answered", len(outcomes), len(batch))
+				}
+			})
+		})
+	}
+}
+
+// TestPropose_NoState: a node that does not have the state of its cluster yet
+// does not know the level. It sends the caller to another node and does not ask
+// for an upgrade.
+func TestPropose_NoState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := prepareSimulation(t, 3, 0, bugs{})
+		s.adoptLater = true
+		s.run()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := s.machines[0].node().replica.Propose(ctx, nextLevelCommand); !errors.Is(err, chaterr.ErrNoLeader) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// TestCommonLevel: a new cluster begins at the highest level that all its
+// founders support.
+func TestCommonLevel(t *testing.T) {
+	const current = 5
+	for name, tt := range map[string]struct {
+		founders []nodeinfo.Info
+		want     uint32
+	}{
+		"the same version":         {[]nodeinfo.Info{{Level: current}, {Level: current}}, current},
+		"one is older":             {[]nodeinfo.Info{{Level: current}, {Level: 1}}, 1},
+		"the others are newer":     {[]nodeinfo.Info{{Level: current + 1}, {Level: current + 2}}, current},
+		"a restored node has none": {[]nodeinfo.Info{{Level: current}, {}}, 0},
+	} {
+		if got := commonLevel(current, tt.founders); got != tt.want {
+			t.Errorf("%s: got %d, want %d", name, got, tt.want)
+		}
+	}
+}

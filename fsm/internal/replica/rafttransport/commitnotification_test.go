@@ -1,0 +1,96 @@
+package rafttransport
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A follower is notified only if the committed entry is the last one that it
+// has confirmed, by index and term.
+func TestCommitNotification_Entry(t *testing.T) {
+	for name, tt := range map[string]struct {
+		committed    entryID
+		lastStored   uint64
+		wantNotified bool
+	}{
+		"last confirmed entry":             {entryID{10, 3}, 10, true},
+		"same index of another term":       {entryID{10, 4}, 10, false},
+		"earlier entry":                    {entryID{9, 3}, 10, false},
+		"later entry":                      {entryID{11, 3}, 10, false},
+		"another entry about to be stored": {entryID{10, 3}, 11, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inner := &recordingTransport{}
+			leader := newTestTransport(inner)
+			leader.lastStored = tt.lastStored
+			req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 9, PrevLogTerm: 2, LeaderCommitIndex: 8, Entries: newEntries(10, 10, 3)}
+			if err := leader.AppendEntries("b", "b:1", req, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
+			var spawned []func()
+			leader.spawn = func(f func()) bool { spawned = append(spawned, f); return true }
+			leader.notifyFollowers(tt.committed)
+			leader.notifyFollowers(tt.committed) // sends no second notification
+			for _, f := range spawned {
+				f()
+			}
+			sent := inner.requests[1:]
+			if !tt.wantNotified {
+				if len(sent) > 0 {
+					t.Errorf("sent %+v", sent[0])
+				}
+				return
+			}
+			if len(sent) != 1 {
+				t.Fatalf("sent %d notifications, want 1", len(sent))
+			}
+			if n := sent[0]; n.LeaderCommitIndex != 10 || n.PrevLogEntry != 10 || n.PrevLogTerm != 3 || n.Term != 3 || len(n.Entries) > 0 {
+				t.Errorf("sent %+v", n)
+			}
+		})
+	}
+}
+
+// recordingTransport confirms and records all messages.
+type recordingTransport struct {
+	Network
+	requests []*raft.AppendEntriesRequest
+}
+
+func (r *recordingTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	r.requests = append(r.requests, req)
+	resp.Success = true
+	return nil
+}
+
+// If a notification is lost, raft's next message is not delayed, because it
+// contains the commit index.
+func TestCommitNotification_Lost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, b := newLeader(t)
+		leader.sendNewEntries(newEntries(11, 11, 3))
+		b.accept()
+		synctest.Wait()
+		leader.notifyFollowers(entryID{11, 3})
+		notification := <-b.messages
+		if len(notification.Entries) > 0 || notification.LeaderCommitIndex != 11 {
+			t.Fatalf("sent %+v", notification.AppendEntriesRequest)
+		}
+		notification.response <- nil
+
+		// the second message contains nothing new
+		for _, want := range []time.Duration{0, maxEmptyDelay} {
+			time.Sleep(2 * CommitTimeout)
+			start := time.Now()
+			result := sendToB(leader, newRequest(11, nil))
+			b.accept()
+			if delay := time.Since(start); delay != want {
+				t.Errorf("raft's message was delayed by %v, want %v", delay, want)
+			}
+			<-result
+		}
+	})
+}

@@ -1,0 +1,168 @@
+package rafttransport
+
+import (
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Heartbeats to all followers are sent together and often enough, also if one
+// follower does not respond. After Close they are not delayed.
+func TestHeartbeat_Delay(t *testing.T) {
+	const timeout = testHeartbeatTimeout
+	synctest.Test(t, func(t *testing.T) {
+		inner := &heartbeatRecorder{unblock: make(chan struct{}), times: map[raft.ServerID][]time.Time{}}
+		leader := newTestTransport(inner)
+		start := time.Now()
+		end := start.Add(time.Minute)
+		var heartbeats sync.WaitGroup
+		for _, id := range []raft.ServerID{"b", "c", "d", "unresponsive"} {
+			heartbeats.Go(func() {
+				for time.Now().Before(end) {
+					time.Sleep(timeout/10 + rand.N(timeout/10)) // raft's interval
+					// Calls to the unresponsive follower fail.
+					_ = leader.AppendEntries(id, "", new(raft.AppendEntriesRequest), new(raft.AppendEntriesResponse))
+				}
+			})
+		}
+		time.Sleep(time.Until(end))
+		close(inner.unblock)
+		heartbeats.Wait()
+		total, distinct := 0, map[time.Time]bool{}
+		for _, id := range []raft.ServerID{"b", "c", "d"} {
+			last := start
+			for _, at := range inner.times[id] {
+				distinct[at] = true
+				if at.Sub(last) > 2*timeout/10+leader.heartbeatDelay {
+					t.Errorf("%s received no heartbeat for %v", id, at.Sub(last))
+				}
+				last = at
+			}
+			if last.Before(end) {
+				t.Errorf("%s received its last heartbeat %v before the end", id, end.Sub(last))
+			}
+			total += len(inner.times[id])
+		}
+		if total > 3*60*14 || len(distinct) > total/2 {
+			t.Errorf("sent %d heartbeats at %d different times", total, len(distinct))
+		}
+		if err := leader.Close(); err != nil {
+			t.Fatal(err)
+		}
+		closed := time.Now()
+		if err := leader.AppendEntries("b", "", new(raft.AppendEntriesRequest), new(raft.AppendEntriesResponse)); err != nil || time.Since(closed) > 0 {
+			t.Errorf("heartbeat after Close: delayed by %v, error %v", time.Since(closed), err)
+		}
+	})
+}
+
+// heartbeatRecorder records when each follower receives heartbeats. The
+// follower "unresponsive" does not respond.
+type heartbeatRecorder struct {
+	Network
+	unblock chan struct{}
+	mu      sync.Mutex // guards times
+	times   map[raft.ServerID][]time.Time
+}
+
+func (h *heartbeatRecorder) AppendEntries(id raft.ServerID, _ raft.ServerAddress, _ *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
+	if id == "unresponsive" {
+		<-h.unblock
+		return errors.New("no response")
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.times[id] = append(h.times[id], time.Now())
+	return nil
+}
+
+func (*heartbeatRecorder) Close() error { return nil }
+
+func newEmptyRequest(prev, commit uint64) *raft.AppendEntriesRequest {
+	return &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: prev, PrevLogTerm: 3, LeaderCommitIndex: commit}
+}
+
+// A message without entries is delayed only if it contains nothing new, and
+// only until there is a new entry. A message directly after the previous one,
+// as in a leadership transfer, is not delayed.
+func TestEmptyMessage_Delay(t *testing.T) {
+	for name, tt := range map[string]struct {
+		pause time.Duration // since raft's last message
+		req   *raft.AppendEntriesRequest
+		event func(*Transport) // 100 ms later
+		want  time.Duration
+	}{
+		"nothing new":                  {time.Second, newEmptyRequest(10, 9), func(*Transport) {}, maxEmptyDelay},
+		"directly after a message":     {CommitTimeout / 2, newEmptyRequest(10, 9), func(*Transport) {}, 0},
+		"new commit index":             {time.Second, newEmptyRequest(10, 10), func(*Transport) {}, 0},
+		"not the last confirmed entry": {time.Second, newEmptyRequest(9, 9), func(*Transport) {}, 0},
+		"new entry":                    {time.Second, newEmptyRequest(10, 9), func(l *Transport) { l.sendNewEntries(newEntries(20, 20, 3)) }, 100 * time.Millisecond},
+		"closed":                       {time.Second, newEmptyRequest(10, 9), func(l *Transport) { close(l.closed) }, 100 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				leader, b := newLeader(t)
+				time.Sleep(tt.pause)
+				start := time.Now()
+				result := sendToB(leader, tt.req)
+				go func() {
+					time.Sleep(100 * time.Millisecond)
+					tt.event(leader)
+				}()
+				b.accept()
+				if delay := time.Since(start); delay != tt.want {
+					t.Errorf("delayed by %v, want %v", delay, tt.want)
+				}
+				<-result
+				time.Sleep(time.Second)
+			})
+		})
+	}
+}
+
+// A follower that a heartbeat does not reach may have restarted. The delayed
+// message to it is sent immediately, so that it learns the commit index.
+// Further failed heartbeats do not release the messages to other followers.
+func TestEmptyMessage_HeartbeatFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, b := newLeader(t)
+		time.Sleep(time.Second)
+		failHeartbeat := func() {
+			result := sendToB(leader, &raft.AppendEntriesRequest{Term: 3})
+			m := <-b.messages
+			if m.PrevLogEntry != 0 {
+				t.Fatalf("sent %+v before the heartbeat failed", m.AppendEntriesRequest)
+			}
+			m.response <- nil
+			<-result
+		}
+		delayed := sendToB(leader, newEmptyRequest(10, 9))
+		failHeartbeat()
+		start := time.Now()
+		m := <-b.messages
+		if m.PrevLogEntry != 10 || time.Since(start) > 0 {
+			t.Errorf("sent %+v after %v", m.AppendEntriesRequest, time.Since(start))
+		}
+		m.response <- nil
+		<-delayed
+
+		leader.mu.Lock()
+		leader.followers["c"] = &followerProgress{term: 3, match: entryID{10, 3}, confirmedCommit: 9}
+		leader.mu.Unlock()
+		go func() {
+			delayed <- result{err: leader.AppendEntries("c", "c:1", newEmptyRequest(10, 9), new(raft.AppendEntriesResponse))}
+		}()
+		failHeartbeat()
+		start = time.Now()
+		b.accept()
+		if delay := time.Since(start); delay < time.Second {
+			t.Errorf("the message to another follower was delayed by %v only", delay)
+		}
+		<-delayed
+	})
+}

@@ -1,0 +1,63 @@
+package rafttransport
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// maxMessageBytes limits the total size of the entries in one message. Raft
+// limits only their number, which would allow 32 MiB. Such a message is a
+// problem on a slow link, because a follower stores nothing before the whole
+// message has arrived, and a failure loses all of it. An entry above the limit
+// gets a message of its own.
+const maxMessageBytes = 1 << 20
+
+// entriesForMessage returns the first entries that fit into one message.
+func entriesForMessage(logs []*raft.Log) []*raft.Log {
+	n, bytes := 0, uint64(0)
+	for ; n < min(len(logs), MaxAppendEntries); n++ {
+		if bytes += entrySize(logs[n]); bytes > maxMessageBytes && n > 0 {
+			break
+		}
+	}
+	return logs[:n:n]
+}
+
+// replicateInParts sends the entries of a request in messages of at most
+// maxMessageBytes.
+//
+// It may send only the first entries, and then removes the other entries from
+// req. Raft takes the follower's position from req after the call
+// (updateLastAppended in its replication.go), and continues there. On a slow
+// link, raft thus learns of the progress and can commit. On a fast link, one
+// call sends several messages, because raft would read all remaining entries
+// from the disk again for each further call.
+func (t *Transport) replicateInParts(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	if len(entriesForMessage(req.Entries)) == len(req.Entries) {
+		return t.replicate(id, address, req, resp)
+	}
+	confirmed, previous := 0, entryID{req.PrevLogEntry, req.PrevLogTerm}
+	for start := time.Now(); confirmed == 0 || confirmed < len(req.Entries) && time.Since(start) < 2*CommitTimeout; {
+		part := *req
+		part.PrevLogEntry, part.PrevLogTerm = previous.index, previous.term
+		part.Entries = entriesForMessage(req.Entries[confirmed:])
+		previous = lastEntry(&part)
+		var partResp raft.AppendEntriesResponse
+		err := t.replicate(id, address, &part, &partResp)
+		success := err == nil && partResp.Success
+		if !success && confirmed > 0 {
+			// Report the confirmed parts as a success. Raft's next call meets
+			// the failure again.
+			break
+		}
+		if *resp = partResp; !success {
+			return err
+		}
+		confirmed += len(part.Entries)
+	}
+	req.Entries = req.Entries[:confirmed]
+	return nil
+}

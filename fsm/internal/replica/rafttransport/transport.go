@@ -1,0 +1,187 @@
+// Package rafttransport stands between hashicorp/raft and the network. It wraps
+// the transport, the log store and the FSM that [raft.NewRaft] receives. All
+// messages leave through the outbox and arrive through the inbox, which enforce
+// the invariants that raft lacks. On top of that, replication gets faster:
+//
+//   - A leader sends new entries to its followers while it writes them to its
+//     own disk.
+//   - Followers learn of a commit immediately.
+//   - Messages without news are delayed, so that an idle cluster costs little.
+//   - Messages are limited in bytes, and the size of the log is known in bytes,
+//     so that it can be limited.
+//   - A server learns that it has no vote only after that is committed.
+//
+// DESIGN.md has the invariant and the gain of each mechanism.
+package rafttransport
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// CommitTimeout is the value for [raft.Config.CommitTimeout]. When there
+	// are no new entries, raft sends the commit index to each follower after
+	// this time.
+	CommitTimeout = 50 * time.Millisecond
+
+	// MaxAppendEntries is the value for [raft.Config.MaxAppendEntries]: the
+	// largest number of entries in one message. It is higher than raft's
+	// default, because each message waits for the response to the previous
+	// message.
+	MaxAppendEntries = 128
+)
+
+// Network carries messages between nodes. It may delay, lose, repeat and
+// reorder them. It must offer neither a pipeline nor a fast path for
+// heartbeats, which would bypass the outbox and the inbox.
+type Network interface {
+	raft.Transport
+	raft.WithPreVote
+	raft.WithClose
+
+	// EndBrokenTransfers fails the incoming snapshots that wait for their
+	// sender to reconnect.
+	EndBrokenTransfers()
+}
+
+// Options configure a [Transport]. All fields are required.
+type Options struct {
+	// HeartbeatTimeout is the value of [raft.Config.HeartbeatTimeout].
+	HeartbeatTimeout time.Duration
+
+	// Snapshot returns the last entry in this node's newest durable snapshot,
+	// or zeros. It must not block.
+	Snapshot func() (index, term uint64)
+
+	// Restart requests a restart of raft, whose memory no longer matches the
+	// disk. The transport has closed itself by then. Restart must not block.
+	Restart func()
+
+	// Spawn runs a function in a new goroutine and returns true, or returns
+	// false if the node is being closed.
+	Spawn func(func()) bool
+}
+
+// Transport is the transport for [raft.NewRaft]. On a leader, it keeps track of
+// the log of each follower, so that it can send entries and commits earlier
+// than raft would, and delay messages without news. It is safe for concurrent
+// use.
+type Transport struct {
+	outbox
+	inbox          *inbox
+	raft           atomic.Pointer[raft.Raft] // nil before Start
+	spawn          func(func()) bool
+	heartbeatDelay time.Duration
+	closed         chan struct{} // closed by Close
+	closeOnce      sync.Once
+
+	mu            sync.Mutex // guards the fields below
+	followers     map[raft.ServerID]*followerProgress
+	catchUps      map[raft.ServerID]*catchUp
+	lastStored    uint64  // last index that raft gave to the log store
+	lastCommitted entryID // last entry that this node has applied
+
+	lastConfiguration *raft.Log     // last one after the snapshot at raft's start, or nil
+	nextCommit        chan struct{} // closed when lastCommitted changes; may be nil
+
+	// Closing these channels sends the delayed empty messages and the delayed
+	// heartbeats. heartbeatRelease is nil while no heartbeat waits.
+	emptyRelease, heartbeatRelease chan struct{}
+
+	// silentSince has the followers whose last heartbeat has failed, each with
+	// the time of the first failure since the last success.
+	silentSince map[raft.ServerID]time.Time
+
+	// openResponses has the followers of which raft may be processing a
+	// response, each with the term of the leader. See beginResponse.
+	openResponses map[raft.ServerID]uint64
+	addressChange *addressChange // nil if no address is being changed
+}
+
+var (
+	_ raft.Transport   = (*Transport)(nil)
+	_ raft.WithPreVote = (*Transport)(nil)
+	_ raft.WithClose   = (*Transport)(nil)
+)
+
+// NewTransport returns the transport for one run of raft. [raft.NewRaft] must
+// also receive the results of [Transport.WrapLogStore] and [Transport.WrapFSM],
+// and [Transport.Start] must follow.
+func NewTransport(network Network, o Options) *Transport {
+	t := &Transport{
+		spawn:          o.Spawn,
+		heartbeatDelay: o.HeartbeatTimeout / heartbeatDelayDivisor,
+		closed:         make(chan struct{}),
+		followers:      map[raft.ServerID]*followerProgress{},
+		emptyRelease:   make(chan struct{}),
+		openResponses:  map[raft.ServerID]uint64{},
+		catchUps:       map[raft.ServerID]*catchUp{},
+		silentSince:    map[raft.ServerID]time.Time{},
+	}
+	t.outbox = outbox{network, func() uint64 {
+		if r := t.raft.Load(); r != nil {
+			return r.CurrentTerm()
+		}
+		return 0 // no other leader can change the log before the inbox runs
+	}}
+	t.inbox = &inbox{
+		network:       network,
+		lastSnapshot:  o.Snapshot,
+		snapshots:     &snapshotLock{slot: make(chan struct{}, 1)},
+		out:           make(chan raft.RPC),
+		slot:          make(chan struct{}, 1),
+		closed:        t.closed,
+		leaderTimeout: o.HeartbeatTimeout * 2 / 3,
+		restart: func() {
+			_ = t.Close() // the restart closes the network again
+			o.Restart()
+		},
+	}
+	return t
+}
+
+// Start begins to pass the requests of other nodes to r, the raft that uses
+// this transport.
+func (t *Transport) Start(r *raft.Raft) {
+	t.raft.Store(r)
+	t.inbox.raft = r
+	go t.inbox.run()
+}
+
+// Consumer returns the channel from which raft receives requests.
+func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox.out }
+
+// Close closes the network and releases all delayed messages. Call it before
+// [raft.Raft.Shutdown], which waits for goroutines that the transport delays.
+func (t *Transport) Close() error {
+	t.closeOnce.Do(func() { close(t.closed) })
+	return t.outbox.Close()
+}
+
+// AppendEntries sends a message of raft to a follower. It delays heartbeats and
+// messages without news. If the follower has already confirmed all entries of
+// the message, AppendEntries returns without sending them again. It may shorten
+// req.Entries to the entries that the follower has confirmed.
+func (t *Transport) AppendEntries(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	if isHeartbeat(req) {
+		return t.sendHeartbeat(id, address, req, resp)
+	}
+	t.finishResponse(id, req.Term)
+	if err := t.awaitConfiguration(id, req); err != nil {
+		return err
+	}
+	err := t.replicateInParts(id, address, req, resp)
+	if err == nil && resp.Success {
+		t.recordProgress(id, req)
+	}
+	if err == nil {
+		t.beginResponse(id, req.Term)
+	}
+	return err
+}

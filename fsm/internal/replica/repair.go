@@ -1,0 +1,128 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+)
+
+// maxRepairBackoff is the longest pause between two attempts to get the state of
+// another node.
+const maxRepairBackoff = 30 * time.Second
+
+// Comparison returns the result of the last comparison of this node's state
+// with the states of the other nodes. Package maintenance runs the comparisons.
+func (r *Replica) Comparison() state.Comparison { return r.options.FSM.Comparison() }
+
+// Mark returns the hash that this node's state had at the mark in the entry
+// with this index. It waits until this node has applied the entry. It fails if
+// the state has a later mark.
+func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err error) {
+	if err := r.WaitApplied(ctx, index); err != nil {
+		return 0, err
+	}
+	c := r.Comparison()
+	if c.Mark != index {
+		return 0, fmt.Errorf("%w: the last mark is in entry %d", chaterr.ErrInvalid, c.Mark)
+	}
+	return c.MarkHash, nil
+}
+
+// HandleFSMFault is called when the state machine has stopped because of an
+// error. If the state has diverged, the replica copies the state of another
+// node, and serves no requests until it has that state. After any other error,
+// the replica fails. HandleFSMFault does not wait.
+func (r *Replica) HandleFSMFault(err error) {
+	if !errors.Is(err, chaterr.ErrDiverged) {
+		r.Fail(err)
+		return
+	}
+	err = fmt.Errorf("%w: %w", chaterr.ErrFault, err)
+	if r.diverged.CompareAndSwap(nil, &err) {
+		r.log.Error("state differs from the majority, replacing it", zap.Error(err))
+		r.requestRestart()
+	}
+}
+
+// replaceState replaces the state while raft does not run. It asks the other
+// servers in turn until one server sends its state. It returns false if the
+// replica fails or is closed before.
+//
+// The log entries behind the received snapshot and the vote remain on disk. The
+// node therefore still has all that it has acknowledged, and can continue as a
+// voter.
+func (r *Replica) replaceState() bool {
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	go func() { // ends with replaceState
+		select {
+		case <-r.failure.done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	// Raft does not run, so a snapshot that conflicts with the log needs no
+	// restart.
+	r.storage.SetRestart(nil)
+	for pause := r.options.Heartbeat; ; pause = min(2*pause, maxRepairBackoff) {
+		servers, _, err := r.Servers()
+		if err != nil {
+			r.log.Error("cannot list the other servers", zap.Error(err))
+		}
+		for _, s := range servers {
+			if s.ServerID == r.options.ServerID {
+				continue
+			}
+			if err := r.importState(ctx, s); err == nil {
+				r.diverged.Store(nil)
+				r.log.Warn("replaced the state", zap.String("source", s.ID))
+				return true
+			} else if ctx.Err() == nil {
+				r.log.Warn("cannot get the state of another node", zap.String("node", s.ID), zap.Error(err))
+			}
+		}
+		if !wait.Sleep(ctx, pause) {
+			return false
+		}
+	}
+}
+
+// importState replaces the state with that of another server.
+func (r *Replica) importState(ctx context.Context, s nodeinfo.Server) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pr, pw := io.Pipe()
+	go func() { // ends with ctx
+		_ = pw.CloseWithError(r.options.Peers.Backup(ctx, s.ID, s.Address, pw)) // always nil
+	}()
+	err := r.options.FSM.Snapshots().Import(pr)
+	_ = pr.Close() // always nil
+	if err != nil {
+		return err
+	}
+	return r.options.FSM.Repair()
+}
+
+// raiseTerm sets raft's term to the term of an imported snapshot if that is
+// higher, as if a leader of that term had sent the snapshot.
+func raiseTerm(s raft.StableStore, term uint64) error {
+	current, err := raftlog.Term(s)
+	if err != nil {
+		return err
+	}
+	if current >= term {
+		return nil
+	}
+	return raftlog.SetTerm(s, term)
+}

@@ -1,0 +1,34 @@
+package replica
+
+import (
+	"context"
+	"time"
+)
+
+// subscribers are the parts of a node that the replica calls, but that need the
+// replica to exist. They subscribe before [Replica.Start], so there is no lock.
+type subscribers struct {
+	form      func(context.Context) error // may be nil
+	backup    func(context.Context)       // may be nil
+	logWrites []func(time.Duration)
+}
+
+// OnForm lets f propose commands on the first leader of a new cluster, before
+// any node is ready. Subscribe before Start.
+func (r *Replica) OnForm(f func(context.Context) error) { r.subscribers.form = f }
+
+// OnBackup lets f propose commands before each backup, to remove data that the
+// backup must not contain. Subscribe before Start.
+func (r *Replica) OnBackup(f func(context.Context)) { r.subscribers.backup = f }
+
+// OnLogWrite adds a function that receives the duration of each write to raft's
+// log. f must be fast. Subscribe before Start.
+func (r *Replica) OnLogWrite(f func(time.Duration)) {
+	r.subscribers.logWrites = append(r.subscribers.logWrites, f)
+}
+
+// RetainLog keeps log entries for the continuous backup. first returns the
+// index of the oldest entry that must stay, or false if there is none, and must
+// not block. The entries stay until they exceed Options.HoldBytes, or until
+// [Replica.TrimLog] deletes them. Subscribe before Start.
+func (r *Replica) RetainLog(first func() (index uint64, ok bool)) { r.logLimit.hold.first = first }

@@ -1,0 +1,97 @@
+package store
+
+import (
+	"fmt"
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/internal/diskfs"
+	"example.com/chat/internal/base/sysinfo"
+	"example.com/chat/internal/dev/heavy"
+)
+
+// Stores with the same writes do not all flush and compact at the same time.
+func TestStore_DifferentFlushTimes(t *testing.T) {
+	heavy.OrRace(t)
+	flushes, compactions := map[string]int{}, map[int]int{}
+	for range 40 {
+		compactions[storeOptions().L0CompactionThreshold]++
+	}
+	for range 8 {
+		synctest.Test(t, func(t *testing.T) {
+			s, err := openStore(diskfs.FS{FS: vfs.NewMem()}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
+			if err != nil {
+				t.Fatal(err)
+			}
+			var flushedAt []int
+			value := make([]byte, 256<<10)
+			for i, had := 0, int64(0); len(flushedAt) < 3; i++ {
+				if err := s.db.Set(fmt.Append(nil, i), value, pebble.NoSync); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+				if n := s.db.Metrics().Flush.Count; n > had {
+					flushedAt, had = append(flushedAt, i), n
+				}
+			}
+			if per := flushedAt[2] - flushedAt[1]; per < 40 || per > 80 {
+				t.Errorf("a memtable has %d KiB", per*256)
+			}
+			flushes[fmt.Sprint(flushedAt)]++
+			s.release()
+		})
+	}
+	if len(flushes) < 3 || len(compactions) == 1 {
+		t.Errorf("flushed after %v, compacted at %v", flushes, compactions)
+	}
+}
+
+// The cache keeps blocks after the memtables have grown to their full size,
+// which Pebble subtracts from that of the cache.
+func TestStore_CacheWithFullMemtables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := openStore(diskfs.FS{FS: vfs.NewMem()}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.release()
+		value := make([]byte, 16<<10)
+		for i := 0; s.db.Metrics().Flush.Count < 3; i++ {
+			if err := s.db.Set(fmt.Appendf(nil, "%06d", i), value, pebble.NoSync); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		var misses [2]int64
+		for i := range misses {
+			_, closer, err := s.db.Get([]byte("000000"))
+			if err != nil || closer.Close() != nil {
+				t.Fatal(err)
+			}
+			misses[i] = s.db.Metrics().BlockCache.Misses
+		}
+		if n := misses[1] - misses[0]; n != 0 {
+			t.Errorf("the second read of a record has read %d blocks from the disk, want 0", n)
+		}
+	})
+}
+
+func TestStore_CacheFollowsMemory(t *testing.T) {
+	for available, want := range map[uint64]int64{
+		64 << 20: 8 << 20, 1 << 30: 64 << 20, 1 << 40: 256 << 20, sysinfo.Unknown: 64 << 20,
+	} {
+		if got := blockCacheBytes(available); got != want {
+			t.Errorf("with %d MiB: got %d MiB, want %d", available>>20, got>>20, want>>20)
+		}
+	}
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(512 << 20))
+	o := storeOptions()
+	if got := o.CacheSize - 2*int64(o.MemTableSize); got != 32<<20 {
+		t.Errorf("with a GOMEMLIMIT of 512 MiB: got %d MiB, want 32", got>>20)
+	}
+}

@@ -1,0 +1,231 @@
+package connlimit
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/dev/simnet"
+)
+
+// helloRecord has the form of a TLS record with a ClientHello.
+const helloRecord = "\x16\x03\x01\x00\x09123456789"
+
+// stormServer answers each helloRecord after some work, within a deadline as a
+// TLS server does. It has one processor for the handshakes of clients.
+type stormServer struct {
+	t        *testing.T
+	net      *simnet.Net
+	listener net.Listener
+	work     time.Duration
+	answers  atomic.Int64
+}
+
+func newStormServer(t *testing.T, delay, work time.Duration, serve func(*stormServer, net.Conn)) *stormServer {
+	s := &stormServer{t: t, net: simnet.New(delay), work: work}
+	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), newReadTurns(), newHandshakeTurns(1)}
+	var conns sync.WaitGroup
+	conns.Go(func() {
+		for c, err := s.listener.Accept(); err == nil; c, err = s.listener.Accept() {
+			conns.Go(func() {
+				defer func() { _ = c.Close() }() // cannot fail
+				_ = c.SetDeadline(time.Now().Add(time.Second + 4*delay))
+				serve(s, c)
+			})
+		}
+	})
+	t.Cleanup(func() { _ = s.listener.Close(); conns.Wait() })
+	return s
+}
+
+func (s *stormServer) answerHello(c net.Conn) {
+	buf := make([]byte, len(helloRecord))
+	if _, err := io.ReadFull(c, buf); err != nil {
+		return
+	}
+	time.Sleep(s.work)
+	if _, err := c.Write([]byte{1}); err != nil {
+		return
+	}
+	if _, err := c.Read(buf); err == nil {
+		s.answers.Add(1)
+		_, _ = c.Write([]byte{2}) // the client notices a failure
+		_, _ = c.Read(buf)        // until the client has read that, and closes
+	}
+}
+
+func (s *stormServer) dial(from, data string) net.Conn {
+	c, err := s.net.Dialer(from)(s.t.Context(), "server")
+	if err == nil {
+		_, err = io.WriteString(c, data)
+	}
+	if err != nil {
+		panic(err)
+	}
+	return c
+}
+
+// shake returns the duration of a handshake.
+func (s *stormServer) shake(from, hello string) (time.Duration, error) {
+	start, c, buf := time.Now(), s.dial(from, hello), make([]byte, 1)
+	_, firstErr := c.Read(buf)
+	_, writeErr := c.Write(buf)
+	_, secondErr := c.Read(buf)
+	return time.Since(start), errors.Join(firstErr, writeErr, secondErr, c.Close())
+}
+
+// TestHandshake_Storm: the clients of a proxy need longer than the deadline of
+// the server, and none fails. Neither their distance nor silent strangers slow
+// them down. Another address, and a node with the same address, hardly wait.
+func TestHandshake_Storm(t *testing.T) {
+	const clients, work, proxy = 600, 5 * time.Millisecond, "10.0.0.1:1"
+	for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStormServer(t, delay, work, (*stormServer).answerHello)
+			var storm sync.WaitGroup
+			for i := range 100 {
+				storm.Go(func() { _, _ = io.ReadAll(s.dial(proxy, helloRecord[:i%len(helloRecord)])) })
+			}
+			start := time.Now()
+			for range clients {
+				storm.Go(func() {
+					if d, err := s.shake(proxy, helloRecord); err != nil {
+						t.Errorf("a client fails after %v: %v", d, err)
+					}
+				})
+			}
+			time.Sleep(10 * work)
+			for from, hello := range map[string]string{"10.0.0.2:1": helloRecord, proxy: helloRecord[:5] + nodeProtocol} {
+				if d, err := s.shake(from, hello); err != nil || d > 6*delay+3*work {
+					t.Errorf("%q from %s takes %v: %v", hello, from, d, err)
+				}
+			}
+			storm.Wait()
+			if d := time.Since(start); d < clients*work || d > (clients+2)*work+12*delay {
+				t.Errorf("all clients take %v, want about %v", d, clients*work)
+			}
+		})
+	}
+}
+
+// TestHandshake_BlockedServer: a server that waits for something else keeps a
+// turn only for a short time, and a closed listener ends the waits.
+func TestHandshake_BlockedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStormServer(t, 0, 900*time.Millisecond, (*stormServer).answerHello)
+		var storm sync.WaitGroup
+		for range 20 {
+			storm.Go(func() { _, _ = s.shake("10.0.0.1:1", helloRecord) }) // half of them fail
+		}
+		time.Sleep(9*maxHandshakeTurn + time.Millisecond)
+		_ = s.listener.Close() // cannot fail
+		if storm.Wait(); s.answers.Load() != 10 {
+			t.Errorf("%d handshakes are complete, want 10", s.answers.Load())
+		}
+	})
+}
+
+// TestHandshake_Yields: a handshake lets other goroutines run before it works,
+// even if its turn was free, and keeps the turn meanwhile.
+func TestHandshake_Yields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const round = 100 * time.Millisecond
+		s := newStormServer(t, 0, 0, (*stormServer).answerHello)
+		s.listener.(listener).handshakes.yield = func() { time.Sleep(round) }
+		var storm sync.WaitGroup
+		start := time.Now()
+		for range 3 {
+			storm.Go(func() { _, _ = s.shake("10.0.0.1:1", helloRecord) }) // answers counts them
+		}
+		if storm.Wait(); s.answers.Load() != 3 || time.Since(start) != 3*round {
+			t.Errorf("%d of 3 handshakes take %v, want one round each", s.answers.Load(), time.Since(start))
+		}
+	})
+}
+
+// TestHandshake_Overload: a handshake also keeps its time while the reply of
+// the client waits for its turn to be read.
+func TestHandshake_Overload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStormServer(t, 0, 0, (*stormServer).answerHello)
+		turns := s.listener.(listener).turns
+		turns.probing, turns.yield = true, func() { time.Sleep(time.Minute) } // a probe that never returns
+		c := s.dial("10.0.0.1:1", helloRecord)
+		_, firstErr := c.Read(make([]byte, 1))
+		_, writeErr := c.Write([]byte{1})
+		time.Sleep(time.Second)
+		turns.mu.Lock()
+		turns.probeTime, turns.overloadedUntil = time.Now().Add(time.Hour), time.Time{}
+		turns.mu.Unlock()
+		_, secondErr := c.Read(make([]byte, 1))
+		_ = c.SetReadDeadline(time.Now().Add(time.Second / 2)) // cannot fail
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the server has no time left: %v", err)
+		}
+		if err := errors.Join(firstErr, writeErr, secondErr, c.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestHandshake_TLS: real handshakes take turns, and that of a node is
+// recognized, also with the longest name of a server.
+func TestHandshake_TLS(t *testing.T) {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := &tls.Config{
+		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, NextProtos: []string{"h2"},
+		InsecureSkipVerify: true, ServerName: fmt.Sprintf("n%0252d", 1),
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newStormServer(t, 0, 0, func(_ *stormServer, c net.Conn) { _ = tls.Server(c, config).HandshakeContext(t.Context()) })
+		end, _ := s.listener.(listener).handshakes.clients.Begin(t.Context(), netip.Prefix{})
+		start := time.Now()
+		time.AfterFunc(time.Minute, end)
+		for i, config := range []*tls.Config{MarkAsNode(config), config} {
+			c := tls.Client(s.dial("10.0.0.1:1", ""), config)
+			err := c.HandshakeContext(t.Context())
+			if d := time.Since(start); err != nil || d != time.Duration(i)*time.Minute || c.ConnectionState().NegotiatedProtocol != "h2" {
+				t.Errorf("the handshake with %q takes %v: %v", config.NextProtos, d, err)
+			}
+		}
+	})
+}
+
+// FuzzFirstRecordEnd: later bytes never change a decision.
+func FuzzFirstRecordEnd(f *testing.F) {
+	for start, want := range map[string]bool{
+		helloRecord: true, "PROXY UNKNOWN\r\n" + helloRecord: true, "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x02ab" + helloRecord: true,
+		"PRI * HTTP/2.0": false, "POST / HTTP/1.1": false, "PROXY UNKNOWN\r\nGET / HTTP/1.1": false,
+	} {
+		if end, isTLS := firstRecordEnd([]byte(start)); isTLS != want || isTLS && end != len(start) {
+			f.Errorf("%q: got %d, %t", start, end, isTLS)
+		}
+		f.Add([]byte(start))
+	}
+	f.Fuzz(func(t *testing.T, start []byte) {
+		wantEnd, want := firstRecordEnd(start)
+		for n := range start {
+			if end, mayBeTLS := firstRecordEnd(start[:n]); want && (!mayBeTLS || end != math.MaxInt && end != wantEnd) {
+				t.Errorf("%d bytes give %d, %t, and all give %d", n, end, mayBeTLS, wantEnd)
+			}
+		}
+	})
+}

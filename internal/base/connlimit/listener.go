@@ -1,0 +1,245 @@
+package connlimit
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/wait"
+)
+
+// UserTimeout is the time after which a connection ends if its peer does not
+// acknowledge data. gRPC uses the same time.
+const UserTimeout = 20 * time.Second
+
+// Connections returns the limit for the connections of the whole process, which
+// counts them by the network of the peer. Connections may use 80 % of the file
+// descriptors, so that the rest remains for files.
+//
+// The first call also starts the memory guard, which closes connections if the
+// process lacks memory.
+var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
+	watchMemory()
+	conns := limit.NewShares[netip.Prefix](cmp.Or(maxDescriptors()/5*4, math.MaxInt))
+	// If a new address could be refused, an attacker with enough addresses
+	// could keep out a node that restarts.
+	conns.Eviction = limit.EvictNewestOrRandom
+	return conns
+})
+
+// NewListener returns a listener whose connections are subject to four limits:
+// conns bounds their number, their TLS handshakes take turns, they take turns
+// to read while the processors are overloaded, and the memory guard may close
+// them. [ExemptConn] lifts these limits for one connection.
+func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener {
+	return listener{l, conns, newReadTurns(), newHandshakeTurns(runtime.GOMAXPROCS(0))}
+}
+
+type listener struct {
+	net.Listener
+	conns      *limit.Shares[netip.Prefix]
+	turns      *readTurns
+	handshakes *handshakeTurns
+}
+
+// Close also ends the handshakes that wait for their turns, because a server
+// that stops would wait for them.
+func (l listener) Close() error {
+	l.handshakes.stop()
+	return l.Listener.Close()
+}
+
+// acceptsPerYield is the average number of connections that a listener accepts
+// before it yields the processor. Without yielding, the heartbeats of raft
+// would wait behind the goroutines of hundreds of new connections.
+const acceptsPerYield = 8
+
+func (l listener) Accept() (net.Conn, error) {
+	for {
+		if rand.N(acceptsPerYield) == 0 {
+			runtime.Gosched()
+		}
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		// All connections without an IP address have one share.
+		addr, _ := limit.ParseAddr(c.RemoteAddr())
+		remove, ok := l.conns.Add(limit.NetworkOf(addr), func() { _ = c.Close() })
+		if !ok {
+			_ = c.Close() // nobody uses it
+			continue
+		}
+		// gRPC would set this timeout, but only on a plain *net.TCPConn.
+		SetUserTimeout(c, UserTimeout)
+		counted := newCountedConn(c, limit.NetworkOf(addr), l.turns, remove)
+		counted.handshake.Store(l.handshakes.newHandshake(c, counted.network))
+		return counted, nil
+	}
+}
+
+// countedConns contains the TCP connections of the process to which the limits
+// apply. A gRPC handler has no access to its connection, only to the pointer
+// that RemoteAddr has returned, so that pointer is the key.
+var countedConns sync.Map // from *net.TCPAddr to *countedConn
+
+// ExemptConn lifts the limits of [NewListener] for a connection, because its
+// peer has proved that it is a node. from must be the very value that
+// RemoteAddr of the connection has returned. ExemptConn does nothing for other
+// values.
+func ExemptConn(from net.Addr) {
+	key, _ := from.(*net.TCPAddr)
+	if c, ok := countedConns.Load(key); ok {
+		c.(*countedConn).stopCounting()
+	}
+}
+
+// Yield makes the goroutine that reads a connection yield the processor,
+// and then wait as it does after a read. Waiting only after reads is not
+// enough, because one read can contain hundreds of calls.
+func Yield(from net.Addr) {
+	runtime.Gosched()
+	key, _ := from.(*net.TCPAddr)
+	if c, ok := countedConns.Load(key); ok {
+		c.(*countedConn).waitTurn()
+		c.(*countedConn).waitForMemory()
+	}
+}
+
+// countedConn is a connection that a listener of [NewListener] has accepted.
+type countedConn struct {
+	net.Conn
+	network      netip.Prefix
+	turns        *readTurns
+	received     atomic.Int64 // bytes
+	stopCounting func()
+	uncounted    chan struct{} // closed by stopCounting
+
+	// handshake is nil after the client's reply to the first write, and as soon
+	// as the first bytes show that the connection has no TLS.
+	handshake atomic.Pointer[handshake]
+}
+
+func newCountedConn(conn net.Conn, network netip.Prefix, turns *readTurns, removeShare func()) *countedConn {
+	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
+	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	c.stopCounting = sync.OnceFunc(func() {
+		countedConns.Delete(key)
+		removeShare()
+		close(c.uncounted)
+	})
+	if isTCP {
+		countedConns.Store(key, c)
+	}
+	return c
+}
+
+func (c *countedConn) Read(p []byte) (int, error) {
+	h := c.handshake.Load()
+	if h != nil {
+		h.endTurn()
+	}
+	n, err := c.Conn.Read(p)
+	if n == 0 {
+		// Thousands of clients can leave at once, and each end causes work.
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			c.waitTurn()
+		}
+		return 0, err
+	}
+	c.received.Add(int64(n))
+	c.waitForMemory()
+	switch {
+	case h == nil:
+		c.waitTurn()
+	case h.isAnswered.Load() || !h.record(p[:n]):
+		start := time.Now()
+		c.waitTurn()
+		h.postponeDeadlines(start)
+		c.endHandshake()
+	default:
+		if err := h.waitTurn(); err != nil {
+			return 0, err
+		}
+	}
+	return n, err
+}
+
+func (c *countedConn) endHandshake() {
+	if h := c.handshake.Load(); h != nil {
+		c.handshake.Store(nil)
+		h.end()
+	}
+}
+
+func (c *countedConn) SetDeadline(t time.Time) error {
+	return cmp.Or(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+func (c *countedConn) SetReadDeadline(t time.Time) error {
+	if h := c.handshake.Load(); h != nil {
+		return h.setDeadline(&h.readDeadline, t, c.Conn.SetReadDeadline)
+	}
+	return c.Conn.SetReadDeadline(t)
+}
+
+func (c *countedConn) SetWriteDeadline(t time.Time) error {
+	if h := c.handshake.Load(); h != nil {
+		return h.setDeadline(&h.writeDeadline, t, c.Conn.SetWriteDeadline)
+	}
+	return c.Conn.SetWriteDeadline(t)
+}
+
+// writesPerTurn is the average number of writes after which a connection waits
+// for its next turn. Writes take turns, too, because one read can contain
+// hundreds of HTTP requests.
+const writesPerTurn = 8
+
+func (c *countedConn) Write(p []byte) (int, error) {
+	if h := c.handshake.Load(); h != nil && !h.isAnswered.Swap(true) {
+		h.endTurn()
+	} else if rand.N(writesPerTurn) == 0 {
+		c.waitTurn()
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *countedConn) waitTurn() {
+	if !wait.IsClosed(c.uncounted) {
+		c.turns.wait(c.network)
+	}
+}
+
+// waitForMemory blocks while the memory guard closes connections.
+func (c *countedConn) waitForMemory() {
+	if resumed := readPause.Load(); resumed != nil {
+		select {
+		case <-*resumed:
+		case <-c.uncounted:
+		}
+	}
+}
+
+// CloseWrite lets net/http deliver an error response before it closes a
+// connection with unread data.
+func (c *countedConn) CloseWrite() error {
+	if conn, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return conn.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
+func (c *countedConn) Close() error {
+	defer c.stopCounting()
+	c.endHandshake()
+	return c.Conn.Close()
+}

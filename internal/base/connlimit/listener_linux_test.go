@@ -1,0 +1,90 @@
+package connlimit
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"runtime"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"example.com/chat/internal/base/limit"
+)
+
+// TestListener: a connection that takes the place of another one closes it. The
+// kernel ends connections whose peer has disappeared, as for the connections
+// that gRPC recognizes.
+func TestListener(t *testing.T) {
+	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = inner.Close() }() // nothing depends on it
+	conns := limit.NewShares[netip.Prefix](2)
+	l := NewListener(inner, conns)
+	connect := func(from string) (client, server net.Conn) {
+		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
+		client, err := d.DialContext(t.Context(), "tcp", inner.Addr().String())
+		if err == nil {
+			server, err = l.Accept()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return client, server
+	}
+	_, first := connect("127.0.0.1")
+	closedClient, closed := connect("127.0.0.1")
+	_, other := connect("127.0.0.2")
+	if _, err := closedClient.Read(make([]byte, 1)); err == nil {
+		t.Error("the newest connection of the largest share is open")
+	}
+	raw, err := other.(*countedConn).Conn.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var timeout int
+	var optionErr error
+	if err := raw.Control(func(fd uintptr) {
+		timeout, optionErr = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
+	}); err != nil || optionErr != nil || timeout != 20_000 {
+		t.Errorf("the timeout is %d ms, %v, %v", timeout, err, optionErr)
+	}
+	for _, c := range []net.Conn{first, closed, other} {
+		_ = c.Close() // one is closed already
+	}
+	for range 2 {
+		if _, ok := conns.Add(netip.Prefix{}, func() { t.Error("a closed connection is counted") }); !ok {
+			t.Error("a closed connection is counted")
+		}
+	}
+}
+
+// TestHandshake_ClientHasLeft: the server never sees the ClientHello of a
+// client that has given up.
+func TestHandshake_ClientHasLeft(t *testing.T) {
+	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := NewListener(inner, limit.NewShares[netip.Prefix](2))
+	defer func() { _ = l.Close() }() // nothing depends on it
+	client, dialErr := net.Dial("tcp", inner.Addr().String())
+	server, acceptErr := l.Accept()
+	if err := errors.Join(dialErr, acceptErr); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = server.Close() }() // as above
+	raw := server.(*countedConn).Conn
+	if _, err := io.WriteString(client, helloRecord); hasEnded(raw) || errors.Join(err, client.Close()) != nil {
+		t.Fatalf("the connection has ended too early: %v", err)
+	}
+	for !hasEnded(raw) {
+		runtime.Gosched()
+	}
+	if n, err := server.Read(make([]byte, 100)); n != 0 || !errors.Is(err, io.EOF) {
+		t.Errorf("got %d bytes, %v", n, err)
+	}
+}

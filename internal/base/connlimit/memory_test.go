@@ -1,0 +1,80 @@
+package connlimit
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/internal/base/limit"
+)
+
+// fakeConn is a TCP connection that needs a part of the memory until it is
+// closed.
+type fakeConn struct {
+	net.Conn
+	from   net.TCPAddr
+	memory float64
+	closed bool
+}
+
+func (c *fakeConn) RemoteAddr() net.Addr       { return &c.from }
+func (c *fakeConn) Read(p []byte) (int, error) { return len(p), nil }
+func (c *fakeConn) Close() error {
+	c.closed, c.memory = true, 0
+	return nil
+}
+
+func TestMemoryGuard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var conns []*fakeConn
+		connect := func(network byte, kib int, memory float64) *fakeConn {
+			conn := &fakeConn{memory: memory}
+			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadTurns(), func() {})
+			t.Cleanup(counted.stopCounting)
+			_, _ = counted.Read(make([]byte, kib<<10)) // cannot fail
+			conns = append(conns, conn)
+			return conn
+		}
+		host := 0.1
+		g := &memoryGuard{measure: func() float64 {
+			use := host
+			for _, c := range conns {
+				use += c.memory
+			}
+			return use
+		}}
+		node, user := connect(1, 9000, 0), connect(2, 300, 0)
+		ExemptConn(node.RemoteAddr())
+		check := func(name string, maxUse float64, userClosed bool) {
+			t.Helper()
+			if g.check(); g.measure() > maxUse || node.closed || user.closed != userClosed {
+				t.Fatalf("%s: the use is %.2f; closed: node %t, user %t", name, g.measure(), node.closed, user.closed)
+			}
+		}
+		check("enough memory", host, false)
+		connect(3, 9000, 0) // has received more than the connection that needs the memory
+		connect(4, 2000, 0.8)
+		check("one large connection", host, false)
+		if s := LastShortage(); s.Closed != 2 || s.Network.String() != "10.0.0.3/32" {
+			t.Errorf("got %+v", s)
+		}
+		for range 80 {
+			connect(5, 10, 0.01)
+		}
+		check("many small connections", maxMemoryUse, false)
+		host = 0.8
+		check("memory of the host program", host, true)
+		user = connect(2, 300, 0)
+		check("the same memory of the host program", host, false)
+		host = 0.1
+		check("the host program has freed it", host, false)
+		host = 0.8
+		check("the host program needs it again", host, false)
+		host = 0.1
+		time.Sleep(2 * time.Hour)
+		connect(4, 2000, 0.7)
+		check("a large connection afterwards", host, false)
+	})
+}

@@ -1,0 +1,82 @@
+package connlimit
+
+import (
+	"context"
+	"math"
+	"net/netip"
+	"runtime"
+	"sync"
+	"time"
+
+	"example.com/chat/internal/base/limit"
+)
+
+const (
+	// maxSchedulerDelay is the longest time that a goroutine may wait for a
+	// processor before the process counts as overloaded. It is short, because a
+	// heartbeat of raft passes through about ten goroutines.
+	maxSchedulerDelay = 25 * time.Millisecond
+
+	// probeInterval is the shortest time between two measurements of the
+	// scheduler's delay.
+	probeInterval = 5 * time.Millisecond
+
+	// overloadTime is how long connections take turns after a measurement has
+	// exceeded maxSchedulerDelay.
+	overloadTime = 2 * time.Second
+)
+
+// readTurns keeps a flood of requests from delaying the heartbeats of raft. Go
+// has no priorities, and lets the goroutine of a connection that always has
+// data run for 10 ms at a time. If its heartbeats wait behind 30 such
+// goroutines, a leader loses its leadership. So while the processors are
+// overloaded, only a few connections receive data in each round of the
+// scheduler, and the networks of the peers take turns. readTurns is safe for
+// concurrent use.
+type readTurns struct {
+	turns *limit.FairQueue[netip.Prefix]
+	yield func() // waits for one round of the scheduler
+
+	mu              sync.Mutex // guards the fields below
+	probing         bool       // a goroutine has been waiting for a processor since probeTime
+	probeTime       time.Time
+	overloadedUntil time.Time
+}
+
+func newReadTurns() *readTurns {
+	slots := 2 * runtime.GOMAXPROCS(0)
+	return &readTurns{turns: limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
+}
+
+// wait returns when a connection may pass its data on.
+func (t *readTurns) wait(from netip.Prefix) {
+	if t.isOverloaded() {
+		_ = t.turns.Do(context.Background(), from, func() error { // cannot fail
+			t.yield()
+			return nil
+		})
+	}
+}
+
+// isOverloaded reports whether the scheduler was slow within overloadTime. It
+// also starts the next measurement, if one is due.
+func (t *readTurns) isOverloaded() bool {
+	now := time.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch age := now.Sub(t.probeTime); {
+	case t.probing && age > maxSchedulerDelay:
+		t.overloadedUntil = now.Add(overloadTime)
+	case !t.probing && age > probeInterval:
+		t.probing, t.probeTime = true, now
+		go t.probeScheduler()
+	}
+	return now.Before(t.overloadedUntil)
+}
+
+func (t *readTurns) probeScheduler() {
+	t.yield() // a new goroutine runs ahead of the others
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.probing = false
+}

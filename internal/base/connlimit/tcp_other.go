@@ -1,0 +1,14 @@
+//go:build !linux
+
+package connlimit
+
+import (
+	"net"
+	"time"
+)
+
+// SetUserTimeout does nothing on this system.
+func SetUserTimeout(net.Conn, time.Duration) {}
+
+// hasEnded cannot tell on this system.
+func hasEnded(net.Conn) bool { return false }

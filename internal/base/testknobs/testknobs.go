@@ -1,0 +1,51 @@
+// Package testknobs lets tests replace the parts of a node that make them slow,
+// or that they cannot control. The type is internal, because these settings are
+// of no use to applications, and dangerous in production.
+package testknobs
+
+import (
+	"sync/atomic"
+	"time"
+
+	"example.com/chat/internal/base/memdisk"
+)
+
+// Knobs is the value of chat.Options.Test. The zero value replaces nothing.
+// chat.New reads all fields except for SkipDrain.
+type Knobs struct {
+	// Disk replaces the file system for the data directory DiskDir. A test that
+	// changes the node's DataDir, for example to a restored one, gets files.
+	Disk    *memdisk.Disk
+	DiskDir string
+
+	// WallClock replaces the wall clock.
+	WallClock func() time.Time
+
+	// Level is the highest feature level of the node, which then acts as
+	// another version.
+	Level uint32
+
+	// LogBytes makes the node take a snapshot after this many bytes of entries,
+	// and keep as many behind the snapshot.
+	LogBytes uint64
+
+	// CheapHashes makes new password hashes cost microseconds instead of tens
+	// of milliseconds. Such hashes do not protect passwords.
+	CheapHashes bool
+
+	// SkipDrain makes Close stop the node abruptly, like a crash.
+	SkipDrain atomic.Bool
+}
+
+// InMemory returns knobs with cheap hashes and an empty disk for dataDir.
+func InMemory(dataDir string) *Knobs {
+	return &Knobs{Disk: memdisk.New(), DiskDir: dataDir, CheapHashes: true}
+}
+
+// DiskFor returns the disk of a data directory, or nil for the file system.
+func (k *Knobs) DiskFor(dataDir string) *memdisk.Disk {
+	if dataDir != k.DiskDir {
+		return nil
+	}
+	return k.Disk
+}

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package guard
-
-func maxDescriptors() int { return 0 }

@@ -1,0 +1,65 @@
+package state
+
+import "example.com/chat/internal/state/fsmpb"
+
+// createGuest creates the account of a guest with its session.
+func (t *tx) createGuest(c *CreateGuest) *Result {
+	switch {
+	case len(c.DisplayName) > MaxDisplayName:
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	case !t.settings().GetGuestsAllowed():
+		return newRejection(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
+	}
+	account, a, r := t.addAccount(newName{name: c.Name, skeleton: c.Skeleton}, noPassword)
+	if r != nil {
+		return r
+	}
+	a.Kind = Guest
+	t.joinPool(account, Guest, c.Network)
+	t.put(key(keyProfile, account), &fsmpb.Profile{DisplayName: c.DisplayName})
+	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{})
+}
+
+// expireGuest deletes the account of a guest. It has no effect if the guest has
+// returned since the leader has found it.
+func (t *tx) expireGuest(c *ExpireGuest) *Result {
+	if a := t.activeAccount(c.Account); kindOf(a) == Guest && guestExpired(a.LoginTimeMs, t.batch.meta.TimeMs) {
+		return t.removeAccount(c.Account, a, false)
+	}
+	return &Result{}
+}
+
+func guestExpired(lastUseMS, nowMS int64) bool {
+	return isOlder(lastUseMS, nowMS, (GuestLifetime + renewalInterval).Milliseconds())
+}
+
+// guestKey returns the entry of a guest in listGuests.
+func guestKey(account uint64, a *fsmpb.Account) []byte {
+	return key(keyList, 0, listGuests, uint64(a.LoginTimeMs), account)
+}
+
+// unlistGuest removes an account from listGuests, if it is a guest.
+func (t *tx) unlistGuest(account uint64, a *fsmpb.Account) {
+	if a.Kind == Guest {
+		t.remove(guestKey(account, a))
+	}
+}
+
+func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)) == Guest }
+
+// IsGuest reports whether an account is that of a guest.
+func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
+
+// ExpiredGuests returns up to limit accounts of guests that have expired at
+// nowMS, so that the leader can propose [ExpireGuest] for them. nowMS may be
+// later than log time.
+func (v *View) ExpiredGuests(nowMS int64, limit int) (accounts []uint64, err error) {
+	v.scanPrefix(key(keyList, 0, listGuests), func(k, _ []byte) bool {
+		if !guestExpired(int64(keyNumber(k, 2)), nowMS) {
+			return false
+		}
+		accounts = append(accounts, lastNumber(k))
+		return len(accounts) < limit
+	})
+	return accounts, v.err
+}

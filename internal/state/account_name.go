@@ -1,0 +1,180 @@
+package state
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// skeletonHash returns the number by which the state finds the names that look
+// like a name. The handler computes the skeleton, because that needs Unicode
+// tables. The state keeps only a hash, so that the name of a deleted account
+// cannot be read from it.
+func skeletonHash(name, skeleton string) uint64 {
+	sum := sha256.Sum256([]byte(cmp.Or(skeleton, name)))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// newName is the name of a new account.
+type newName struct {
+	name, skeleton string
+
+	// hostUser is true for the ID of a user of the host program. The host
+	// program knows its users apart, so only an equal name prevents the
+	// account.
+	hostUser bool
+}
+
+// takeAccountName gives a name to a new account. It returns false if the name
+// is taken.
+func (t *tx) takeAccountName(account uint64, a *fsmpb.Account, n newName) bool {
+	if t.isNameTaken(n) {
+		return false
+	}
+	hash := skeletonHash(n.name, n.skeleton)
+	a.Name, a.SkeletonHash = n.name, hash
+	t.setID(nameKey(keyName, n.name), account)
+	rec := t.skeleton(hash)
+	rec.Names++
+	t.putSkeleton(hash, rec)
+	return true
+}
+
+// IsNameTaken reports whether [RegisterAccount] would find a name taken.
+func (v *View) IsNameTaken(name, skeleton string) (bool, error) {
+	return v.isNameTaken(newName{name: name, skeleton: skeleton}), v.err
+}
+
+func (r *reader) isNameTaken(n newName) bool {
+	return r.has(nameKey(keyName, n.name)) || !n.hostUser && r.has(key(keySkeleton, skeletonHash(n.name, n.skeleton)))
+}
+
+// holdAccountName removes the name of a deleted account, and keeps its skeleton
+// taken. Otherwise a stranger could register the name, and receive what others
+// still send to it. Nobody can choose the name of a guest, so that name is not
+// held.
+func (t *tx) holdAccountName(a *fsmpb.Account) {
+	t.remove(nameKey(keyName, a.Name))
+	rec := t.skeleton(a.SkeletonHash)
+	rec.Names--
+	if a.Kind != Guest {
+		t.beginHold(a.SkeletonHash, rec)
+	}
+	t.putSkeleton(a.SkeletonHash, rec)
+}
+
+// adminReleaseName releases a name that an account or a public room has had.
+func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
+	ofAccount, ofRoom := t.releaseName(skeletonHash("", c.Skeleton)), t.releaseName(roomSkeletonHash("", c.Skeleton))
+	if ofImport := t.forgetImportedUsers(c.Skeleton); !ofAccount && !ofRoom && !ofImport {
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	return &Result{}
+}
+
+// expireNames releases up to maxCleanup names whose hold began before a time.
+func (t *tx) expireNames(c *ExpireNames) *Result {
+	for _, hash := range t.heldNames(c.BeforeMs, maxCleanup) {
+		t.releaseName(hash)
+	}
+	return &Result{}
+}
+
+// releaseName ends the hold of a skeleton. It returns false if there is none.
+func (t *tx) releaseName(hash uint64) bool {
+	rec := t.skeleton(hash)
+	if rec.DeleteTimeMs == nil {
+		return false
+	}
+	t.endHold(hash, rec)
+	t.putSkeleton(hash, rec)
+	return true
+}
+
+// beginHold adds a skeleton to listHeldNames, or moves it to the end. The
+// caller writes its record.
+func (t *tx) beginHold(hash uint64, rec *fsmpb.Skeleton) {
+	t.endHold(hash, rec)
+	rec.DeleteTimeMs = new(t.batch.meta.TimeMs)
+	t.set(heldNameKey(hash, rec), nil)
+}
+
+// endHold removes a skeleton from listHeldNames. The caller writes its record.
+func (t *tx) endHold(hash uint64, rec *fsmpb.Skeleton) {
+	if rec.DeleteTimeMs != nil {
+		t.remove(heldNameKey(hash, rec))
+		rec.DeleteTimeMs = nil
+	}
+}
+
+// heldNameKey returns the entry of a skeleton in listHeldNames.
+func heldNameKey(hash uint64, rec *fsmpb.Skeleton) []byte {
+	return key(keyList, 0, listHeldNames, uint64(rec.GetDeleteTimeMs()), hash)
+}
+
+// skeleton returns an empty record if the skeleton is free.
+func (r *reader) skeleton(hash uint64) *fsmpb.Skeleton {
+	rec := &fsmpb.Skeleton{}
+	r.get(key(keySkeleton, hash), rec)
+	return rec
+}
+
+// putSkeleton writes a record, or deletes it if the skeleton is free.
+func (t *tx) putSkeleton(hash uint64, rec *fsmpb.Skeleton) {
+	if rec.Names == 0 && rec.DeleteTimeMs == nil {
+		t.remove(key(keySkeleton, hash))
+	} else {
+		t.put(key(keySkeleton, hash), rec)
+	}
+}
+
+// heldNames returns the hashes of up to limit skeletons whose hold began before
+// a time.
+func (r *reader) heldNames(beforeMS int64, limit int) (hashes []uint64) {
+	r.scanPrefix(key(keyList, 0, listHeldNames), func(k, _ []byte) bool {
+		if int64(keyNumber(k, 2)) >= beforeMS {
+			return false
+		}
+		hashes = append(hashes, lastNumber(k))
+		return len(hashes) < limit
+	})
+	return hashes
+}
+
+// HoldsNames reports whether [ExpireNames] with this time would release a name.
+func (v *View) HoldsNames(beforeMS int64) (bool, error) {
+	return len(v.heldNames(beforeMS, 1)) > 0, v.err
+}
+
+// roomSkeletonHash is skeletonHash for a public room. No name has a line
+// break, so a room never collides with an account.
+func roomSkeletonHash(name, skeleton string) uint64 {
+	return skeletonHash("room\n"+cmp.Or(skeleton, name), "")
+}
+
+// takeRoomName gives a name to the public room of an owner. It returns false if
+// another public room has the name or one that looks like it, or if the name is
+// held for another owner. The caller writes the details.
+func (t *tx) takeRoomName(room, owner uint64, details *fsmpb.RoomDetails, name, skeleton string) bool {
+	details.SkeletonHash = roomSkeletonHash(name, skeleton)
+	rec := t.skeleton(details.SkeletonHash)
+	if t.has(nameKey(keyPublic, name)) || rec.Names > 0 || rec.DeleteTimeMs != nil && rec.Owner != owner {
+		return false
+	}
+	t.setID(nameKey(keyPublic, name), room)
+	t.endHold(details.SkeletonHash, rec)
+	t.putSkeleton(details.SkeletonHash, &fsmpb.Skeleton{Names: 1})
+	return true
+}
+
+// holdRoomName removes the name of a public room, and holds it for the owner.
+// Otherwise a stranger could create a room with the name, and own the room that
+// users still join by this name. payer is charged until the hold ends.
+func (t *tx) holdRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails, payer uint64) {
+	t.remove(nameKey(keyPublic, rec.Name))
+	held := &fsmpb.Skeleton{Owner: rec.Owner, Payer: payer}
+	t.beginHold(details.SkeletonHash, held)
+	t.putSkeleton(details.SkeletonHash, held)
+}

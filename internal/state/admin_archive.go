@@ -1,0 +1,249 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// A subscription follows all active rooms of its account, so their number needs
+// a limit. The ActiveRooms record lists them, and all other memberships are
+// archived. DESIGN.md has the rules.
+
+// maxArchiveCandidates is the number of rooms among which a command chooses the
+// one that it archives.
+const maxArchiveCandidates = 8
+
+// testRoomLimit replaces MaxActiveRooms unless it is 0.
+var testRoomLimit atomic.Int32
+
+// SetTestRoomLimit replaces [MaxActiveRooms] for all states of the process, so
+// that tests need few rooms. 0 restores the limit. Do not call it while a
+// cluster runs, or in a parallel test.
+func SetTestRoomLimit(n int) { testRoomLimit.Store(int32(n)) }
+
+func isFull(rooms []uint64) bool {
+	return len(rooms) >= cmp.Or(int(testRoomLimit.Load()), MaxActiveRooms)
+}
+
+// archiveRoom archives a membership of the actor, or makes it active again.
+func (t *tx) archiveRoom(c *ArchiveRoom) *Result {
+	rec, m, r := t.actorMembership(c.Room)
+	switch {
+	case r != nil:
+		return r
+	case m.Archived != c.Restore:
+		return &Result{Room: c.Room} // no change
+	case c.Restore:
+		t.restore(c.Room, rec, t.account, m)
+	case rec.Members > MaxArchiveMembers:
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
+	default:
+		t.unlistActive(t.account, c.Room)
+		t.setArchived(c.Room, rec, t.account, m, true)
+	}
+	t.put(key(keyRoom, c.Room), rec)
+	return &Result{Room: c.Room}
+}
+
+// restoreAll makes a room active for its archived members, because a message
+// needs their attention. a is the access of the actor to this room or to one of
+// its threads. The caller emits the event of the message afterwards, so that
+// their subscriptions receive it. Members who block the actor do not see the
+// message, so the room stays in their archive.
+func (t *tx) restoreAll(a *access) {
+	rec, room := a.parent, cmp.Or(a.rec.Parent, a.room)
+	if len(rec.Archived) == 0 {
+		return
+	}
+	for _, account := range slices.Clone(rec.Archived) { // at most MaxArchiveMembers
+		m := a.parentMember // the caller may write its copy later
+		if account != a.account {
+			m = t.member(account, room)
+		}
+		if m != nil && !t.blocks(account, a.account) {
+			t.restore(room, rec, account, m)
+			t.restored++
+		}
+	}
+	t.put(key(keyRoom, room), rec)
+}
+
+// restore makes an archived membership active. The caller writes the record of
+// the room.
+func (t *tx) restore(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
+	t.listActive(room, rec, account, m)
+	t.setArchived(room, rec, account, m, false)
+}
+
+// acceptDirectRoom stops counting a direct room of an account among those that
+// strangers have opened. It ignores other rooms.
+func (t *tx) acceptDirectRoom(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
+	if !m.GetByStranger() {
+		return
+	}
+	if m.ByStranger = false; !m.Archived {
+		t.unlistActive(account, room)
+		t.listActive(room, rec, account, m)
+	}
+	t.put(key(keyMember, account, room), m)
+}
+
+// listActive adds a room to the active rooms of an account, and archives
+// another room if the list is full. It writes neither rec nor m.
+func (t *tx) listActive(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
+	if t.activeAccount(account) == nil {
+		return
+	}
+	active := t.activeRooms(account)
+	list := &active.Usual
+	if m.ByStranger {
+		list = &active.ByStrangers
+	} else if rec.Members > MaxArchiveMembers && !isFull(active.Large) {
+		list = &active.Large
+	}
+	if isFull(*list) {
+		*list = t.shortenList(account, active, *list)
+	}
+	*list = append(*list, room)
+	t.put(key(keyActive, account), active)
+}
+
+// shortenList takes one of the first rooms out of a list of active, and returns
+// the list. The rooms before that one move to the end, so that the next call
+// examines others. The room is archived, unless it has become too large.
+func (t *tx) shortenList(account uint64, active *fsmpb.ActiveRooms, list []uint64) []uint64 {
+	var best *access
+	var at int
+	for i, room := range list[:min(len(list), maxArchiveCandidates)] {
+		a := &access{room: room, rec: t.room(room), member: t.member(account, room)}
+		if a.rec == nil || a.member == nil {
+			return list // t.err has the reason
+		}
+		if a.rec.Members > MaxArchiveMembers && !isFull(active.Large) {
+			active.Large = append(active.Large, room)
+			return slices.Delete(list, i, i+1)
+		}
+		if best == nil || cmp.Or(cmp.Compare(a.interest(), best.interest()),
+			cmp.Compare(activityTime(a.rec), activityTime(best.rec))) < 0 {
+			best, at = a, i
+		}
+	}
+	t.setArchived(best.room, best.rec, account, best.member, true)
+	t.put(key(keyRoom, best.room), best.rec)
+	return append(list[at+1:], list[:at]...)
+}
+
+// interest ranks the reasons to keep a room active. The room with the lowest
+// rank is archived first.
+func (a *access) interest() int {
+	switch m := a.member; {
+	case a.rec.DeleteTimeMs != 0:
+		return 0
+	case a.rec.Members > MaxArchiveMembers:
+		return 4
+	case m.Settings.GetFavorite():
+		return 3
+	case readSeq(a.rec, m) < a.rec.LastSeq, m.ReadEdit != a.rec.LastEdit, m.Settings.GetMarkedUnread():
+		return 2
+	default:
+		return 1
+	}
+}
+
+// activityTime returns the time of the last message of a room, or else that of
+// its creation.
+func activityTime(rec *fsmpb.Room) int64 {
+	return cmp.Or(rec.MessageTimeMs, rec.ImportedTimeMs, rec.CreateTimeMs)
+}
+
+// unlistActive removes a room from the active rooms of an account.
+func (t *tx) unlistActive(account, room uint64) {
+	active := t.activeRooms(account)
+	for _, list := range []*[]uint64{&active.Usual, &active.ByStrangers, &active.Large} {
+		if i := slices.Index(*list, room); i >= 0 {
+			*list = slices.Delete(*list, i, i+1)
+			t.put(key(keyActive, account), active)
+		}
+	}
+}
+
+// setArchived announces that a membership is archived or active, and writes its
+// record. The caller changes ActiveRooms, and writes the record of the room.
+func (t *tx) setArchived(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member, archived bool) {
+	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Restored{Restored: room}}
+	if m.Archived = archived; archived {
+		change.Change, change.JoinIndex = &fsmpb.AccountEvent_Archived{Archived: room}, m.Index
+		rec.Archived = append(rec.Archived, account)
+	} else {
+		rec.Archived = slices.DeleteFunc(rec.Archived, func(a uint64) bool { return a == account })
+	}
+	p := t.recordAccountChange(change, archivePosition(m), newArchiveEvent(account, room, archived))
+	m.ArchiveIndex, m.ArchiveNumber = p.Index, p.Number
+	t.put(key(keyMember, account, room), m)
+}
+
+// forgetArchiveState makes a membership that ends neither active nor archived.
+// The caller writes rec and m.
+func (t *tx) forgetArchiveState(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
+	if m.Archived {
+		rec.Archived = slices.DeleteFunc(rec.Archived, func(a uint64) bool { return a == account })
+	} else {
+		t.unlistActive(account, room)
+	}
+	if m.ArchiveIndex != 0 {
+		t.remove(positionKey(keyAccountEvent, account, archivePosition(m)))
+	}
+	m.Archived, m.ArchiveIndex, m.ArchiveNumber = false, 0, 0
+}
+
+func archivePosition(m *fsmpb.Member) Position { return cursor.At(m.ArchiveIndex, m.ArchiveNumber) }
+
+func newArchiveEvent(account, room uint64, archived bool) Event {
+	return Event{Kind: ArchiveChanged, Account: account, Room: room, Object: archived}
+}
+
+// mayJoin reports whether an account stays within its limit of large rooms if
+// it joins a room. Other rooms have no limit.
+func (r *reader) mayJoin(account uint64, rec *fsmpb.Room) bool {
+	return rec.Members < MaxArchiveMembers || !isFull(r.activeRooms(account).Large)
+}
+
+// activeRooms returns an empty record if the account has none.
+func (r *reader) activeRooms(account uint64) *fsmpb.ActiveRooms {
+	active := &fsmpb.ActiveRooms{}
+	r.get(r.lookupKey(keyActive, account), active)
+	return active
+}
+
+// activeRoomIDs returns the rooms of all lists of activeRooms.
+func (r *reader) activeRoomIDs(account uint64) []uint64 {
+	active := r.activeRooms(account)
+	return slices.Concat(active.ByStrangers, active.Usual, active.Large)
+}
+
+// ArchivedRooms calls f for each archived room of an account whose ID is less
+// than below, newest first, until f returns false. With 0, it begins with the
+// newest room. It examines at most limit memberships, including those that are
+// active or have ended. next is the value of below for the following call, and
+// 0 at the end.
+func (v *View) ArchivedRooms(account, below uint64, limit int, f func(Room) bool) (next uint64, err error) {
+	f = v.limitCounts(f)
+	it := v.newSeqIterator(key(keyMember, account), 1, below-1, true)
+	defer it.close()
+	for more := true; it.value != nil; it.move(it.iter.Prev) {
+		if limit--; !more || limit < 0 {
+			return next, v.err
+		}
+		next = it.seq
+		var m fsmpb.Member
+		if v.decode(it.iter.Key(), it.value, &m) && m.Archived {
+			rec := v.room(next)
+			more = !isVisible(rec, &m) || f(v.roomView(next, rec, account, &m))
+		}
+	}
+	return 0, v.err
+}

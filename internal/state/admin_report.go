@@ -1,0 +1,225 @@
+package state
+
+import (
+	"time"
+	"unicode/utf8"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+const (
+	// reportContext is the number of messages that a report copies on each side
+	// of the reported one, and maxContextText the number of bytes that it
+	// copies of each.
+	reportContext, maxContextText = 5, 1 << 10
+	// maxReportsPerStep is the number of reports that a step of a cleanup
+	// changes. A report can have 70 KiB.
+	maxReportsPerStep = 20
+	reportLifetime    = 30 * 24 * time.Hour
+)
+
+// reportMessage stores a report. It copies the messages, because their authors
+// could otherwise remove the evidence.
+func (t *tx) reportMessage(c *ReportMessage) *Result {
+	m, r := t.openExistingMessage(c.Room, c.Seq)
+	switch {
+	case r != nil:
+		return r
+	case len(c.Reason) > MaxReportReason:
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	case !t.incrementReportCount():
+		return newRejection(fsmpb.Reason_REASON_LIMIT)
+	}
+	rec := &fsmpb.Report{
+		TimeMs: t.batch.meta.TimeMs, Reporter: t.account, Reason: c.Reason, Room: c.Room, Seq: c.Seq,
+		SenderName: t.accountName(m.Sender),
+	}
+	first, last := max(m.firstReadable(), c.Seq-min(c.Seq, reportContext)), min(m.rec.LastSeq, c.Seq+reportContext)
+	for seq := first; seq <= last; seq++ {
+		original := t.message(c.Room, seq)
+		if original == nil || original.DeleteTimeMs != 0 {
+			continue
+		}
+		copied := &fsmpb.Message{
+			TimeMs: original.TimeMs, Sender: original.Sender, Revision: original.Revision,
+			Text: truncateText(original.Text, maxContextText), Requester: t.erasedWith(m.parent, original),
+		}
+		if seq == c.Seq {
+			copied.Text, copied.Attachments, copied.Data = original.Text, original.Attachments, original.Data
+			copied.Type, copied.Choices = original.Type, original.Choices
+		}
+		rec.Copies = append(rec.Copies, &fsmpb.Report_Copy{Seq: seq, Message: copied})
+	}
+	id := t.newID()
+	t.put(key(keyReport, id), rec)
+	for _, k := range reportListKeys(id, rec) {
+		t.set(k, nil)
+	}
+	t.emitToSinks(Event{Kind: MessageReported, Room: c.Room, Seq: id})
+	return &Result{Room: c.Room, Seq: c.Seq}
+}
+
+// incrementReportCount adds 1 to the actor's number of reports on this day. It
+// returns false if that number is at its limit.
+func (t *tx) incrementReportCount() bool {
+	profile := t.profile(t.account)
+	if day := t.batch.meta.TimeMs / (24 * time.Hour).Milliseconds(); day != profile.ReportDay {
+		profile.ReportDay, profile.Reports = day, 0
+	}
+	profile.Reports++
+	t.put(key(keyProfile, t.account), profile)
+	return profile.Reports <= MaxReportsPerDay
+}
+
+// truncateText returns the complete characters in the first maxBytes of a text.
+func truncateText(text string, maxBytes int) string {
+	if len(text) <= maxBytes {
+		return text
+	}
+	for !utf8.RuneStart(text[maxBytes]) {
+		maxBytes--
+	}
+	return text[:maxBytes]
+}
+
+// reportListKeys returns the entries of a report in listReports. Some may be
+// equal.
+func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
+	keys := [][]byte{key(keyList, rec.Reporter, listReports, id)}
+	for _, c := range rec.Copies {
+		keys = append(keys, key(keyList, c.Message.Sender, listReports, id))
+		if c.Message.Requester != 0 {
+			keys = append(keys, key(keyList, c.Message.Requester, listReports, id))
+		}
+	}
+	if rec.Resolver != 0 {
+		keys = append(keys, key(keyList, rec.Resolver, listReports, id))
+	}
+	return keys
+}
+
+// eraseFromReport removes everything that an account has written or requested
+// from a report. The sender or requester of the reported message could thus
+// remove the evidence, so their copies stay while the report is open.
+func (t *tx) eraseFromReport(id, account uint64) {
+	var rec fsmpb.Report
+	if !t.get(key(keyReport, id), &rec) {
+		return
+	}
+	if rec.Reporter == account {
+		rec.Reason = ""
+	}
+	if rec.Resolver == account {
+		rec.Resolution = ""
+	}
+	if rec.ResolveTimeMs == 0 && belongsTo(reportedMessage(&rec), account) {
+		rec.ErasedAccounts = append(rec.ErasedAccounts, account)
+	} else {
+		t.eraseCopies(&rec, account)
+	}
+	t.put(key(keyReport, id), &rec)
+}
+
+// releaseEvidence removes what only an open report may keep of a deleted
+// sender. The caller writes the record.
+func (t *tx) releaseEvidence(rec *fsmpb.Report) {
+	for _, account := range rec.ErasedAccounts {
+		t.eraseCopies(rec, account)
+	}
+	rec.SenderName, rec.ErasedAccounts = "", nil
+}
+
+// eraseCopies removes the content of an account's messages from a report. The
+// caller writes the record.
+func (t *tx) eraseCopies(rec *fsmpb.Report, account uint64) {
+	for _, c := range rec.Copies {
+		if m := c.Message; belongsTo(m, account) {
+			c.Message = &fsmpb.Message{
+				TimeMs: m.TimeMs, Sender: m.Sender, Requester: m.Requester, DeleteTimeMs: t.batch.meta.TimeMs,
+			}
+		}
+	}
+}
+
+// reportedMessage returns the copy of the message that a report is about.
+func reportedMessage(rec *fsmpb.Report) *fsmpb.Message {
+	for _, c := range rec.Copies {
+		if c.Seq == rec.Seq {
+			return c.Message
+		}
+	}
+	return nil
+}
+
+// deleteReports deletes reports. It ignores those that do not exist.
+func (t *tx) deleteReports(c *DeleteReports) *Result {
+	if len(c.Reports) > maxReportsPerStep {
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	}
+	for _, id := range c.Reports {
+		var rec fsmpb.Report
+		if t.get(key(keyReport, id), &rec) {
+			for _, k := range append(reportListKeys(id, &rec), key(keyReport, id)) {
+				t.remove(k)
+			}
+		}
+	}
+	return &Result{}
+}
+
+// ExpiredReports returns the IDs of reports that have expired at nowMS, as many
+// as one [DeleteReports] command should contain. nowMS may be later than log
+// time.
+func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
+	v.scanPrefix(key(keyReport), func(k, value []byte) bool {
+		var rec fsmpb.Report
+		if !v.decode(k, value, &rec) || !isOlder(rec.TimeMs, nowMS, reportLifetime.Milliseconds()) {
+			return false
+		}
+		reports = append(reports, lastNumber(k))
+		return len(reports) < maxReportsPerStep
+	})
+	return reports, v.err
+}
+
+// isOlder reports whether a record has more than a certain age. A time far in
+// the future, which ResetForNewCluster can leave, counts as old, because the
+// record would otherwise prevent the removal of all later ones.
+func isOlder(timeMS, nowMS, ageMS int64) bool {
+	return nowMS-timeMS > ageMS || timeMS-nowMS > ageMS+OperationSkew.Milliseconds()
+}
+
+// Report is the data of a report that a View returns.
+type Report struct {
+	ID       uint64
+	Reporter string // empty if the account is deleted
+	Reason   string
+	Message  Message
+	Context  []Message
+}
+
+func (v *View) report(id uint64) (r Report, ok bool) {
+	var rec fsmpb.Report
+	if !v.get(key(keyReport, id), &rec) {
+		return r, false
+	}
+	return v.reportView(id, &rec), true
+}
+
+func (v *View) reportView(id uint64, rec *fsmpb.Report) Report {
+	r := Report{ID: id, Reporter: v.accountName(rec.Reporter), Reason: rec.Reason}
+	name := func(account uint64) string {
+		if account == reportedMessage(rec).GetSender() && rec.SenderName != "" {
+			return rec.SenderName
+		}
+		return v.accountName(account)
+	}
+	for _, c := range rec.Copies {
+		if m := newMessage(rec.Room, c.Seq, c.Message, name); c.Seq == rec.Seq {
+			r.Message = m
+		} else {
+			r.Context = append(r.Context, m)
+		}
+	}
+	return r
+}

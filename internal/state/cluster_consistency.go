@@ -1,0 +1,116 @@
+package state
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Comparison is the data with which nodes find out whether their states have
+// diverged. At a [MarkState] command, called the mark, each node records the
+// hash of its state. A later [VerifyState] command contains the hash that most
+// voters have recorded.
+type Comparison struct {
+	Level    uint32 // feature level of the cluster
+	Applied  uint64 // index of the last entry in the state
+	Hash     uint64 // of the state after that entry
+	Mark     uint64 // index of the last mark; 0 if there is none
+	MarkHash uint64 // of the state before the mark
+
+	// Changes is the number of successful commands since the mark. The commands
+	// of the comparison itself do not count.
+	Changes uint64
+
+	// Verified is the index of the last mark at which this node had the same
+	// hash as most voters.
+	Verified uint64
+
+	// Quarantined is the number of commands that were quarantined because they
+	// panicked. QuarantinedAt is the index of the last such command, or 0.
+	Quarantined, QuarantinedAt uint64
+}
+
+// Pending reports whether the last mark is not verified yet.
+func (a Comparison) Pending() bool { return a.Mark > a.Verified }
+
+// HasUncheckedPanic reports whether a command was quarantined after the last
+// mark. The next comparison then finds nodes on which the command did not
+// panic.
+func (a Comparison) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
+
+func newConsistencyCheck(m *fsmpb.Meta) Comparison {
+	return Comparison{
+		Level: m.Level, Applied: m.Index, Hash: m.Hash,
+		Mark: m.GetMark().GetIndex(), MarkHash: m.GetMark().GetHash(), Changes: m.Changes - m.GetMark().GetChanges(),
+		Verified: m.VerifiedIndex, Quarantined: m.Quarantined, QuarantinedAt: m.QuarantineIndex,
+	}
+}
+
+// Comparison returns the data for comparing the state.
+func (s *State) Comparison() Comparison { return newConsistencyCheck(s.meta) }
+
+// Comparison returns the data for comparing the state.
+func (v *View) Comparison() Comparison { return newConsistencyCheck(v.meta) }
+
+// markState records the hash of the state before this entry.
+func (t *tx) markState(*MarkState) *Result {
+	m := t.batch.meta
+	m.Mark = &fsmpb.Mark{Index: m.Index, Hash: m.Hash, Changes: m.Changes}
+	return &Result{}
+}
+
+// verifyState compares the marked hash of this node with the hash of most
+// voters. A node with another hash stops before this entry.
+func (t *tx) verifyState(c *VerifyState) *Result {
+	m := t.batch.meta
+	if c.Index == 0 || c.Index != m.GetMark().GetIndex() {
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	}
+	if c.Hash != m.Mark.Hash {
+		t.failEntry(fmt.Errorf("%w: before entry %d the hash of this node's state is %016x, "+
+			"and that of most voters %016x",
+			chaterr.ErrDiverged, c.Index, m.Mark.Hash, c.Hash))
+	}
+	m.VerifiedIndex = c.Index
+	return &Result{}
+}
+
+// failEntry makes Apply return an error for the entry. The first error counts.
+func (t *tx) failEntry(err error) {
+	if t.err == nil {
+		t.err = err
+	}
+}
+
+// Panic describes a command that was quarantined because it panicked.
+type Panic struct {
+	Entry, Command uint64
+	Kind           fsmpb.Kind
+	Cause          string // message and stack, which may differ between nodes
+}
+
+// runWithRecover is run for commands that may panic. A command that panics is
+// refused, on every node alike. If it panics on one node only, because of a
+// damaged record or bad memory, the next comparison finds that node. A panic of
+// the store does not get here: record_reader.go turns it into an error.
+func (t *tx) runWithRecover(d decodedCommand) (r *Result, p *Panic) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			r = newRejection(fsmpb.Reason_REASON_QUARANTINED)
+			p = &Panic{
+				Entry: t.batch.meta.Index, Kind: d.command.Kind, Cause: fmt.Sprintf("%v\n%s", cause, debug.Stack()),
+			}
+		}
+	}()
+	return t.run(d), nil
+}
+
+// quarantineCommand counts a command that panicked.
+func (b *Batch) quarantineCommand(number int, p *Panic) {
+	p.Command = uint64(number)
+	b.panics = append(b.panics, *p)
+	b.meta.Quarantined++
+	b.meta.QuarantineIndex = b.meta.Index
+}

@@ -1,0 +1,198 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// testKind is the kind of a command that exists only in tests.
+const testKind = fsmpb.Kind(1000)
+
+// addTestCommand adds testKind to commandKinds until the end of the test, and
+// returns a command that calls f.
+func addTestCommand(t *testing.T, h *harness, a Actor, f func(*tx)) *Command {
+	t.Helper()
+	commandKinds[testKind] = newKind(func(x *tx, _ *fsmpb.Mark) *Result {
+		f(x)
+		return &Result{}
+	}, commandKind{})
+	t.Cleanup(func() { delete(commandKinds, testKind) })
+	return &Command{Kind: testKind, Account: a.Account, Session: a.Session, OperationId: h.newULID(), Payload: []byte{8, 1}}
+}
+
+// TestQuarantine: a command that panics changes nothing and is not remembered
+// as carried out. The commands before and after it take effect. The state
+// counts it.
+func TestQuarantine(t *testing.T) {
+	h, want := newHarness(t), newHarness(t)
+	alice := h.addUser("alice")
+	want.addUser("alice")
+	bad := addTestCommand(t, h, alice, func(x *tx) {
+		x.put(nameKey(keyName, "half"), &fsmpb.Account{Name: "half"})
+		x.newID()
+		x.emit(Event{Kind: MessageSent})
+		var none *fsmpb.Mark
+		none.Index++
+	})
+	before := h.newCommand(alice, h.newULID(), &CreateRoom{Name: "before"})
+	after := h.newCommand(alice, h.newULID(), &CreateRoom{Name: "after"})
+	for i := range 2 {
+		rs := h.applyEntry(before, bad, after)
+		if Err(rs[0]) != nil || Err(rs[2]) != nil || !errors.Is(Err(rs[1]), chaterr.ErrQuarantined) || rs[1].Duplicate {
+			t.Fatalf("round %d: got %v", i, rs)
+		}
+		want.applyEntry(before, after)
+		if a := h.state.Comparison(); a.Quarantined != uint64(i+1) || a.QuarantinedAt != h.index || !a.HasUncheckedPanic() {
+			t.Errorf("the state says %+v", a)
+		}
+	}
+	if string(dumpRecords(t, h.db)) != string(dumpRecords(t, want.db)) {
+		t.Error("the command has changed the state")
+	}
+	if len(h.events) != len(want.events) {
+		t.Errorf("%d events, want %d", len(h.events), len(want.events))
+	}
+	if h.state.meta.Hash == want.state.meta.Hash {
+		t.Error("a comparison would not find the only node on which the command panics")
+	}
+}
+
+type panickingStore struct{ pebble.Reader }
+
+func (panickingStore) Get([]byte) ([]byte, io.Closer, error) { panic("of the store") }
+
+// TestQuarantine_Store: a panic of the store is an error, because the command
+// is not the cause.
+func TestQuarantine_Store(t *testing.T) {
+	r := reader{store: panickingStore{}}
+	if r.has([]byte("k")) || !errors.Is(r.err, chaterr.ErrCorrupt) || !strings.Contains(r.err.Error(), "of the store") {
+		t.Errorf("got %v", r.err)
+	}
+}
+
+// markState proposes a mark and returns the Comparison after it.
+func markState(h *harness) Comparison {
+	h.t.Helper()
+	h.mustApply(Actor{}, &MarkState{})
+	return h.state.Comparison()
+}
+
+// TestComparison_Diverged: if a record of one node differs, the next comparison
+// after the difference has had an effect finds it, and the node stops at that
+// entry.
+func TestComparison_Diverged(t *testing.T) {
+	set := func(k []byte, m proto.Message) func(*harness) {
+		return func(x *harness) {
+			v, err := proto.Marshal(m)
+			if err == nil {
+				err = x.db.Set(k, v, pebble.NoSync)
+			}
+			if err != nil {
+				x.t.Fatal(err)
+			}
+		}
+	}
+	remove := func(k []byte) func(*harness) {
+		return func(x *harness) {
+			if err := x.db.Delete(k, pebble.NoSync); err != nil {
+				x.t.Fatal(err)
+			}
+		}
+	}
+	first := append(minULID(1767225600000), make([]byte, 0)...)
+	for name, corruption := range map[string]func(*harness){
+		"another last number": set(key(keyRoom, 5), &fsmpb.Room{Kind: PublicRoom, Name: "room", LastSeq: 7, Members: 1}),
+		"no room":             remove(key(keyRoom, 5)),
+		"no member":           remove(key(keyMember, 1, 5)),
+		"no session": func(x *harness) {
+			remove(append([]byte{keyToken}, tokenHash("1")...))(x)
+			remove(key(keySession, 1, 2))(x)
+		},
+		"a name that is not":      func(x *harness) { set(nameKey(keyName, "carol"), nil)(x) },
+		"an operation not known":  func(x *harness) { remove(operationKey(append(first[:8:8], 0, 0, 0, 0, 0, 0, 0, 3), 1))(x) },
+		"a command that panicked": func(x *harness) { _ = x.db.Set(key(keySession, 1, 2), []byte("x"), pebble.NoSync) },
+		"a counter":               func(x *harness) { x.state.meta.LastId++ },
+		"log time":                func(x *harness) { x.state.meta.TimeMs += 1000_000 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := newHarness(t), newHarness(t)
+			var send *Command
+			for _, h := range []*harness{a, b} {
+				alice := h.addUser("alice")
+				h.addUser("bob")
+				h.mustApply(alice, &CreateRoom{Name: "room"})
+				h.counter = 2
+				send = h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(5), Text: "once"})
+				h.applyEntry(send)
+			}
+			corruption(b)
+			// read all records from the store again, and with them the damaged
+			// one
+			b.state.cache.clear()
+			if x, y := markState(a), markState(b); name != "a counter" && name != "log time" && x != y {
+				t.Errorf("differ before there was an effect: %+v, %+v", x, y)
+			}
+			for _, h := range []*harness{a, b} {
+				alice := Actor{1, 2}
+				h.applyEntry(send, h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(5), Text: "again"}),
+					h.newCommand(Actor{}, nil, &RegisterAccount{Name: "carol", PasswordHash: "h"}))
+				// refused on both
+				h.applyEntry(h.newCommand(Actor{3, 4}, nil, &MarkRead{Room: 99, Seq: 1}))
+			}
+			x, y := markState(a), markState(b)
+			if x.MarkHash == y.MarkHash || x.MarkHash == 0 || x.Mark != y.Mark {
+				t.Fatalf("the comparisons are %+v, %+v", x, y)
+			}
+			verify := &VerifyState{Index: x.Mark, Hash: x.MarkHash}
+			a.mustApply(Actor{}, verify)
+			if got := a.state.Comparison(); got.Verified != x.Mark || got.Pending() {
+				t.Errorf("verified is %+v", got)
+			}
+			data, err := EncodeEntry(b.nowMS, []*Command{b.newCommand(Actor{}, nil, verify)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			batch := b.state.NewBatch()
+			defer func() { _ = batch.Close() }()
+			if _, err := batch.Apply(b.index+1, 1, data); !errors.Is(err, chaterr.ErrDiverged) || !strings.Contains(err.Error(), fmt.Sprintf("before entry %d ", y.Mark)) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+// TestComparison: marks and verifications do not count as changes, so that an
+// idle cluster needs no further comparisons. A verification of an old mark is
+// refused.
+func TestComparison(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	h.checkRejected(Actor{}, nil, &VerifyState{}, chaterr.ErrInvalid)
+	first := markState(h)
+	if first.Changes != 0 || !first.Pending() || first.MarkHash == 0 {
+		t.Errorf("at the mark: %+v", first)
+	}
+	h.mustApply(Actor{}, &VerifyState{Index: first.Mark, Hash: first.MarkHash})
+	if a := h.state.Comparison(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
+		t.Errorf("verified: %+v", a)
+	}
+	h.mustApply(alice, &CreateRoom{Name: "room"})
+	h.apply(alice, nil, &CreateRoom{Name: "room"}) // refused
+	if a := h.newView().Comparison(); a.Changes != 1 || a != h.state.Comparison() {
+		t.Errorf("after a change: %+v", a)
+	}
+	second := markState(h)
+	h.checkRejected(Actor{}, nil, &VerifyState{Index: first.Mark, Hash: first.MarkHash}, chaterr.ErrInvalid)
+	if a := h.state.Comparison(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
+		t.Errorf("after a late verification: %+v", a)
+	}
+}

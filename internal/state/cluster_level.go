@@ -1,0 +1,138 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// CurrentLevel is the highest feature level that this version supports.
+//
+// During a rolling upgrade, old and new versions apply the same log, and a node
+// stops at an entry that it does not understand. So each release that adds to
+// the log has a higher level, and a cluster uses the additions only when all
+// its servers support that level.
+const CurrentLevel = 1
+
+// firstLevel is the level of a state without entries, in every version.
+const firstLevel = 1
+
+// raiseLevel raises the level of the cluster. It never lowers the level. A node
+// whose version does not support the new level stops before this entry.
+func (t *tx) raiseLevel(c *RaiseLevel) *Result {
+	if supported := t.batch.state.maxLevel; c.Level > supported {
+		t.failEntry(fmt.Errorf("the cluster goes to level %d, this binary supports level %d: %w",
+			c.Level, supported, chaterr.ErrUpgradeNeeded))
+	}
+	t.batch.meta.Level = max(t.batch.meta.Level, c.Level)
+	return &Result{}
+}
+
+// RequiredLevel returns the level that the cluster must have before a command
+// may be proposed: the level of the command, or that of the newest field that
+// the command uses. It returns 0 if this binary does not know the command.
+//
+// cluster is the level that the cluster has. If this level allows all fields of
+// the command, RequiredLevel saves the time to decode the payload, and returns
+// the level of the command.
+func RequiredLevel(c *Command, cluster uint32) uint32 {
+	k := commandKinds[c.Kind]
+	if k == nil {
+		return 0
+	}
+	level := max(k.level, firstLevel)
+	if k.newestField() <= cluster {
+		return level // without decoding the payload
+	}
+	p, err := k.decodePayload(c)
+	if err != nil {
+		return level // applying the command refuses the payload
+	}
+	// Range fails only if the function returns an error.
+	_ = protorange.Range(p.ProtoReflect(), func(v protopath.Values) error {
+		if step := v.Index(-1).Step; step.Kind() == protopath.FieldAccessStep {
+			level = max(level, k.fields[step.FieldDescriptor().FullName()])
+		}
+		return nil
+	})
+	return level
+}
+
+// newestField returns the highest level of the fields that were added to the
+// command, or 0.
+func (k *commandKind) newestField() (level uint32) {
+	for _, l := range k.fields {
+		level = max(level, l)
+	}
+	return level
+}
+
+// Supported reports whether a node that supports the feature level maxLevel can
+// apply a command that another node has encoded. It cannot if the other node
+// runs a newer version, and the command has a kind, a field or a level that
+// only the newer version knows.
+func Supported(c *Command, maxLevel uint32) bool {
+	k := commandKinds[c.Kind]
+	if k == nil || hasUnknownFields(c) {
+		return false
+	}
+	p, err := k.decodePayload(c)
+	if err != nil {
+		return true // applying the command refuses the payload
+	}
+	if raise, ok := p.(*RaiseLevel); ok && raise.Level > maxLevel {
+		return false
+	}
+	return !k.hasUnknownFields(p)
+}
+
+// hasUnknownFields reports whether a payload, or a message in it, has fields
+// that this binary does not know.
+func (k *commandKind) hasUnknownFields(p proto.Message) bool {
+	// The search below is slow, and most payloads contain no other message.
+	if !slices.ContainsFunc(k.messages, p.ProtoReflect().Has) {
+		return hasUnknownFields(p)
+	}
+	return containsUnknownFields(p.ProtoReflect())
+}
+
+// containsUnknownFields visits only the fields with messages. It is several
+// times as fast as protorange, which matters for an import.
+func containsUnknownFields(m protoreflect.Message) bool {
+	found := len(m.GetUnknown()) > 0
+	for i, fields := 0, m.Descriptor().Fields(); i < fields.Len() && !found; i++ {
+		switch f := fields.Get(i); {
+		case f.Kind() != protoreflect.MessageKind || !m.Has(f):
+		case f.IsList():
+			for j, list := 0, m.Get(f).List(); j < list.Len() && !found; j++ {
+				found = containsUnknownFields(list.Get(j).Message())
+			}
+		default: // payloads have no maps, whose order is random
+			found = containsUnknownFields(m.Get(f).Message())
+		}
+	}
+	return found
+}
+
+// AddTestCommand lets tests of rolling upgrades act as the next version. It
+// adds a kind of command that needs the level CurrentLevel+1, and returns a
+// command of this kind. The command needs no session, and has no effect except
+// on the hash of the state.
+//
+// Only a node whose level a test has raised through internal/base/testknobs can apply
+// the command. AddTestCommand is not safe for concurrent use with the rest of
+// this package, so call it to initialize a package variable of the test.
+func AddTestCommand() *Command {
+	const kind fsmpb.Kind = 10000
+	commandKinds[kind] = newKind(func(*tx, *emptypb.Empty) *Result { return &Result{} },
+		commandKind{noSession: true, level: CurrentLevel + 1})
+	return &Command{Kind: kind}
+}

@@ -1,0 +1,64 @@
+package state
+
+import (
+	"slices"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// RemovedServers returns the servers that an operator has removed from the
+// cluster. The server that was marked first is the first one.
+func (v *View) RemovedServers() ([]*fsmpb.RemovedServer, error) {
+	return v.removedServers(), v.err
+}
+
+func (r *reader) removedServers() []*fsmpb.RemovedServer {
+	var rec fsmpb.RemovedServers
+	r.get([]byte{keyRemoved}, &rec)
+	return rec.Servers
+}
+
+// removeServers marks servers for removal. A server that already has a mark
+// gets a new one.
+func (t *tx) removeServers(c *RemoveServers) *Result {
+	if !validServerIDs(c.ServerIds) || !validOperator(c.Operator) {
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	}
+	servers := t.removedServers()
+	for _, id := range c.ServerIds {
+		mark := &fsmpb.RemovedServer{ServerId: id, Operator: c.Operator, TimeMs: t.batch.meta.TimeMs}
+		servers = append(withoutServer(servers, id), mark)
+	}
+	t.putRemovedServers(servers[max(0, len(servers)-MaxRemovedServers):])
+	return &Result{}
+}
+
+// keepServers deletes the marks of servers. Servers without a mark do not
+// matter.
+func (t *tx) keepServers(c *KeepServers) *Result {
+	if !validServerIDs(c.ServerIds) {
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	}
+	servers := t.removedServers()
+	before := len(servers)
+	for _, id := range c.ServerIds {
+		servers = withoutServer(servers, id)
+	}
+	if len(servers) < before {
+		t.putRemovedServers(servers)
+	}
+	return &Result{}
+}
+
+func (t *tx) putRemovedServers(servers []*fsmpb.RemovedServer) {
+	t.put([]byte{keyRemoved}, &fsmpb.RemovedServers{Servers: servers})
+}
+
+func withoutServer(servers []*fsmpb.RemovedServer, id string) []*fsmpb.RemovedServer {
+	return slices.DeleteFunc(servers, func(s *fsmpb.RemovedServer) bool { return s.ServerId == id })
+}
+
+func validServerIDs(ids []string) bool {
+	return len(ids) > 0 && len(ids) <= MaxRemove &&
+		!slices.ContainsFunc(ids, func(id string) bool { return !validServerID(id) })
+}

@@ -1,0 +1,50 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+
+	"example.com/chat/internal/base/chaterr"
+)
+
+// MaxSignalMembers is the number of members up to which a room has signals,
+// such as the news that a member is typing. Signals do not pass through the
+// log. The state only decides who may send and receive them.
+const MaxSignalMembers = 100
+
+// CheckSignal returns an error if an account may not send signals to a room.
+// Otherwise it returns the room whose members may receive the signals: the
+// parent of a thread, or else the room itself.
+func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
+	a, rejection := v.access(account, room)
+	switch {
+	case v.err != nil:
+		return 0, v.err
+	case rejection != nil:
+		return 0, Err(rejection)
+	case !a.maySend():
+		return 0, fmt.Errorf("%w: only members who may send messages may send signals", chaterr.ErrNotAllowed)
+	case a.parent.Members > MaxSignalMembers:
+		return 0, fmt.Errorf("%w: rooms with more than %d members have no signals", chaterr.ErrLimit, MaxSignalMembers)
+	}
+	return cmp.Or(a.rec.Parent, room), nil
+}
+
+// SeesSignal reports whether a viewer may receive a signal of a sender in a
+// room, and returns the name of the sender. isMarker is true if the signal is
+// the sender's read marker.
+func (v *View) SeesSignal(viewer, sender, room uint64, isMarker bool) (name string, sees bool, err error) {
+	_, viewerRejection := v.access(viewer, room)
+	a, senderRejection := v.access(sender, room)
+	from := v.activeAccount(sender)
+	switch {
+	case viewerRejection != nil || senderRejection != nil || from == nil,
+		v.blocks(viewer, sender) || v.blocks(sender, viewer):
+		return "", false, v.err
+	case isMarker:
+		sees = !from.HideReadMarkers && !v.account(viewer).GetHideReadMarkers()
+	default:
+		sees = a.maySend()
+	}
+	return from.Name, sees, v.err
+}

@@ -1,0 +1,192 @@
+package state
+
+import (
+	"slices"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// sinkKinds lists the kinds of events that are stored for sinks, by their
+// numbers in records.
+var sinkKinds = []Kind{
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_SENT:     MessageSent,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_CHANGED:  MessageChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MEMBER_CHANGED:   MemberChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_ROOM_CHANGED:     RoomChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_ACCOUNT_CHANGED:  AccountChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_ACCOUNT_DELETED:  AccountDeleted,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGE_REPORTED: MessageReported,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MARKER_MOVED:     MarkerMoved,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN:  MessagesHidden,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED: SettingsChanged,
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED:   BlocksChanged,
+}
+
+// sinkEventsPerRecord is the maximum number of events in a SinkEvents record.
+const sinkEventsPerRecord = 256
+
+// emitToSinks is emit for an event that no subscriber receives. It needs no
+// Object.
+func (t *tx) emitToSinks(e Event) {
+	if t.batch.hasSinks {
+		e.sinksOnly = true
+		t.emit(e)
+	}
+}
+
+// writeSinkEvents stores references for the events of an entry, which begin at
+// b.events[first]. Then it drops the events that are only for sinks.
+func (b *Batch) writeSinkEvents(first int) error {
+	events, memory := b.events[first:], &b.state.scratch.sinkEvents
+	memory.reset()
+	defer b.state.scratch.effects.reset()
+	refs := make([]*fsmpb.SinkEvent, 0, len(events))
+	for i := range events {
+		e := &events[i]
+		kind := slices.Index(sinkKinds, e.Kind)
+		if kind < 0 || e.subscribersOnly {
+			e.effect = nil
+			continue
+		}
+		ref := memory.next()
+		ref.Number, ref.Kind, ref.Room, ref.Object, ref.Name = e.Number, fsmpb.SinkEventKind(kind), e.Room, e.Seq, ""
+		ref.Seq, ref.Effect, e.effect = 0, e.effect, nil
+		switch e.Kind {
+		case MarkerMoved:
+			ref.Object, ref.Seq = e.Account, e.Seq
+		case MemberChanged, AccountChanged, MessagesHidden, SettingsChanged, BlocksChanged:
+			ref.Object = e.Account
+		case AccountDeleted:
+			ref.Name = e.Name
+		}
+		refs = append(refs, ref)
+	}
+	for part := range slices.Chunk(refs, sinkEventsPerRecord) {
+		value, err := fsmpb.Append(nil, &fsmpb.SinkEvents{TimeMs: b.meta.TimeMs, Events: part})
+		if err != nil {
+			return err
+		}
+		last := cursor.At(b.meta.Index, part[len(part)-1].Number)
+		if err := b.writeChange(change{key: last.Append(key(keySinkEvents)), value: value}); err != nil {
+			return err
+		}
+	}
+	b.events = b.events[:first+len(slices.DeleteFunc(events, func(e Event) bool { return e.sinksOnly }))]
+	return nil
+}
+
+// SinkEvent is an event for a sink. Its object has its current state.
+type SinkEvent struct {
+	Event
+	Cursor      cursor.Cursor
+	CurrentRoom *Room // nil if the event has no room
+}
+
+// SinkEvents returns the events that come after both the stored position of the
+// sink s and the position after. It examines at most limit events, and omits
+// the events whose objects no longer exist. last is the position of the last
+// examined event. If there is no such event, last equals after.
+func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEvent, last Position, err error) {
+	last = after
+	if stored := sinkPosition(s); stored.After(after) {
+		if s.GapTimeMs != 0 {
+			return []SinkEvent{v.newSinkEvent(stored, EventsSkipped, s.GapTimeMs)}, stored, v.err
+		}
+		after = stored
+	}
+	rooms := map[uint64]*Room{0: nil}
+	room := func(id uint64) *Room {
+		if _, ok := rooms[id]; !ok {
+			if rec := v.room(id); rec != nil {
+				rooms[id] = new(newRoom(id, rec, v.details(id)))
+			}
+		}
+		return rooms[id]
+	}
+	v.scanSinkEvents(after, func(end Position, rec *fsmpb.SinkEvents) bool {
+		for _, ref := range rec.Events {
+			if p := cursor.At(end.Index, ref.Number); p.After(after) && limit > 0 {
+				last, limit = p, limit-1
+				if e := v.newSinkEvent(p, sinkKinds[ref.Kind], rec.TimeMs); v.loadObject(&e, ref, room) {
+					events = append(events, e)
+				}
+			}
+		}
+		return limit > 0
+	})
+	return events, last, v.err
+}
+
+func (v *View) newSinkEvent(p Position, kind Kind, timeMS int64) SinkEvent {
+	return SinkEvent{
+		Event:  Event{Position: p, Kind: kind, TimeMS: timeMS},
+		Cursor: cursor.Cursor{Cluster: v.meta.ClusterId, Position: p},
+	}
+}
+
+// loadObject adds the object of a reference to an event. It returns false if
+// the object no longer exists.
+func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint64) *Room) (ok bool) {
+	if e.Room, e.CurrentRoom = ref.Room, room(ref.Room); e.Room != 0 && e.CurrentRoom == nil {
+		return false // v.err has the reason
+	}
+	e.effect = ref.Effect
+	switch ok = true; e.Kind {
+	case MessageSent, MessageChanged:
+		rec, parent := v.message(e.Room, ref.Object), room(e.CurrentRoom.Parent)
+		if rec == nil || e.CurrentRoom.DeleteTimeMS != 0 || parent != nil && parent.DeleteTimeMS != 0 {
+			return false
+		}
+		m := newMessage(e.Room, ref.Object, rec, v.accountName)
+		if e.Seq, e.Object = m.Seq, m; e.Kind == MessageChanged {
+			e.Object = ChangedMessage{Message: m}
+		}
+	case MemberChanged:
+		rec := v.room(e.Room)
+		if ok = rec != nil; ok {
+			e.Account = ref.Object
+			e.Object = v.memberView(rec, ref.Object, v.member(ref.Object, e.Room))
+		}
+	case RoomChanged:
+		e.Object = *e.CurrentRoom
+	case AccountChanged:
+		e.Object, ok, _ = v.Account(ref.Object) // v.err has the error
+	case AccountDeleted:
+		e.Name = ref.Name
+	case MessageReported:
+		e.Seq = ref.Object
+		e.Object, ok = v.report(ref.Object)
+	default:
+		return v.loadPrivateObject(e, ref)
+	}
+	return ok
+}
+
+// loadPrivateObject is loadObject for the events that belong to one account.
+func (v *View) loadPrivateObject(e *SinkEvent, ref *fsmpb.SinkEvent) (ok bool) {
+	e.Account, e.Name, e.Seq = ref.Object, v.accountName(ref.Object), ref.Seq
+	switch ok = e.Name != ""; e.Kind {
+	case MessagesHidden:
+		var rec fsmpb.Hidden
+		ok = ok && v.get(positionKey(keyHidden, e.Account, e.Position), &rec)
+		e.Seqs = rec.Seqs
+	case SettingsChanged:
+		a, rejection := v.access(e.Account, e.Room)
+		e.Object, ok = a.member.GetSettings(), ok && rejection == nil
+	}
+	return ok
+}
+
+// scanSinkEvents calls f for each record with events after a position, until f
+// returns false.
+func (v *View) scanSinkEvents(after Position, f func(last Position, rec *fsmpb.SinkEvents) bool) {
+	v.scan(sinkEventsAfter(after), []byte{keySinkEvents + 1}, func(k, value []byte) bool {
+		var rec fsmpb.SinkEvents
+		return v.decode(k, value, &rec) && f(cursor.Decode(k[1:]), &rec)
+	})
+}
+
+// sinkEventsAfter returns the lower bound of the keys of records with events
+// after a position.
+func sinkEventsAfter(p Position) []byte { return append(p.Append(key(keySinkEvents)), 0) }

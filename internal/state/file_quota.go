@@ -1,0 +1,151 @@
+package state
+
+import (
+	"cmp"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Files have a quota of their own, because a byte in the bucket costs far less
+// than one on every node.
+
+// dailyUploadFactor is the number of quotas that an account or a pool may
+// upload on one day. The bytes of a deleted file can stay for two backup
+// windows, so uploads and deletions in turn would otherwise fill the bucket.
+const dailyUploadFactor = 2
+
+// checkFileLimits returns a refusal if the actor may not reserve a file.
+func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
+	s, u, size := t.settings(), t.fileUsage(t.payer()), int64(f.SizeBytes)
+	a := t.activeAccount(t.payer())
+	quota, grants := t.fileQuota(s, a, u)
+	switch _, today := t.uploadsToday(t.payer()); {
+	case a == nil:
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
+	case f.SizeBytes > uint64(s.GetMaxFileBytes()):
+		return newRejection(fsmpb.Reason_REASON_FILE_TOO_LARGE)
+	case quota == 0:
+		return nil
+	case (u.Bytes+size)/grants > quota || u.Files >= MaxFiles*t.quotaYears(a):
+		return newRejection(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)
+	case u.Unused >= MaxUnusedFiles:
+		return newRejection(fsmpb.Reason_REASON_TOO_MANY_UNUSED_FILES)
+	case (today.DayBytes+size)/dailyUploadFactor > quota || today.DayFiles >= MaxDailyUploads:
+		return newRejection(fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED)
+	default:
+		return nil
+	}
+}
+
+// takeOverFile makes the requester of a message pay for one of its files, which
+// a bot may have uploaded at its own cost. The caller writes the record.
+func (t *tx) takeOverFile(f *fsmpb.File, requester uint64) (rejection *Result) {
+	if requester != 0 && requester != f.Requester {
+		u := t.fileUsage(requester)
+		quota, grants := t.fileQuota(t.settings(), t.reader.account(requester), u)
+		bytes := u.Bytes
+		if requester != filePayer(f) {
+			bytes += int64(f.SizeBytes)
+		}
+		if quota != 0 && bytes/grants > quota {
+			return newRejection(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)
+		}
+	}
+	f.Requester = requester
+	return nil
+}
+
+// fileQuota returns the quota of the payer, whose records a and u are, and how
+// often it was granted. 0 means no limit. The rules are those of exceedsQuota.
+func (t *tx) fileQuota(s *Settings, a *fsmpb.Account, u *fsmpb.FileUsage) (bytes, grants int64) {
+	switch {
+	case u.QuotaBytes != nil:
+		return *u.QuotaBytes, 1
+	case t.requester == 0 && (t.byHost || kindOf(a) == Bot):
+		return 0, 1
+	case kindOf(a) == Guest:
+		return s.GetGuestFileQuotaBytes(), t.quotaYears(a)
+	default:
+		return s.GetFileQuotaBytes(), t.quotaYears(a)
+	}
+}
+
+// setFileQuota is setQuota for files.
+func (t *tx) setFileQuota(account uint64, bytes int64) {
+	u := t.fileUsage(account)
+	if u.QuotaBytes = &bytes; bytes < 0 {
+		u.QuotaBytes = nil
+	}
+	t.put(key(keyFileUsage, account), u)
+}
+
+// uploadsToday returns the record that counts today's uploads of an account.
+// Guests and new accounts cost nothing, so it is that of their pool.
+func (t *tx) uploadsToday(account uint64) (id uint64, u *fsmpb.FileUsage) {
+	now := t.batch.meta.TimeMs
+	id = cmp.Or(currentPool(t.usage(account), now), account)
+	if u = t.fileUsage(id); u.Day != operationDay(now) {
+		u.Day, u.DayBytes, u.DayFiles = operationDay(now), 0, 0
+	}
+	return id, u
+}
+
+// countUpload adds the size of a file n times to today's uploads. n is 1 or -1.
+// The number of uploads never falls, because a failed upload also leaves a
+// record, and costs the leader a deletion.
+func (t *tx) countUpload(f *fsmpb.File, n int64) {
+	id, u := t.uploadsToday(filePayer(f))
+	u.DayBytes, u.DayFiles = max(0, u.DayBytes+n*int64(f.SizeBytes)), u.DayFiles+max(0, n)
+	t.put(key(keyFileUsage, id), u)
+}
+
+// countFile updates the usage of the payer and that of the cluster for a
+// change of a file. Both versions may be nil.
+func (t *tx) countFile(before, after *fsmpb.File) {
+	if isCharged(before) && isCharged(after) && filePayer(before) != filePayer(after) {
+		t.countFile(before, nil)
+		before = nil
+	}
+	files := oneIf(isCharged(after)) - oneIf(isCharged(before))
+	unused := oneIf(isUnused(after)) - oneIf(isUnused(before))
+	if files == 0 && unused == 0 {
+		return
+	}
+	f := cmp.Or(before, after)
+	for _, id := range []uint64{filePayer(f), 0} {
+		u := t.fileUsage(id)
+		u.Files, u.Bytes, u.Unused = u.Files+files, u.Bytes+files*int64(f.SizeBytes), u.Unused+unused
+		t.put(key(keyFileUsage, id), u)
+	}
+}
+
+// isCharged reports whether a file, which may be nil, counts for its payer.
+// Evidence does not, because the usage would reveal the report.
+func isCharged(f *fsmpb.File) bool { return f != nil && f.Status < fileEvidence }
+
+func oneIf(condition bool) int64 {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// fileUsage returns an empty record if an account or a pool has none. The
+// cluster has the ID 0.
+func (r *reader) fileUsage(id uint64) *fsmpb.FileUsage {
+	u := new(fsmpb.FileUsage)
+	r.get(key(keyFileUsage, id), u)
+	return u
+}
+
+// FileUsage counts files. Running uploads count, and deleted files do not.
+type FileUsage struct {
+	Files, Bytes int64
+	Quota        *int64 // in bytes; nil without a quota of its own, and 0 for no limit
+}
+
+// FileUsage returns the usage of an account, or that of all accounts for 0.
+func (v *View) FileUsage(account uint64) (FileUsage, error) {
+	u := v.fileUsage(account)
+	return FileUsage{u.Files, u.Bytes, u.QuotaBytes}, v.err
+}

@@ -1,0 +1,48 @@
+package state
+
+import "example.com/chat/internal/state/fsmpb"
+
+// setHostProfile stores the profile that the host program has supplied. Several
+// nodes can notice the same change, so a repetition causes no event.
+func (t *tx) setHostProfile(c *SetHostProfile) *Result {
+	a, profile := t.activeAccount(c.Account), t.profile(c.Account)
+	switch {
+	case a == nil:
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
+	case !validProfile(c.DisplayName, c.AvatarUri):
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	case !applyHostProfile(profile, c.DisplayName, c.AvatarUri):
+		return &Result{Account: c.Account}
+	}
+	return t.recordAccount(c.Account, a, profile)
+}
+
+// applyHostProfile changes a record as [SetHostProfile] describes, and reports
+// whether the record differs afterwards.
+func applyHostProfile(p *fsmpb.Profile, displayName, avatarURI string) (changed bool) {
+	apply := func(field *string, fromHost *bool, value string) {
+		if supplied := value != ""; supplied != *fromHost || supplied && value != *field {
+			*field, *fromHost, changed = value, supplied, true
+		}
+	}
+	apply(&p.DisplayName, &p.DisplayNameFromHost, displayName)
+	apply(&p.AvatarUri, &p.AvatarFromHost, avatarURI)
+	return changed
+}
+
+// changesHostField reports whether a command would change a field that belongs
+// to the host program. A form sends its unchanged fields too, so an equal value
+// is no change.
+func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
+	return p.DisplayNameFromHost && c.DisplayName != nil && *c.DisplayName != p.DisplayName ||
+		p.AvatarFromHost && c.AvatarUri != nil && *c.AvatarUri != p.AvatarUri
+}
+
+// NeedsHostProfile reports whether a [SetHostProfile] with these fields would
+// change the account.
+func (a *Account) NeedsHostProfile(displayName, avatarURI string) bool {
+	return applyHostProfile(&fsmpb.Profile{
+		DisplayName: a.DisplayName, DisplayNameFromHost: a.DisplayNameFromHost,
+		AvatarUri: a.AvatarURI, AvatarFromHost: a.AvatarFromHost,
+	}, displayName, avatarURI)
+}

@@ -1,0 +1,144 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// importTarget is the room of an import, with its threads. It only reads.
+type importTarget struct {
+	source *reader
+	nowMS  int64
+
+	// Import keys are random. The store is faster if they are read and written
+	// in order, so places has them all during the command.
+	places map[uint64]*fsmpb.Imported
+
+	room *conversation
+	// The records of threads and their roots are written once, at the end.
+	threads      []*conversation
+	threadByRoot map[uint64]*conversation
+}
+
+// conversation is a room or a thread that receives imported messages.
+type conversation struct {
+	id      uint64 // 0 for a new thread without a reply
+	rec     *fsmpb.Room
+	root    *fsmpb.Message  // of a thread; nil if it has expired
+	authors map[uint64]bool // accounts that have a record in the conversation
+	pins    int             // 0 until they are counted
+	changed bool
+}
+
+func newImportTarget(r *reader, nowMS int64, room uint64, rec *fsmpb.Room) importTarget {
+	return importTarget{
+		source: r, nowMS: nowMS, threadByRoot: map[uint64]*conversation{},
+		room: &conversation{id: room, rec: rec, authors: map[uint64]bool{}},
+	}
+}
+
+// checkMessage returns the room or thread of a message and ImportAdded, or else
+// the reason why the message does not fit to the earlier ones.
+func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outcome ImportOutcome) {
+	if im.places[m.Key] != nil || im.mayHaveExpired(m) {
+		return nil, ImportExists
+	}
+	to = im.room
+	if root := im.places[m.ThreadRoot]; root != nil {
+		to = im.openThread(root)
+	}
+	switch {
+	case im.room.rec.LastSeq > im.room.rec.ImportedSeq || to.rec.LastSeq > to.rec.ImportedSeq:
+		return nil, ImportLive
+	case m.TimeMs < to.rec.ImportedTimeMs:
+		return nil, ImportOutOfOrder
+	}
+	return to, ImportAdded
+}
+
+// loadPlaces finds the imported messages whose keys occur in further messages.
+func (im *importTarget) loadPlaces(messages []*ImportedMessage, filter *importFilter) {
+	var keys []uint64
+	for _, m := range messages {
+		for _, k := range [...]uint64{m.Key, m.ReplyTo, m.ThreadRoot} {
+			if k != 0 && !filter.isNew(im.room.id, k) {
+				keys = append(keys, k)
+			}
+		}
+	}
+	slices.Sort(keys)
+	im.places = make(map[uint64]*fsmpb.Imported, len(messages))
+	place := &fsmpb.Imported{}
+	for _, k := range slices.Compact(keys) {
+		if im.source.get(im.source.lookupKey(keyImported, im.room.id, k), place) {
+			im.places[k], place = place, &fsmpb.Imported{}
+		}
+	}
+}
+
+// openThread returns the thread of a message, which may be new. For a reply, it
+// returns the thread that contains the reply.
+func (im *importTarget) openThread(of *fsmpb.Imported) *conversation {
+	rootSeq := of.Seq
+	if of.Thread != 0 {
+		if i := slices.IndexFunc(im.threads, func(c *conversation) bool { return c.id == of.Thread }); i >= 0 {
+			return im.threads[i]
+		}
+		rootSeq = im.source.room(of.Thread).GetRootSeq()
+	}
+	if c := im.threadByRoot[rootSeq]; c != nil {
+		return c
+	}
+	c := &conversation{authors: map[uint64]bool{}}
+	if rootSeq >= firstSeq(im.room.rec) { // a removed message may still be in the store
+		c.root = im.source.message(im.room.id, rootSeq)
+	}
+	c.id = cmp.Or(of.Thread, c.root.GetThread())
+	if c.rec = im.source.room(c.id); c.rec == nil {
+		c.rec = &fsmpb.Room{Kind: Thread, Parent: im.room.id, RootSeq: rootSeq, ImportedTimeMs: c.root.GetTimeMs()}
+	}
+	im.threads, im.threadByRoot[rootSeq] = append(im.threads, c), c
+	return c
+}
+
+// mayHaveExpired reports whether the retention may have removed a message of an
+// earlier import. Its key is gone then, so a second import would bring it back,
+// even if it was deleted or erased.
+func (im *importTarget) mayHaveExpired(m *ImportedMessage) bool {
+	rec := im.room.rec
+	if rec.ImportedSeq == 0 || firstSeq(rec) == 1 {
+		return false
+	}
+	retention := retentionMS(rec.Rules, im.source.settings())
+	return retention != 0 && im.nowMS-m.TimeMs > retention
+}
+
+// CheckImport returns the outcomes that the messages of a valid command would
+// have, if each were the only one. It does not tell what an added message would
+// lose. Its errors are [chaterr.ErrNoSuchRoom] and [chaterr.ErrNameTaken].
+func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
+	outcomes := make([]ImportOutcome, len(c.Messages))
+	room, isDeleted := v.findImportRoom(v.meta, c)
+	rec := v.room(room)
+	switch {
+	case isDeleted:
+		return rejectImport(c).ImportOutcomes, v.err
+	case len(v.doubtfulUsers(v.meta, c)) > 0,
+		room == 0 && v.roomByKey(Host, c.RoomKey) != 0,
+		room == 0 && c.Public && v.has(key(keySkeleton, roomSkeletonHash(c.Name, c.Skeleton))):
+		return nil, chaterr.ErrNameTaken
+	case room == 0:
+		return outcomes, v.err
+	case !isManaged(rec):
+		return nil, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
+	}
+	target := newImportTarget(&v.reader, v.meta.TimeMs, room, rec)
+	target.loadPlaces(c.Messages, &importFilter{})
+	for i, m := range c.Messages {
+		_, outcomes[i] = target.checkMessage(m)
+	}
+	return outcomes, v.err
+}

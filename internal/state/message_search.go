@@ -1,0 +1,134 @@
+package state
+
+import (
+	"cmp"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// The methods below are for package search, which makes thousands of small
+// reads. Most of them report errors through [View.Err].
+
+// SearchRoom describes the part of a room or thread that an account may search.
+type SearchRoom struct {
+	ID          uint64
+	First, Last uint64 // numbers of messages; there are none if First > Last
+	FirstRoot   uint64 // first message whose thread is readable; it may have expired
+	Version     uint64 // log index of the last event in the room
+}
+
+func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
+	r := SearchRoom{ID: id, First: firstReadable(rec, m), Last: rec.LastSeq, FirstRoot: 1, Version: rec.LastIndex}
+	if rec.Rules.GetHideHistory() {
+		r.FirstRoot = m.JoinedSeq + 1
+	}
+	return r
+}
+
+// SearchRoom returns a room or thread that an account can read. For others it
+// returns chaterr.ErrNoSuchRoom or chaterr.ErrNotMember.
+func (v *View) SearchRoom(account, room uint64) (SearchRoom, error) {
+	a, rejection := v.access(account, room)
+	if rejection != nil {
+		return SearchRoom{}, cmp.Or(v.err, Err(rejection))
+	}
+	return newSearchRoom(room, a.rec, a.member), v.err
+}
+
+// SearchRooms returns the rooms that an account can read and whose IDs are from
+// first to last. It examines at most limit memberships, including those that
+// have ended. reached is the ID up to which the result is complete.
+func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []SearchRoom, reached uint64) {
+	lower, upper := key(keyMember, account, first), prefixEnd(key(keyMember, account, last))
+	more := first <= last && v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
+		reached = lastNumber(k)
+		var m fsmpb.Member
+		if v.decode(k, value, &m) && !m.Left {
+			if rec := v.room(reached); checkMember(rec, &m) == nil {
+				rooms = append(rooms, newSearchRoom(reached, rec, &m))
+			}
+		}
+		return true
+	})
+	if !more {
+		reached = last
+	}
+	return rooms, reached
+}
+
+// LastThread returns the last readable thread of a room whose root message has
+// a number of at most lastRoot. root is the number of this root message, or 0
+// if there is no such thread.
+func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, root uint64) {
+	if room.FirstRoot > lastRoot || !v.canRead() {
+		return thread, 0
+	}
+	lower := key(keyList, room.ID, listThreads, room.FirstRoot)
+	upper := prefixEnd(key(keyList, room.ID, listThreads, lastRoot))
+	it, err := v.openIterator(lower, upper)
+	if !v.noError(lower, err) {
+		return thread, 0
+	}
+	defer func() { v.noError(lower, v.closeIterator(it)) }()
+	if value, err := moveIterator(it, it.Last); !v.noError(lower, err) || value == nil {
+		return thread, 0
+	}
+	id := lastNumber(it.Key())
+	rec := v.room(id)
+	if rec == nil {
+		return thread, 0
+	}
+	return newSearchRoom(id, rec, &fsmpb.Member{}), rec.RootSeq
+}
+
+// MessageRecord is a message as it is stored.
+type MessageRecord = fsmpb.Message
+
+// MessageRecords calls f for the messages of a room from last down to first,
+// until f returns false. It checks no permissions. m is valid only during the
+// call, and bytes is its stored size.
+func (v *View) MessageRecords(room, first, last uint64, f func(seq uint64, m *MessageRecord, bytes int) bool) {
+	messages := v.newSeqIterator(key(keyMessage, room), first, last, true)
+	defer messages.close()
+	var m fsmpb.Message
+	for ; messages.value != nil; messages.move(messages.iter.Prev) {
+		m.Reset()
+		if !v.decode(messages.iter.Key(), messages.value, &m) || !f(messages.seq, &m, len(messages.value)) {
+			return
+		}
+	}
+}
+
+// SentAt returns the position and the time of a message, or zeros if it does
+// not exist.
+func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
+	m := v.message(room, seq)
+	return cursor.At(m.GetIndex(), m.GetNumber()), m.GetTimeMs()
+}
+
+// ChangedMessages returns the numbers of the messages of a room that have
+// changed after a log index. It examines at most limit changes of messages and
+// members, and returns in examined how many these were. If examined equals
+// limit, the result may be incomplete.
+func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint64, examined int) {
+	lower, upper := key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room))
+	v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
+		examined++
+		var e fsmpb.RoomEvent
+		if v.decode(k, value, &e) && e.GetMessage() != 0 {
+			seqs = append(seqs, e.GetMessage())
+		}
+		return true
+	})
+	return seqs, examined
+}
+
+// StoreID identifies the store that the view reads. A snapshot can replace the
+// store of a node, and caches of the old store are then invalid. The result is
+// comparable, and differs between the views before and after a replacement.
+func (v *View) StoreID() any { return v.db }
+
+// Err returns the error of the first read that has failed. After such an error,
+// all records appear to be missing.
+func (v *View) Err() error { return v.err }

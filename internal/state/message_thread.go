@@ -1,0 +1,239 @@
+package state
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// findOrCreateThread returns the thread of a message in a room of the actor, or
+// a refusal. The author of the message follows a new thread, unless it blocks
+// the actor. The caller must send a message to the thread, which announces the
+// thread.
+func (t *tx) findOrCreateThread(room, seq uint64) (thread uint64, rejection *Result) {
+	root, rejection := t.openMessage(room, seq)
+	if rejection != nil {
+		return t.threadOf(t.account, room, seq) // the root may have expired
+	}
+	return t.ensureThread(root)
+}
+
+// ensureThread is findOrCreateThread for a message that the actor can read.
+func (t *tx) ensureThread(root *openedMessage) (thread uint64, rejection *Result) {
+	switch {
+	case root.isThread():
+		return 0, newRejection(fsmpb.Reason_REASON_INVALID)
+	case root.Thread != 0:
+		return root.Thread, nil
+	case root.DeleteTimeMs != 0:
+		return 0, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	thread = t.newID()
+	t.put(key(keyRoom, thread), &fsmpb.Room{
+		Kind: Thread, Parent: root.room, RootSeq: root.seq, Creator: t.payer(), CreateTimeMs: t.batch.meta.TimeMs,
+	})
+	t.set(key(keyList, root.room, listThreads, root.seq, thread), nil)
+	if !t.blocks(root.Sender, t.account) {
+		t.addFollowers(thread, 0, root.Sender)
+	}
+	return thread, nil
+}
+
+// countReplies adds n to the number of replies in the root message of a thread,
+// and ignores other rooms. A command calls it only once, because each call
+// sends the whole root message to all members.
+func (t *tx) countReplies(thread uint64, rec *fsmpb.Room, n int) {
+	if n == 0 || rec.GetKind() != Thread {
+		return
+	}
+	root := t.loadMessage(rec.Parent, rec.RootSeq)
+	if root == nil { // it has expired
+		return
+	}
+	root.Thread = thread
+	if root.ThreadReplies += uint64(n); n > 0 {
+		root.ThreadReplyTimeMs = t.batch.meta.TimeMs
+	}
+	t.recordMessage(root, nil)
+}
+
+// addFollowers makes accounts follow a thread if they can read it. The messages
+// up to readSeq count as read for new followers.
+func (t *tx) addFollowers(thread, readSeq uint64, accounts ...uint64) {
+	for _, account := range accounts {
+		if a, rejection := t.access(account, thread); rejection == nil && a.member.Left {
+			t.followThread(&a, readSeq, nil)
+		}
+	}
+}
+
+// followThread makes an account follow a thread that it does not follow yet.
+func (t *tx) followThread(a *access, readSeq uint64, settings *NotificationSettings) {
+	if !t.takeFollowSlot(a) {
+		return
+	}
+	t.set(key(keyList, a.room, listFollowers, a.account), nil)
+	m := a.member
+	m.Left, m.Settings = false, settings
+	setMarker(m, a.rec, readSeq)
+	p := t.recordSettings(a)
+	m.Index, m.Number, m.ReadIndex, m.ReadNumber = p.Index, p.Number, p.Index, p.Number
+	t.putMember(a)
+}
+
+// takeFollowSlot stores a thread in a ring of MaxFollowed slots, so that the
+// oldest one is found without a scan. A second ring has the threads that other
+// accounts have chosen, which therefore cannot displace those of the account.
+// It returns false if the account is deleted. The caller calls putMember.
+func (t *tx) takeFollowSlot(a *access) bool {
+	rec := t.activeAccount(a.account)
+	if rec == nil {
+		return false
+	}
+	first, count := uint64(0), &rec.Follows
+	if a.account != t.account {
+		first, count = MaxFollowed, &rec.FollowsByOthers
+	}
+	slot := first + *count%MaxFollowed
+	*count++
+	t.put(key(keyAccount, a.account), rec)
+	if oldest := t.readID(key(keyFollowed, a.account, slot)); oldest != 0 {
+		t.unfollowThread(&access{
+			account: a.account, room: oldest, rec: t.room(oldest), member: t.follower(a.account, oldest),
+		})
+	}
+	t.setID(key(keyFollowed, a.account, slot), a.room)
+	a.member.FollowSlot = slot
+	return true
+}
+
+// confirmFollow moves a thread from the second ring of the actor to the first.
+// It ignores other rooms.
+func (t *tx) confirmFollow(a *access) {
+	if slot := a.member.FollowSlot; slot >= MaxFollowed && t.takeFollowSlot(a) {
+		t.remove(key(keyFollowed, a.account, slot))
+		t.putMember(a)
+	}
+}
+
+// unfollowThread makes an account stop following a thread that it follows.
+func (t *tx) unfollowThread(a *access) {
+	t.remove(key(keyFollowed, a.account, a.member.FollowSlot))
+	t.remove(key(keyList, a.room, listFollowers, a.account))
+	a.member.Left, a.member.FollowSlot, a.member.Settings = true, 0, &NotificationSettings{Level: NotifyNone}
+	t.recordSettings(a)
+	t.putMember(a)
+}
+
+// follower returns the record of an account in a thread, also if the account
+// has never followed it.
+func (r *reader) follower(account, thread uint64) *fsmpb.Member {
+	m := r.records.newMember()
+	if !r.get(r.lookupKey(keyFollower, account, thread), m) {
+		return &fsmpb.Member{Left: true, Settings: &NotificationSettings{Level: NotifyNone}}
+	}
+	return m
+}
+
+// followedThreads returns the threads that an account follows, sorted by ID.
+// The account may have left their parents.
+func (r *reader) followedThreads(account uint64) (threads []uint64) {
+	r.scanPrefix(key(keyFollowed, account), func(_, v []byte) bool {
+		threads = append(threads, binary.BigEndian.Uint64(v))
+		return true
+	})
+	slices.Sort(threads)
+	return threads
+}
+
+// threadOf returns the thread of a message, or 0 if it has none. It returns a
+// refusal if the account can read neither the message nor a thread of it. A
+// thread outlives its root, so threadOf finds it in the list of threads.
+func (r *reader) threadOf(account, room, seq uint64) (thread uint64, rejection *Result) {
+	a, rejection := r.access(account, room)
+	if rejection != nil {
+		return 0, rejection
+	}
+	for _, thread := range r.lastNumbers(key(keyList, room, listThreads, seq)) { // at most one
+		if _, rejection := r.access(account, thread); rejection == nil {
+			return thread, nil
+		}
+	}
+	if seq < a.firstReadable() || seq > a.rec.LastSeq {
+		return 0, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	}
+	return 0, nil
+}
+
+// ThreadOf returns the thread of a message, also if the message has expired. It
+// returns 0 for a message that the account can read and that has no thread.
+func (v *View) ThreadOf(account, room, seq uint64) (uint64, error) {
+	thread, rejection := v.threadOf(account, room, seq)
+	if rejection != nil {
+		return 0, cmp.Or(v.err, Err(rejection))
+	}
+	return thread, v.err
+}
+
+// Parent returns the room whose members and rules apply to a room: the parent
+// of a thread, and otherwise the room itself. It returns 0 if the room has
+// never existed.
+func (v *View) Parent(room uint64) (uint64, error) {
+	rec := v.room(room)
+	if rec == nil {
+		return 0, v.err
+	}
+	return cmp.Or(rec.Parent, room), v.err
+}
+
+// Threads calls f for each thread of a room that an account can read and whose
+// root message has a number greater than above, sorted by this number, until f
+// returns false. It examines at most limit threads. next is the value of above
+// for the following call, and 0 at the end.
+func (v *View) Threads(account, room, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
+	if _, rejection := v.access(account, room); rejection != nil {
+		return 0, cmp.Or(v.err, Err(rejection))
+	}
+	f = v.limitCounts(f)
+	lower, upper := prefixEnd(key(keyList, room, listThreads, above)), prefixEnd(key(keyList, room, listThreads))
+	more := v.scanLimited(lower, upper, limit, func(k, _ []byte) bool {
+		next = keyNumber(k, 2)
+		a, rejection := v.access(account, lastNumber(k))
+		return rejection != nil || f(v.threadView(&a))
+	})
+	if !more {
+		next = 0
+	}
+	return next, v.err
+}
+
+// FollowedThreads is like [View.Threads], but only for the threads that an
+// account follows in a room, or in all active rooms if room is 0. The threads
+// are sorted by their IDs, and above and next are such IDs.
+func (v *View) FollowedThreads(account, room, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
+	f = v.limitCounts(f)
+	for _, thread := range v.followedThreads(account) {
+		if thread <= above {
+			continue
+		}
+		a, rejection := v.access(account, thread)
+		matches := rejection == nil && (room == 0 && !a.parentMember.Archived || room == a.rec.Parent)
+		if limit--; matches && !f(v.threadView(&a)) || limit == 0 {
+			return thread, v.err
+		}
+	}
+	return 0, v.err
+}
+
+func (v *View) threadView(a *access) Room {
+	r := newRoom(a.room, a.rec, &fsmpb.RoomDetails{})
+	r.Role = a.role
+	if a.member.Left {
+		setMarker(a.member, a.rec, a.rec.LastSeq) // only followers have unread messages
+	}
+	v.addMemberFields(&r, a.rec, a.account, a.member)
+	r.Archived = a.parentMember.Archived
+	return r
+}

@@ -1,0 +1,287 @@
+package state
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Message is the data of a message that a View returns.
+type Message struct {
+	Position
+	Room             uint64
+	Seq              uint64
+	Sender           string // empty if the account is deleted, or with System
+	System           bool   // the host program has posted it without a sender
+	Requester        string // on whose behalf it was sent, if readers may know that
+	Type             string
+	Text             string
+	TimeMS           int64
+	Revision         uint32
+	UpdateTimeMS     int64
+	DeleteTimeMS     int64 // 0 if the message is not deleted
+	ReplyTo          uint64
+	Mentions         []string // names of accounts
+	MentionsEveryone bool
+	Silent           bool
+	Attachments      []*Attachment
+	Data             string
+	Reactions        []*Reaction
+	PinTimeMS        int64
+	OwnReactions     []string // of the account that reads the message
+	StreamState      StreamState
+	Choices          []string
+
+	Thread            uint64 // 0 if the message has no thread
+	ThreadReplies     uint64 // without deleted ones
+	ThreadReplyTimeMS int64
+}
+
+// Bytes returns the approximate size of the message in memory.
+func (m *Message) Bytes() int {
+	n := len(m.Sender) + len(m.Requester) + len(m.Text) + len(m.Type) + len(m.Data)
+	for _, a := range m.Attachments {
+		n += len(a.Uri) + len(a.ThumbnailUri) + len(a.Name) + len(a.MediaType) + len(a.Data)
+	}
+	for _, name := range m.Mentions {
+		n += len(name)
+	}
+	for _, label := range m.Choices {
+		n += len(label)
+	}
+	for _, r := range m.Reactions {
+		n += len(r.Key)
+	}
+	return n
+}
+
+// ChangedMessage is the current state of a message after a change.
+type ChangedMessage struct {
+	Message
+	// Reactor is the name of an account, and Reactions are its current
+	// reactions. They are empty if the change was not a reaction.
+	Reactor   string
+	Reactions []string
+}
+
+// newMessage converts a record. name returns the name of an account.
+func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Message {
+	out := Message{
+		Position: cursor.At(m.Index, m.Number), Room: room, Seq: seq, Sender: name(m.Sender),
+		System: m.Sender == 0, Type: m.Type, Text: m.Text, TimeMS: m.TimeMs,
+		Revision: m.Revision, UpdateTimeMS: m.UpdateTimeMs, DeleteTimeMS: m.DeleteTimeMs,
+		ReplyTo: m.ReplyTo, MentionsEveryone: m.MentionsEveryone,
+		Silent: m.Silent, Attachments: m.Attachments, Data: m.Data, Reactions: m.Reactions, PinTimeMS: m.PinTimeMs,
+		Thread: m.Thread, ThreadReplies: m.ThreadReplies, ThreadReplyTimeMS: m.ThreadReplyTimeMs,
+		StreamState: m.StreamState, Choices: m.Choices,
+	}
+	if m.ShowsRequester {
+		out.Requester = name(m.Requester)
+	}
+	for _, account := range m.Mentions {
+		if mentioned := name(account); mentioned != "" {
+			out.Mentions = append(out.Mentions, mentioned)
+		}
+	}
+	return out
+}
+
+// message returns nil if the room has no message with this number.
+func (r *reader) message(room, seq uint64) *fsmpb.Message {
+	m := new(fsmpb.Message)
+	if !r.get(key(keyMessage, room, seq), m) {
+		return nil
+	}
+	return m
+}
+
+// Filter selects messages of a room.
+type Filter uint8
+
+const (
+	AllMessages Filter = iota
+	PinnedMessages
+	MessagesWithFiles
+	// MessagesWithMention selects messages that mention the account.
+	MessagesWithMention
+)
+
+// newFilterIterator returns an iterator for the list that belongs to a filter,
+// or nil for AllMessages.
+func (v *View) newFilterIterator(filter Filter, account, room, first, last uint64, descending bool) *seqIterator {
+	switch filter {
+	case PinnedMessages:
+		return v.newSeqIterator(key(keyList, room, listPinned), first, last, descending)
+	case MessagesWithFiles:
+		return v.newSeqIterator(key(keyList, room, listFiles), first, last, descending)
+	case MessagesWithMention:
+		return v.newSeqIterator(key(keyList, account, listMentions, room), first, last, descending)
+	default:
+		return nil
+	}
+}
+
+// Messages calls f for the messages first to last of a room that match a
+// filter, in ascending or descending order, until f returns false. It skips
+// messages that the account has hidden or may not read, and those of blocked
+// accounts. It examines at most limit messages, including skipped ones. next is
+// the first message that was not examined or for which f returned false. It is
+// 0 at the end.
+func (v *View) Messages(
+	account, room, first, last uint64, filter Filter, descending bool, limit int, f func(Message) bool,
+) (next uint64, err error) {
+	a, rejection := v.access(account, room)
+	if rejection != nil {
+		return 0, cmp.Or(v.err, Err(rejection))
+	}
+	first = max(first, a.firstReadable())
+	names := map[uint64]string{}
+	name := func(id uint64) string {
+		n, ok := names[id]
+		if !ok {
+			n = v.accountName(id)
+			names[id] = n
+		}
+		return n
+	}
+	seq, step := first, uint64(1)
+	if descending {
+		seq, step = last, ^uint64(0) // minus one
+	}
+	hidden := v.newSeqIterator(key(keyHide, account, room), first, last, descending)
+	messages := v.newSeqIterator(key(keyMessage, room), first, last, descending)
+	matching := v.newFilterIterator(filter, account, room, first, last, descending)
+	defer func() {
+		hidden.close()
+		messages.close()
+		matching.close()
+		err = v.err
+	}()
+	for ; first <= seq && seq <= last && v.err == nil; seq += step {
+		if matching != nil {
+			if _, ok := matching.seek(seq); !ok {
+				if matching.value == nil {
+					return 0, v.err
+				}
+				seq = matching.seq
+			}
+		}
+		if limit--; limit < 0 {
+			return seq, v.err
+		}
+		if _, ok := hidden.seek(seq); ok {
+			continue
+		}
+		var m fsmpb.Message
+		value, ok := messages.seek(seq)
+		if !ok || !v.decode(key(keyMessage, room, seq), value, &m) || v.cachedBlocks(account).Has(m.Sender) {
+			continue
+		}
+		out := newMessage(room, seq, &m, name)
+		out.OwnReactions = v.ownReactions(account, room, seq, &m)
+		if !f(out) {
+			return seq, v.err
+		}
+	}
+	return 0, v.err
+}
+
+// HasHiddenMessages reports whether an account has hidden any message.
+func (v *View) HasHiddenMessages(account uint64) (bool, error) {
+	return v.hasHidden(account), v.err
+}
+
+// hasHidden remembers its result. Most accounts hide nothing, and a list then
+// need not look for hidden messages in each of its rooms.
+func (v *View) hasHidden(account uint64) bool {
+	if v.hiddenOwner != account {
+		v.hiddenOwner, v.ownerHasHidden = account, v.countEntries(key(keyHide, account), 1) > 0
+	}
+	return v.ownerHasHidden
+}
+
+// isHidden reports whether an account has hidden a message.
+func (v *View) isHidden(account, room, seq uint64) bool {
+	return v.hasHidden(account) && v.has(key(keyHide, account, room, seq))
+}
+
+// ChangesHiddenMessage reports whether an event changes or extends a message
+// that an account has hidden.
+func (v *View) ChangesHiddenMessage(account uint64, e *Event) (bool, error) {
+	isChange := e.Kind == MessageChanged || e.Kind == MessageAppended
+	return isChange && v.has(key(keyHide, account, e.Room, e.Seq)), v.err
+}
+
+// maxLastMessages and maxLastBytes limit the messages that lastMessage
+// examines.
+const maxLastMessages, maxLastBytes = 100, 128 << 10
+
+// lastMessage returns the newest message of a room that a member can read. It
+// returns nil if there is none, or if the examined messages are hidden or from
+// blocked accounts.
+func (v *View) lastMessage(room uint64, rec *fsmpb.Room, account uint64, member *fsmpb.Member) *Message {
+	first, bytes := firstReadable(rec, member), 0
+	for seq := rec.LastSeq; seq >= first && seq+maxLastMessages > rec.LastSeq && bytes < maxLastBytes; seq-- {
+		if v.isHidden(account, room, seq) {
+			continue
+		}
+		m := v.message(room, seq)
+		if m == nil {
+			return nil // v.err has the reason
+		}
+		if v.cachedBlocks(account).Has(m.Sender) {
+			bytes += proto.Size(m)
+			continue
+		}
+		out := newMessage(room, seq, m, v.accountName)
+		out.OwnReactions = v.ownReactions(account, room, seq, m)
+		return &out
+	}
+	return nil
+}
+
+// ownReactions returns the reactions of an account to a message.
+func (r *reader) ownReactions(account, room, seq uint64, m *fsmpb.Message) []string {
+	var own fsmpb.Reactions
+	if len(m.Reactions) > 0 {
+		r.get(key(keyReactions, room, seq, account), &own)
+	}
+	return currentReactions(m, &own)
+}
+
+// Reactions calls f for each account that has reacted to a message and whose ID
+// is greater than above, sorted by ID, until f returns false. It examines at
+// most limit accounts. next is the value of above for the following call, and 0
+// at the end.
+func (v *View) Reactions(
+	room, seq, above uint64, limit int, f func(name string, keys []string) bool,
+) (next uint64, err error) {
+	prefix, m := key(keyReactions, room, seq), v.message(room, seq)
+	return v.scanIDs(prefix, above, limit, func(account uint64, value []byte) bool {
+		var own fsmpb.Reactions
+		if !v.decode(key(keyReactions, room, seq, account), value, &own) {
+			return false
+		}
+		keys := currentReactions(m, &own)
+		return len(keys) == 0 || f(v.accountName(account), keys)
+	})
+}
+
+// SavedMessage is the room and the number of a saved message.
+type SavedMessage struct{ Room, Seq uint64 }
+
+// SavedMessages returns up to limit messages that an account has saved, after
+// the given one, sorted by room. It includes messages that the account can no
+// longer read.
+func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (saved []SavedMessage, err error) {
+	lower := append(key(keyList, account, listSaved, after.Room, after.Seq), 0)
+	upper := prefixEnd(key(keyList, account, listSaved))
+	v.scan(lower, upper, func(k, _ []byte) bool {
+		saved = append(saved, SavedMessage{keyNumber(k, 2), keyNumber(k, 3)})
+		return len(saved) < limit
+	})
+	return saved, v.err
+}

@@ -1,0 +1,306 @@
+package state
+
+import (
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// markRead moves the actor's read marker forward. It never moves the marker
+// back. It also marks the mentions as read that edits have added.
+func (t *tx) markRead(c *MarkRead) *Result {
+	a, r := t.actorAccess(c.Room)
+	switch {
+	case r != nil:
+		return r
+	case c.Seq == 0 && a.rec.LastSeq > 0, c.Seq > a.rec.LastSeq:
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
+	case a.member.Left: // only the followers of a thread have markers
+		return &Result{Room: c.Room, Seq: a.rec.LastSeq}
+	}
+	t.confirmFollow(&a)
+	t.clearUnreadMark(&a)
+	m := a.member
+	if moves := c.Seq > m.ReadSeq; moves || m.ReadEdit != a.rec.LastEdit {
+		before := markerOf(m)
+		setMarker(m, a.rec, c.Seq)
+		m.ReadTimeMs = t.batch.meta.TimeMs
+		e := newMarkerEvent(t.account, c.Room, m)
+		e.IsReadReceipt = moves && a.parent.Members <= MaxSignalMembers &&
+			!t.reader.account(t.account).GetHideReadMarkers()
+		p := t.emit(e)
+		t.addReadEffect(a.rec, before)
+		m.ReadIndex, m.ReadNumber = p.Index, p.Number
+		t.putMember(&a)
+	}
+	return &Result{Room: c.Room, Seq: readSeq(a.rec, m)}
+}
+
+// addMember makes an account a member of a room. All messages before that count
+// as read, also in threads. former is the previous Member record of the
+// account, or nil. If a room that is not direct has no owner, the account
+// becomes it, unless it may not inherit a room or the room has a key or a
+// hidden history. The room is active, so another room may be archived. The
+// caller checks mayJoin first.
+func (t *tx) addMember(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member) {
+	t.addMemberAt(room, rec, account, former, rec.LastSeq)
+}
+
+// addMemberAt is addMember for an account that joins as if message seq were the
+// last one. A former marker stays if it is later, because the account's own
+// messages must not count as unread.
+func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member, seq uint64) {
+	m := &fsmpb.Member{JoinedSeq: seq, Direct: rec.Kind == DirectRoom}
+	setMarker(m, rec, max(seq, former.GetReadSeq()))
+	m.ByStranger = m.Direct && account != rec.Creator
+	rec.Members++
+	t.listActive(room, rec, account, m)
+	if former != nil {
+		t.markThreadsRead(account, room)
+		m.Role, m.RestrictedBy, m.SentTimeMs = former.Role, former.RestrictedBy, former.SentTimeMs
+		m.Inviter, m.InviterOffset, m.Payer = former.Inviter, former.InviterOffset, former.Payer
+		m.InvitationTimeMs = former.InvitationTimeMs
+		m.Settings, m.SettingsIndex, m.SettingsNumber = former.Settings, former.SettingsIndex, former.SettingsNumber
+		m.ChangeIndex, m.ChangeNumber = lastChange(former).Index, lastChange(former).Number
+	}
+	switch {
+	case rec.Kind == DirectRoom:
+	case rec.Owner == 0 && !rec.Keyed && t.mayInherit(account, m) && !hasHiddenHistory(rec):
+		rec.Owner = account
+		t.storeRole(room, account, m, RoleModerator)
+	case m.Role != RoleReader: // a silenced account stays silenced if it leaves and returns
+		t.storeRole(room, account, m, RoleMember)
+	}
+	p := t.recordMember(room, rec, account, m)
+	m.Index, m.Number, m.ChangeIndex, m.ChangeNumber = p.Index, p.Number, 0, 0
+	m.ReadIndex, m.ReadNumber = p.Index, p.Number
+	t.putMemberRecord(key(keyMember, account, room), m)
+	t.set(key(keyRoster, room, account), nil)
+	if !m.Direct {
+		t.set(seniorityKey(room, account, m), nil)
+		t.set(key(keyList, account, listRooms, room), nil)
+	}
+	t.putRoom(room, rec, p)
+}
+
+// hasHiddenHistory reports whether a room hides messages from a new member. As
+// the owner, the member could change that rule.
+func hasHiddenHistory(rec *fsmpb.Room) bool {
+	return rec.Rules.GetHideHistory() && rec.LastSeq > 0
+}
+
+// removeMember ends the membership of an account in a room. r is its new role.
+func (t *tx) removeMember(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member, r Role) {
+	t.forgetArchiveState(room, rec, account, m)
+	t.remove(seniorityKey(room, account, m))
+	t.remove(key(keyList, account, listRooms, room))
+	m.Left = true
+	rec.Members--
+	if m.Role != RoleReader || r != RoleNone {
+		t.storeRole(room, account, m, r)
+	}
+	p := t.recordMember(room, rec, account, m)
+	m.Index, m.Number, m.ChangeIndex, m.ChangeNumber = p.Index, p.Number, 0, 0
+	t.putMemberRecord(key(keyMember, account, room), m)
+	t.remove(key(keyRoster, room, account))
+	if account == rec.Owner {
+		rec.Owner = 0
+		next := t.nextOwner(room, account)
+		if m := t.member(next, room); m != nil {
+			p = t.makeOwner(room, rec, next, m)
+		}
+	}
+	if rec.Members == 0 && rec.Kind == PrivateRoom && !rec.Keyed && rec.DeleteTimeMs == 0 {
+		t.markDeleted(room, rec)
+		t.emitToSinks(Event{Kind: RoomChanged, Room: room})
+	}
+	t.putRoom(room, rec, p)
+}
+
+// updateMember writes a Member record with another role and announces the
+// change. The caller writes the record of the room with the returned position.
+func (t *tx) updateMember(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) Position {
+	p := t.recordMember(room, rec, account, m)
+	m.ChangeIndex, m.ChangeNumber = p.Index, p.Number
+	t.putMemberRecord(key(keyMember, account, room), m)
+	return p
+}
+
+// putMemberRecord writes a Member or Follower record. The actor pays for a new
+// record, even for that of another account. Invitations and mentions could
+// otherwise use up the quota of their victim.
+func (t *tx) putMemberRecord(k []byte, m *fsmpb.Member) {
+	if m.Payer == 0 && !t.has(k) {
+		m.Payer = t.payer()
+	}
+	t.put(k, m)
+}
+
+// recordMember announces that a membership has changed. m is the new state,
+// which still has the position of the previous change. Each change of a role
+// passes here, so this is where the invitations of the account end with its
+// right. rec has the new number of members. The caller writes m afterwards.
+func (t *tx) recordMember(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) Position {
+	member := t.memberView(rec, account, m)
+	t.updateInviter(room, rec, m, member.Role)
+	t.noteLargeRoom(room, rec, account, m)
+	e := Event{Kind: MemberChanged, Room: room, Account: account, Name: member.Name, Object: member}
+	e.AccountOnly = hidesMemberEvents(rec.Members)
+	var p Position
+	old := lastChange(m)
+	if e.AccountOnly {
+		p = t.emit(e)
+		// Each scan of the index would have to skip a needless deletion.
+		if k := positionKey(keyRoomEvent, room, old); old != (Position{}) && t.has(k) {
+			t.remove(k)
+		}
+	} else {
+		p = t.recordChange(room, newMemberChange(account), old, e)
+	}
+	t.addMemberEffect(room, account, member.Role)
+	// A subscription reads only the indexes of active rooms, so it needs an
+	// entry of the account to find any other change.
+	if old != (Position{}) {
+		t.remove(positionKey(keyAccountEvent, account, old))
+	}
+	if m.Left || e.AccountOnly && !m.Archived {
+		t.put(positionKey(keyAccountEvent, account, p), &fsmpb.AccountEvent{
+			Change: &fsmpb.AccountEvent_Membership{Membership: room}, TimeMs: t.batch.meta.TimeMs,
+		})
+	}
+	return p
+}
+
+func newMemberChange(account uint64) *fsmpb.RoomEvent {
+	return &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Member{Member: account}}
+}
+
+// lastChange returns the position at which a membership changed last.
+func lastChange(m *fsmpb.Member) Position {
+	if m.ChangeIndex != 0 {
+		return cursor.At(m.ChangeIndex, m.ChangeNumber)
+	}
+	return cursor.At(m.Index, m.Number)
+}
+
+// member returns nil if the account never had a role in the room. Invited and
+// banned accounts have a record, too. A void invitation gives no role, even if
+// it has not been removed yet.
+func (r *reader) member(account, room uint64) *fsmpb.Member {
+	m := r.storedMember(account, room)
+	if m.GetRole() == RoleInvited && r.isVoid(room, m) {
+		m.Role = 0
+	}
+	return m
+}
+
+func (r *reader) storedMember(account, room uint64) *fsmpb.Member {
+	m := r.records.newMember()
+	if !r.get(r.lookupKey(keyMember, account, room), m) {
+		return nil
+	}
+	return m
+}
+
+func (t *tx) actorMembership(room uint64) (*fsmpb.Room, *fsmpb.Member, *Result) {
+	return t.membership(t.account, room)
+}
+
+// membership returns a room and the membership of an account, or a refusal if
+// the account is not a member. A room that the account may not see is refused
+// in the same way as a room that does not exist.
+func (r *reader) membership(account, room uint64) (*fsmpb.Room, *fsmpb.Member, *Result) {
+	rec, m := r.room(room), r.member(account, room)
+	return rec, m, checkMember(rec, m)
+}
+
+// checkMember returns a refusal if m, which may be nil, is not the record of a
+// current member of a room.
+func checkMember(rec *fsmpb.Room, m *fsmpb.Member) *Result {
+	switch {
+	case !isVisible(rec, m):
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	case m == nil || m.Left: // also if the account is banned or invited
+		return newRejection(fsmpb.Reason_REASON_NOT_MEMBER)
+	default:
+		return nil
+	}
+}
+
+// isVisible reports whether an account may know that a room exists. m is its
+// Member record, or nil.
+func isVisible(rec *fsmpb.Room, m *fsmpb.Member) bool {
+	switch {
+	case rec == nil || rec.DeleteTimeMs != 0:
+		return false
+	case rec.Kind == PublicRoom:
+		return true
+	default:
+		return m != nil && (!m.Left || m.Role == RoleInvited)
+	}
+}
+
+// RoomsOf returns the IDs of the active rooms of an account, and of the threads
+// that it follows.
+func (v *View) RoomsOf(account uint64) ([]uint64, error) {
+	return append(v.activeRoomIDs(account), v.followedThreads(account)...), v.err
+}
+
+// KnowsRoom reports whether an account is or was a member of a room, or was
+// invited to it.
+func (v *View) KnowsRoom(account, room uint64) (bool, error) {
+	return v.member(account, room) != nil, v.err
+}
+
+// Member is the data of a member that a View returns.
+type Member struct {
+	Account uint64
+	Name    string // empty if the account is deleted
+	ReadSeq uint64 // 0 if the account hides its read markers, or is deleted
+	Role    Role
+	// Archived is true if the account has the room in its archive. Other
+	// accounts must not learn that.
+	Archived bool
+}
+
+func (r *reader) memberView(rec *fsmpb.Room, account uint64, m *fsmpb.Member) Member {
+	a := r.account(account)
+	member := Member{Account: account, Name: a.GetName(), Role: roleOf(rec, account, m), Archived: m.GetArchived()}
+	if !a.GetHideReadMarkers() && !a.GetDeleted() {
+		member.ReadSeq = m.GetReadSeq()
+	}
+	return member
+}
+
+// JoinedAt returns the position at which a member has joined a room, or the
+// parent of a thread. For a former member, it is the position of the departure.
+func (v *View) JoinedAt(account, room uint64) Position {
+	if parent := v.room(room).GetParent(); parent != 0 {
+		room = parent
+	}
+	m := v.member(account, room)
+	return cursor.At(m.GetIndex(), m.GetNumber())
+}
+
+// Members calls f for each member of a room whose account ID is greater than
+// above, sorted by ID, until f returns false. With a role, it calls f only for
+// the accounts with this role, which may also be invited or banned. It examines
+// at most limit members. next is the value of above for the following call, and
+// 0 at the end.
+func (v *View) Members(room, above uint64, role Role, limit int, f func(Member) bool) (next uint64, err error) {
+	rec := v.room(room)
+	if rec == nil {
+		return 0, v.err
+	}
+	prefix := key(keyRoster, room)
+	// The owner is stored in the list of the moderators.
+	if stored := min(role, RoleModerator); isListed(stored) {
+		prefix = key(keyRole, room, uint64(stored))
+	}
+	return v.scanIDs(prefix, above, limit, func(account uint64, _ []byte) bool {
+		m := v.member(account, room)
+		if m != nil && (role == 0 || roleOf(rec, account, m) == role) {
+			return f(v.memberView(rec, account, m))
+		}
+		return true
+	})
+}

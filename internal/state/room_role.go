@@ -1,0 +1,265 @@
+package state
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// Role is the role of an account in a room. Each role includes the permissions
+// of the lower ones.
+type Role = fsmpb.Role
+
+// The roles, from the lowest to the highest.
+const (
+	RoleBanned    = fsmpb.Role_ROLE_BANNED
+	RoleNone      = fsmpb.Role_ROLE_NONE
+	RoleInvited   = fsmpb.Role_ROLE_INVITED
+	RoleReader    = fsmpb.Role_ROLE_READER
+	RoleMember    = fsmpb.Role_ROLE_MEMBER
+	RoleModerator = fsmpb.Role_ROLE_MODERATOR
+	RoleOwner     = fsmpb.Role_ROLE_OWNER
+)
+
+// roleOperator is the rank of an operator's decision, which no role in a room
+// can undo.
+const roleOperator = fsmpb.Role_ROLE_NOBODY
+
+// roleOf returns the role of an account in a room. m is its Member record, or
+// nil.
+func roleOf(rec *fsmpb.Room, account uint64, m *fsmpb.Member) Role {
+	switch {
+	case m == nil || m.Left && m.Role != RoleBanned && m.Role != RoleInvited:
+		return RoleNone
+	case !m.Left && account == rec.Owner:
+		return RoleOwner
+	default:
+		return cmp.Or(m.Role, RoleMember)
+	}
+}
+
+// allows reports whether a rule of a room allows an action to a role. An
+// unspecified rule stands for the default.
+func allows(rule, defaultRule, r Role) bool { return r >= cmp.Or(rule, defaultRule) }
+
+// setRole invites, removes, bans, silences or promotes an account, or makes it
+// the owner.
+func (t *tx) setRole(c *SetRole) *Result {
+	rec, actor, r := t.actorMembership(c.Room)
+	if r != nil {
+		return r
+	}
+	account := t.accountID(c.Name)
+	switch {
+	case rec.Kind == DirectRoom:
+		return newRejection(fsmpb.Reason_REASON_DIRECT_ROOM)
+	case c.Role < RoleBanned || c.Role > RoleOwner, c.EndBan && c.Role != RoleNone:
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	case account == 0:
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+	m := t.member(account, c.Room)
+	// The first Member record is a contact, also for a ban: it is permanent,
+	// and the account receives an event.
+	isContact := c.Role == RoleInvited || m == nil
+	if m == nil {
+		m = &fsmpb.Member{Left: true}
+	}
+	own, old := roleOf(rec, t.account, actor), roleOf(rec, account, m)
+	// The invitation of a higher role replaces that of a lower role, whose
+	// inviter could otherwise end both by leaving.
+	if c.Role == RoleInvited && old == RoleInvited && own > roleOf(rec, m.Inviter, t.member(m.Inviter, c.Room)) {
+		old = RoleNone
+	}
+	allowed := maySetRole(rec, own, account == t.account, old, c.Role)
+	switch {
+	case old == c.Role && isRestriction(old) && allowed:
+		t.confirmRestriction(c.Room, account, m, own)
+		return &Result{Room: c.Room}
+	case old == c.Role, c.Role == RoleInvited && old > RoleInvited, allowed && isOutdatedRemoval(old, c.Role, c.EndBan):
+		return &Result{Room: c.Room}
+	case !allowed, c.Role == RoleInvited && t.isGuest(t.account),
+		liftsRestriction(m, c.Role) && own < max(m.RestrictedBy, RoleModerator):
+		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
+	case isContact && !t.acceptsContact(account):
+		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
+	case c.Role == RoleInvited:
+		t.invite(c.Room, rec, actor, account, m)
+		return &Result{Room: c.Room}
+	}
+	return t.changeRole(c.Room, rec, account, m, c.Role, own)
+}
+
+// isOutdatedRemoval reports whether a request for RoleNone must have no effect.
+// Its sender may have seen an older list of members, so a removal never ends a
+// ban, and the end of a ban never removes a member.
+func isOutdatedRemoval(old, wanted Role, endBan bool) bool {
+	return wanted == RoleNone && endBan != (old == RoleBanned)
+}
+
+// isRestriction reports whether a stored role stays with an account that leaves
+// the room and tries to return.
+func isRestriction(r Role) bool { return r == RoleBanned || r == RoleReader }
+
+// liftsRestriction reports whether a new role ends a ban, or the restriction of
+// a current or former reader.
+func liftsRestriction(m *fsmpb.Member, wanted Role) bool {
+	return isRestriction(m.Role) && !isRestriction(wanted) && (m.Role == RoleBanned || wanted != RoleNone)
+}
+
+// confirmRestriction records that an actor with a rank has repeated a ban or
+// the role of a reader. Lower ranks can then no longer lift the restriction.
+func (t *tx) confirmRestriction(room, account uint64, m *fsmpb.Member, rank Role) {
+	if rank > m.RestrictedBy {
+		m.RestrictedBy = rank
+		t.putMemberRecord(key(keyMember, account, room), m)
+	}
+}
+
+// changeRole gives an account another role than RoleInvited, without checking
+// the actor. rank is the role of the actor, or roleOperator. Only a member can
+// get the role of a member.
+func (t *tx) changeRole(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member, role, rank Role) *Result {
+	// The rank never falls, because a moderator could otherwise ban a reader
+	// of the owner, and then lift both restrictions.
+	if isRestriction(role) {
+		m.RestrictedBy = max(m.RestrictedBy, rank)
+	}
+	if role == RoleBanned {
+		t.revoke(revocation{room: room, account: account})
+	}
+	switch {
+	case role == RoleOwner:
+		former := rec.Owner
+		p := t.makeOwner(room, rec, account, m)
+		if m := t.member(former, room); m != nil {
+			p = t.updateMember(room, rec, former, m) // now a moderator
+		}
+		t.putRoom(room, rec, p)
+	case role < RoleReader && !m.Left:
+		t.removeMember(room, rec, account, m, role)
+	default:
+		t.storeRole(room, account, m, role)
+		t.putRoom(room, rec, t.updateMember(room, rec, account, m))
+	}
+	return &Result{Room: room}
+}
+
+// maySetRole reports whether an actor may change the role of an account, which
+// may be the actor, from old to wanted.
+func maySetRole(rec *fsmpb.Room, actor Role, self bool, old, wanted Role) bool {
+	switch {
+	case wanted >= RoleReader && old < RoleReader:
+		return false // an account becomes a member only if it accepts an invitation
+	case wanted == RoleInvited:
+		return old == RoleNone && mayInvite(rec.Rules, actor)
+	case self:
+		return wanted < old && (old != RoleOwner || wanted == RoleNone)
+	case actor == RoleOwner:
+		return true
+	default:
+		return actor == RoleModerator && old < RoleModerator && wanted < RoleModerator
+	}
+}
+
+// storeRole changes the role in a Member record, and the lists of accounts with
+// a role. The caller writes the record.
+func (t *tx) storeRole(room, account uint64, m *fsmpb.Member, r Role) {
+	if r == RoleMember || r == RoleNone {
+		r = 0
+	}
+	if m.Inviter != 0 { // also for a void invitation, which reads as no role
+		t.remove(key(keyRole, room, uint64(RoleInvited), account))
+		t.remove(key(keyInvitation, account, room))
+		t.remove(invitationKey(account, room, m))
+		m.Inviter, m.InvitationGeneration, m.InvitationTimeMs = 0, 0, 0
+	} else if isListed(m.Role) {
+		t.remove(key(keyRole, room, uint64(m.Role), account))
+	}
+	if !isRestriction(r) {
+		m.RestrictedBy = 0
+	}
+	if isListed(r) {
+		t.set(key(keyRole, room, uint64(r), account), nil)
+	}
+	if r == RoleInvited {
+		t.set(key(keyInvitation, account, room), nil)
+		m.InvitationTimeMs = t.batch.meta.TimeMs
+		t.set(invitationKey(account, room, m), nil)
+	}
+	m.Role = r
+}
+
+// isListed reports whether there is a list of the accounts with a stored role.
+func isListed(r Role) bool { return r == RoleBanned || r == RoleInvited || r == RoleModerator }
+
+// makeOwner makes a member the owner of a room. The caller writes the record of
+// the room.
+func (t *tx) makeOwner(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) Position {
+	rec.Owner = account
+	t.storeRole(room, account, m, RoleModerator)
+	return t.updateMember(room, rec, account, m)
+}
+
+// maxOwnerCandidates is the number of members that nextOwner examines in one
+// command. A deleted account may own many rooms.
+const maxOwnerCandidates = 1000
+
+// nextOwner returns the account that becomes the owner when another account
+// leaves: the moderator who has been in the room longest, or else such a
+// member, if possible a person who may send messages. The age of the account
+// does not count, because a stranger with an old account could otherwise join
+// and take the room. nextOwner returns 0 if no member may inherit the room.
+func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
+	// A scan still returns the members that this command has removed.
+	stays := func(a uint64, m *fsmpb.Member) bool { return a != leaving && m != nil && !m.Left }
+	var earliest Position
+	t.scanPrefix(key(keyRole, room, uint64(RoleModerator)), func(k, _ []byte) bool {
+		a := lastNumber(k)
+		m := t.member(a, room)
+		if !stays(a, m) {
+			return true
+		}
+		joined := cursor.At(m.Index, m.Number)
+		if (next == 0 || earliest.After(joined)) && t.mayInherit(a, m) && !t.activeAccount(a).GetDisabled() {
+			next, earliest = a, joined
+		}
+		t.ownerCandidates++
+		return t.ownerCandidates < maxOwnerCandidates || next == 0
+	})
+	if next != 0 {
+		return next
+	}
+	t.scanPrefix(key(keySeniority, room), func(k, _ []byte) bool {
+		a := lastNumber(k)
+		m := t.member(a, room)
+		if !stays(a, m) {
+			return true
+		}
+		rec := t.activeAccount(a)
+		if rec != nil && m.GetRole() != RoleReader && kindOf(rec) == Person && !rec.GetDisabled() {
+			next = a
+			return false
+		}
+		if t.mayInherit(a, m) {
+			next = cmp.Or(next, a)
+		}
+		t.ownerCandidates++
+		return t.ownerCandidates < maxOwnerCandidates
+	})
+	return next
+}
+
+// mayInherit reports whether a member may become the owner of a room without
+// being appointed. That would end the restriction of a reader. A deleted
+// account can still be a member; see revokeInRooms.
+func (t *tx) mayInherit(account uint64, m *fsmpb.Member) bool {
+	return t.activeAccount(account) != nil && !t.isGuest(account) && m.GetRestrictedBy() <= RoleOwner
+}
+
+// seniorityKey returns the key of the Seniority record of a current member.
+func seniorityKey(room, account uint64, m *fsmpb.Member) []byte {
+	return binary.BigEndian.AppendUint64(positionKey(keySeniority, room, cursor.At(m.Index, m.Number)), account)
+}

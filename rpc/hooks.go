@@ -1,0 +1,41 @@
+package rpc
+
+import (
+	"context"
+
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/bot"
+	"example.com/chat/rpc/internal/handler"
+	"example.com/chat/rpc/internal/requester"
+	"example.com/chat/rpc/internal/sink"
+)
+
+// Package chat converts the application's hooks to these types.
+type (
+	Policy   = handler.Policy
+	Identity = handler.Identity
+	Action   = handler.Action
+	Sink     = sink.Sink
+	Bot      = bot.Bot
+	Question = bot.Question
+	Answer   = bot.Answer
+)
+
+const (
+	// BotSinkPrefix begins the name of the sink that feeds a bot.
+	BotSinkPrefix = bot.SinkPrefix
+	// MaxBotTimeout is the longest time that a bot may take for one answer.
+	MaxBotTimeout = bot.MaxTimeout
+)
+
+// ParseProxies parses IP addresses and networks for Policy.TrustedProxies.
+func ParseProxies(list []string) (handler.Proxies, error) { return handler.ParseProxies(list) }
+
+// SinkEventToProto converts an event of a sink to the schema raftchat.v1.
+func SinkEventToProto(e *state.SinkEvent) *chatpb.Event { return handler.ToSinkEvent(e) }
+
+// OnBehalfOf returns a context for calls that a user has caused.
+func OnBehalfOf(ctx context.Context, user string) context.Context {
+	return requester.NewContext(ctx, requester.User{Name: user})
+}

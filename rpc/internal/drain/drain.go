@@ -1,0 +1,244 @@
+// Package drain stops a node in an order that fails no work in progress: users
+// leave first, and the application's own calls last. DESIGN.md explains the
+// steps.
+package drain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/chat/fsm"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/membership"
+	"example.com/chat/rpc/internal/bot"
+	"example.com/chat/rpc/internal/handler"
+	"example.com/chat/rpc/internal/sink"
+)
+
+const (
+	// closeTimeout limits the drain in Close. Together with the later steps, it
+	// stays below the 30 seconds after which Kubernetes kills a process.
+	closeTimeout = 20 * time.Second
+
+	// userTimeout is the time that users have to leave. File transfers end
+	// earlier, so it passes only for a client that has stopped reading.
+	userTimeout = 6 * time.Second
+
+	// callTimeout is how long a step waits for the calls that it could fail.
+	callTimeout = time.Second
+
+	// transferTimeout limits the leadership transfer in Close.
+	transferTimeout = 2 * time.Second
+)
+
+// Options are the parts of the node. All fields are required.
+type Options struct {
+	NodeID, Advertise string
+	Heartbeat         time.Duration
+
+	Service    *handler.Service
+	Bots       *bot.Runner
+	Sinks      *sink.Runner
+	Machine    *fsm.Machine
+	Membership *membership.Membership
+	Tunnels    *peer.Tunnels
+}
+
+// Drainer drains one node. It is safe for concurrent use. Its goroutines are
+// Tunnels.Reverse and stepDownLoop.
+type Drainer struct {
+	options      Options
+	reverseOnce  sync.Once
+	started      atomic.Bool
+	done         chan struct{} // closed when the first call of Drain returns
+	transferring chan struct{} // one slot; held by TransferLeadership
+
+	ctx        context.Context // canceled by Close and Abort
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
+}
+
+// New returns the Drainer of a node.
+func New(o Options) *Drainer {
+	d := &Drainer{options: o, done: make(chan struct{}), transferring: make(chan struct{}, 1)}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	return d
+}
+
+// Drain sends the users away, hands the leader's work over, and releases the
+// application's servers. The node continues as a follower. Later calls wait for
+// the first call or for the end of ctx, and return nil.
+func (d *Drainer) Drain(ctx context.Context) error {
+	// A context that is already canceled is usually the one whose end has begun
+	// the shutdown, and so says nothing about the time that is left.
+	if errors.Is(ctx.Err(), context.Canceled) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(d.ctx, closeTimeout)
+		defer cancel()
+	}
+	if d.started.Swap(true) {
+		waitUntil(ctx, d.done)
+		return nil
+	}
+	defer close(d.done)
+	ctx, cancel := d.untilClose(ctx)
+	defer cancel()
+	o := d.options
+	usersGone := o.Service.DrainUsers()
+	forCalls, cancelCalls := context.WithTimeout(ctx, callTimeout)
+	defer cancelCalls()
+	forUsers, cancelUsers := context.WithTimeout(ctx, userTimeout)
+	defer cancelUsers()
+	d.Reverse() // early, because the application may have closed its listener
+
+	d.FinishWork(ctx)
+	waitUntil(forCalls, usersGone)
+	err := d.TransferLeadership(ctx)
+	d.goroutines.Go(d.stepDownLoop)
+	o.Tunnels.StopAccepting()
+	waitUntil(forUsers, usersGone)
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		return fmt.Errorf("chat: drain: %w", err)
+	}
+	return nil
+}
+
+// Reverse keeps the node reachable without a listener, until Close.
+func (d *Drainer) Reverse() {
+	d.reverseOnce.Do(func() {
+		d.goroutines.Go(func() { d.options.Tunnels.Reverse(d.ctx, d.options.Advertise, d.otherServers) })
+	})
+}
+
+// FinishWork stops the bots and the sinks for good, and lets their running
+// calls finish until ctx ends.
+func (d *Drainer) FinishWork(ctx context.Context) {
+	d.options.Bots.Drain(ctx)
+	d.options.Sinks.Drain(ctx) // commits the positions of the bots, too
+}
+
+// TransferLeadership makes another voter the leader if this node leads. It does
+// nothing if all other voters are draining as well.
+func (d *Drainer) TransferLeadership(ctx context.Context) (err error) {
+	select {
+	case d.transferring <- struct{}{}:
+		defer func() { <-d.transferring }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	o := d.options
+	if !o.Machine.Replica.Leading() {
+		return nil
+	}
+	for _, s := range d.successors() {
+		if ctx.Err() != nil || o.Tunnels.IsDraining(s.ServerID) {
+			continue
+		}
+		failure := o.Machine.Replica.TransferLeadership(ctx, s.ServerID)
+		if failure == nil {
+			d.awaitLeader(ctx)
+			return nil
+		}
+		if !o.Tunnels.IsDraining(s.ServerID) { // it may have begun meanwhile
+			err = failure
+		}
+	}
+	return err
+}
+
+// awaitLeader waits for the end of the election that a transfer has started.
+// The new leader may need this node's vote, and until then the followers
+// forward their calls to this node.
+func (d *Drainer) awaitLeader(ctx context.Context) {
+	o := d.options
+	ctx, cancel := context.WithTimeout(ctx, o.Heartbeat)
+	defer cancel()
+	for o.Machine.Replica.Leader() == "" && ctx.Err() == nil {
+		wait.Sleep(ctx, o.Heartbeat/50)
+	}
+}
+
+// successors returns the other voters. Unresponsive ones come last, because
+// raft rejects all writes during each attempt of a transfer.
+func (d *Drainer) successors() []nodeinfo.Server {
+	known := d.options.Membership.Status().Servers
+	var healthy, others []nodeinfo.Server
+	for _, s := range d.otherServers() {
+		isHealthy := func(k membership.ServerStatus) bool { return k.ID == s.ID && k.Alive && !k.Leaving }
+		if s.Voter && slices.ContainsFunc(known, isHealthy) {
+			healthy = append(healthy, s)
+		} else if s.Voter {
+			others = append(others, s)
+		}
+	}
+	return append(healthy, others...)
+}
+
+// otherServers returns no servers if this node has failed or was removed.
+func (d *Drainer) otherServers() []nodeinfo.Server {
+	o := d.options
+	if o.Machine.Replica.Err() != nil || !o.Machine.Replica.HasServer(o.NodeID) {
+		return nil
+	}
+	servers, _, _ := o.Machine.Replica.Servers() // none after raft was shut down
+	return slices.DeleteFunc(servers, func(s nodeinfo.Server) bool { return s.ID == o.NodeID || s.Address == "" })
+}
+
+// stepDownLoop passes the leadership on if the drained node wins an election,
+// because its bots and sinks have stopped.
+func (d *Drainer) stepDownLoop() {
+	for wait.Sleep(d.ctx, 3*d.options.Heartbeat) {
+		_ = d.TransferLeadership(d.ctx) // the next round retries
+	}
+}
+
+// Abort makes Close skip all its steps, so that tests can simulate a crash.
+func (d *Drainer) Abort() { d.cancel() }
+
+// Close drains the node if necessary, rejects all calls, and flushes the
+// continuous backup. It waits for nothing if the node has failed. Call it once.
+func (d *Drainer) Close() {
+	o := d.options
+	if wait.IsClosed(o.Machine.Replica.Done()) {
+		d.cancel()
+	}
+	// Errors are ignored: without a transfer the other nodes elect a leader,
+	// and clients retry their calls.
+	step := func(timeout time.Duration, run func(context.Context) error) {
+		ctx, cancel := context.WithTimeout(d.ctx, timeout)
+		defer cancel()
+		_ = run(ctx)
+	}
+	step(closeTimeout, d.Drain)
+	step(transferTimeout, d.TransferLeadership) // if Drain has run out of time
+	step(callTimeout, o.Service.Drain)
+	if d.ctx.Err() == nil {
+		o.Machine.Backup.Drain(d.ctx)
+	}
+	d.cancel()
+	<-d.done
+	d.goroutines.Wait()
+}
+
+// untilClose returns a context that ends with ctx, and also with Close.
+func (d *Drainer) untilClose(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(d.ctx, func() { cancel(chaterr.ErrClosed) })
+	return ctx, func() { stop(); cancel(nil) }
+}
+
+func waitUntil(ctx context.Context, done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}

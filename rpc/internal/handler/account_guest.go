@@ -1,0 +1,94 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/auth"
+	"example.com/chat/rpc/internal/text"
+)
+
+// guestsPerSecond is the rate at which one address may create guests, even if
+// the address is that of a proxy. Other new accounts need no such rate, because
+// the hashing of their passwords has the same effect.
+const guestsPerSecond = 20
+
+func (s accountService) CreateGuest(
+	ctx context.Context, r *chatpb.CreateGuestRequest,
+) (*chatpb.CreateGuestResponse, error) {
+	err := cmp.Or(s.requireSecureTransport(ctx), checkSize("display_name", r.DisplayName, state.MaxDisplayName))
+	if err != nil {
+		return nil, err
+	}
+	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
+		return nil, s.rejectRegistration(ctx, wait)
+	}
+	if err := s.requireGuestsAllowed(ctx); err != nil {
+		return nil, err
+	}
+	undo, err := s.takeRegistration(ctx)
+	if err != nil {
+		return nil, err
+	}
+	name, token := guestPrefix+strings.ToLower(rand.Text()[:10]), auth.NewToken()
+	hash, _ := auth.HashToken(token)
+	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{
+		Name: name, Skeleton: text.Skeleton(name), DisplayName: r.DisplayName, TokenHash: hash,
+		Network: poolTag(s.clientAddressOf(ctx)), // also behind an unknown proxy, like guestsPerSecond
+	})
+	if err != nil {
+		if !errors.Is(err, chaterr.ErrUnknownOutcome) {
+			undo()
+		}
+		return nil, err
+	}
+	s.logSecurity(ctx, guestCreated, name)
+	a := state.Account{
+		Name:         name,
+		DisplayName:  r.DisplayName,
+		Kind:         state.Guest,
+		CreateTimeMS: result.TimeMs,
+		LoginTimeMS:  result.TimeMs,
+	}
+	return &chatpb.CreateGuestResponse{
+		Token: token, Account: toOwnAccount(a), ServerTime: toTimestamp(result.TimeMs),
+	}, nil
+}
+
+// requireGuestsAllowed returns ErrRegistrationClosed if the settings allow no
+// guests. The state makes the same check, but only after a stranger has added a
+// command to the log.
+func (s *Service) requireGuestsAllowed(ctx context.Context) error {
+	if err := s.waitLinearizableAnonymous(ctx); err != nil {
+		return err
+	}
+	return s.withView(func(v *state.View) error {
+		settings, err := s.readSettings(v)
+		if err == nil && !settings.GuestsAllowed {
+			err = chaterr.ErrRegistrationClosed
+		}
+		return err
+	})
+}
+
+// callerIsGuest reports whether the caller is a guest. If the state cannot be
+// read, it returns true, because guests have fewer rights.
+func (s *Service) callerIsGuest(ctx context.Context) (isGuest bool) {
+	err := s.withView(func(v *state.View) (err error) {
+		isGuest, err = v.IsGuest(callerFromContext(ctx).Account)
+		return err
+	})
+	return isGuest || err != nil
+}
+
+// hasDirectory reports whether the caller may list all accounts and public
+// rooms.
+func (s *Service) hasDirectory(ctx context.Context) bool {
+	return s.options.PublicDirectory && !s.callerIsGuest(ctx)
+}

@@ -1,0 +1,264 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+)
+
+// adminService implements raftchat.admin.v1.AdminService.
+type adminService struct {
+	adminpb.UnsafeAdminServiceServer
+	*Service
+}
+
+var _ adminpb.AdminServiceServer = adminService{}
+
+// changeRequest is a request with an operation ID.
+type changeRequest interface {
+	proto.Message
+	GetOperationId() string
+}
+
+// proposeChange proposes a command with this payload and the operation ID of r.
+func (s adminService) proposeChange(ctx context.Context, r changeRequest, payload proto.Message) error {
+	_, err := s.proposeCommand(ctx, r.GetOperationId(), payload)
+	return err
+}
+
+// listByID reads a page of a list that is sorted by ID, and returns the token
+// of the next page. The function list reads up to size items whose IDs are
+// greater than above. It returns the value of above for the next page, or 0 at
+// the end.
+func (s adminService) listByID(
+	ctx context.Context, size int32, token string,
+	list func(v *state.View, above uint64, size int) (next uint64, err error),
+) (string, error) {
+	p, id, err := parseNumberedPage(size, token)
+	if err != nil {
+		return "", err
+	}
+	err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
+		id, err = list(v, id, p.size)
+		return err
+	})
+	return encodeNumberToken(id), err
+}
+
+func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest) (*adminpb.ListRoomsResponse, error) {
+	pattern, err := parseNamePattern(r.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	name, _ := s.accountName("user", r.User) // no account has an empty name
+	resp := &adminpb.ListRoomsResponse{}
+	list := func(v *state.View, above uint64, size int) (uint64, error) {
+		account, err := v.AccountID(name)
+		if r.User != "" && account == 0 {
+			return 0, cmp.Or(err, chaterr.ErrNoSuchUser)
+		}
+		return v.ManagedRooms(account, above, maxExaminedRecords, func(room state.Room) bool {
+			if pattern.Matches(room.Name, room.DisplayName) {
+				resp.Rooms = append(resp.Rooms, toRoom(room))
+			}
+			return len(resp.Rooms) < size
+		})
+	}
+	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, list)
+	return resp, err
+}
+
+func (s adminService) ListMembers(
+	ctx context.Context, r *adminpb.ListMembersRequest,
+) (*adminpb.ListMembersResponse, error) {
+	room, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.ListMembersResponse{}
+	list := func(v *state.View, above uint64, size int) (uint64, error) {
+		if found, err := v.HasRoom(room); !found {
+			return 0, cmp.Or(err, chaterr.ErrNoSuchRoom)
+		}
+		return v.Members(room, above, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
+			m.ReadSeq = 0
+			resp.Members = append(resp.Members, toMember(m))
+			return len(resp.Members) < size
+		})
+	}
+	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, list)
+	return resp, err
+}
+
+func (s adminService) SetRole(ctx context.Context, r *adminpb.SetRoleRequest) (*adminpb.SetRoleResponse, error) {
+	room, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	role := state.Role(r.Role)
+	if role < state.RoleBanned || role > state.RoleOwner || role == state.RoleInvited {
+		return nil, grpcerr.Invalid("role", "is not BANNED, NONE, READER, MEMBER, MODERATOR or OWNER")
+	}
+	if err := checkEndBan(r.EndBan, r.Role); err != nil {
+		return nil, err
+	}
+	name, err := s.resolveUser(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	err = s.proposeChange(ctx, r, &state.AdminSetRole{Room: room, Name: name, Role: role, EndBan: r.EndBan})
+	why := "the user owns the room; make another user the owner first"
+	if role == state.RoleOwner {
+		why = "a room with a key has no owner; use the role MODERATOR"
+	}
+	return &adminpb.SetRoleResponse{}, explain(err, chaterr.ErrInvalid, why)
+}
+
+func (s adminService) DeleteRoom(
+	ctx context.Context, r *adminpb.DeleteRoomRequest,
+) (*adminpb.DeleteRoomResponse, error) {
+	room, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	return &adminpb.DeleteRoomResponse{}, s.proposeChange(ctx, r, &state.AdminDeleteRoom{Room: room})
+}
+
+func (s adminService) DeleteMessages(
+	ctx context.Context, r *adminpb.DeleteMessagesRequest,
+) (*adminpb.DeleteMessagesResponse, error) {
+	room, _ := parseRoomID(r.RoomId) // room 0 has no messages
+	if err := checkSeqs(r.Seqs, state.MaxDelete); err != nil {
+		return nil, err
+	}
+	change := &state.AdminDeleteMessages{Room: room, Seqs: r.Seqs, EraseDeletedSenders: r.EraseDeletedSenders}
+	return &adminpb.DeleteMessagesResponse{}, s.proposeChange(ctx, r, change)
+}
+
+// maxReportsPerPage limits the size of a response of ListReports, because one
+// report can have 70 KiB.
+const maxReportsPerPage = 20
+
+func (s adminService) ListReports(
+	ctx context.Context, r *adminpb.ListReportsRequest,
+) (*adminpb.ListReportsResponse, error) {
+	var reports []*adminpb.ManagedReport
+	next, err := s.listByID(ctx, r.PageSize, r.PageToken, func(v *state.View, above uint64, size int) (uint64, error) {
+		return v.Reports(r.Resolved, above, maxExaminedRecords, func(m state.ManagedReport) bool {
+			reports = append(reports, &adminpb.ManagedReport{
+				Report:         toReport(m.Report),
+				CreateTime:     toTimestamp(m.TimeMS),
+				Room:           toRoom(m.Room),
+				MessageDeleted: m.MessageDeleted,
+				ResolveTime:    toTimestamp(m.ResolveTimeMS),
+				Resolver:       m.Resolver,
+				Resolution:     m.Resolution,
+			})
+			return len(reports) < min(size, maxReportsPerPage)
+		})
+	})
+	return &adminpb.ListReportsResponse{Reports: reports, NextPageToken: next}, err
+}
+
+func (s adminService) ResolveReport(
+	ctx context.Context, r *adminpb.ResolveReportRequest,
+) (*adminpb.ResolveReportResponse, error) {
+	report, err := strconv.ParseUint(r.ReportId, 10, 64)
+	if err != nil {
+		return nil, chaterr.ErrNoSuchReport
+	}
+	if err := checkSize("resolution", r.Resolution, state.MaxReportReason); err != nil {
+		return nil, err
+	}
+	change := &state.AdminResolveReport{Report: report, Resolution: r.Resolution}
+	return &adminpb.ResolveReportResponse{}, s.proposeChange(ctx, r, change)
+}
+
+func (s adminService) GetSettings(
+	ctx context.Context, _ *adminpb.GetSettingsRequest,
+) (*adminpb.GetSettingsResponse, error) {
+	resp, err := clusterService{Service: s.Service}.GetSettings(ctx, nil)
+	return &adminpb.GetSettingsResponse{Settings: resp.Settings}, err
+}
+
+func (s adminService) UpdateSettings(
+	ctx context.Context, r *adminpb.UpdateSettingsRequest,
+) (*adminpb.UpdateSettingsResponse, error) {
+	edit, editErr := parseTimeLimit("edit_window", r.EditWindow)
+	deletion, deletionErr := parseTimeLimit("delete_window", r.DeleteWindow)
+	retention, retentionErr := parseTimeLimit("retention", r.Retention)
+	if err := cmp.Or(editErr, deletionErr, retentionErr); err != nil {
+		return nil, err
+	}
+	const negative = "is negative; use 0 for no limit"
+	switch {
+	case r.GetQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("quota_bytes", negative)
+	case r.GetFileQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("file_quota_bytes", negative)
+	case r.GetGuestFileQuotaBytes() < 0:
+		return nil, grpcerr.Invalid("guest_file_quota_bytes", negative)
+	case r.MaxFileBytes != nil && (*r.MaxFileBytes < 1 || *r.MaxFileBytes > state.MaxFileBytes):
+		return nil, grpcerr.Invalid("max_file_bytes", "is not between 1 byte and %d GiB", state.MaxFileBytes>>30)
+	}
+	err := s.proposeChange(ctx, r, &state.AdminUpdateSettings{Settings: &state.Settings{
+		EditWindowMs:           edit,
+		DeleteWindowMs:         deletion,
+		RetentionMs:            retention,
+		GuestsAllowed:          r.GuestsAllowed,
+		RegistrationClosed:     r.RegistrationClosed,
+		LongerRetentionAllowed: r.LongerRetentionAllowed,
+		QuotaBytes:             r.QuotaBytes,
+		MaxFileBytes:           r.MaxFileBytes,
+		FileQuotaBytes:         r.FileQuotaBytes,
+		GuestFileQuotaBytes:    r.GuestFileQuotaBytes,
+	}})
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.UpdateSettingsResponse{}
+	return resp, errorAfterChange(s.withView(func(v *state.View) (err error) {
+		resp.Settings, err = s.readSettings(v)
+		return err
+	}))
+}
+
+// parseTimeLimit converts a duration of the settings to milliseconds. It
+// returns nil if the request does not set the duration.
+func parseTimeLimit(field string, d *durationpb.Duration) (*int64, error) {
+	if d == nil {
+		return nil, nil
+	}
+	if !d.IsValid() || d.AsDuration() != 0 && d.AsDuration() < state.MinRetention {
+		return nil, grpcerr.Invalid(field, "is neither 0 nor at least one minute")
+	}
+	return new(d.AsDuration().Milliseconds()), nil
+}
+
+func (s adminService) ListSinks(ctx context.Context, _ *adminpb.ListSinksRequest) (*adminpb.ListSinksResponse, error) {
+	resp := &adminpb.ListSinksResponse{}
+	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
+		now := max(time.Now().UnixMilli(), v.TimeMS())
+		backlogs, _ := v.SinkBacklogs(now) // Sinks returns the error
+		lag := map[string]int64{}
+		for _, b := range backlogs {
+			lag[b.Name] = now - b.OldestTimeMS
+		}
+		sinks, err := v.Sinks()
+		for _, sink := range sinks {
+			resp.Sinks = append(resp.Sinks, &adminpb.Sink{
+				Name: sink.Name, Lag: toDuration(lag[sink.Name]), MaxLag: toDuration(sink.MaxLagMs),
+			})
+		}
+		return err
+	})
+}

@@ -1,0 +1,243 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/internal/auth"
+	"example.com/chat/rpc/internal/text"
+)
+
+func (s adminService) ListAccounts(
+	ctx context.Context, r *adminpb.ListAccountsRequest,
+) (*adminpb.ListAccountsResponse, error) {
+	p, err := parsePageRequest(r.PageSize, r.PageToken)
+	if err != nil {
+		return nil, err
+	}
+	pattern, err := parseNamePattern(r.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.ListAccountsResponse{}
+	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
+		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
+			account, _ := s.readManagedAccount(v, a) // Accounts returns the error
+			resp.Accounts = append(resp.Accounts, account)
+			return len(resp.Accounts) < p.size
+		})
+		resp.NextPageToken = encodePageToken(next)
+		return err
+	})
+}
+
+func (s adminService) ListLargestAccounts(
+	ctx context.Context, r *adminpb.ListLargestAccountsRequest,
+) (*adminpb.ListLargestAccountsResponse, error) {
+	p, err := parsePageRequest(r.PageSize, "")
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.ListLargestAccountsResponse{}
+	return resp, s.withScanView(ctx, func(v *state.View) error {
+		largest, err := v.LargestAccounts(p.size)
+		for _, u := range largest {
+			a, _, _ := v.Account(u.ID) // readManagedAccount returns the error
+			account, readErr := s.readManagedAccount(v, a)
+			resp.Accounts, err = append(resp.Accounts, account), cmp.Or(err, readErr)
+		}
+		return err
+	})
+}
+
+// readManagedAccount converts an account, and adds its usage. The error is the
+// first error of the view.
+func (s adminService) readManagedAccount(v *state.View, a state.Account) (*adminpb.ManagedAccount, error) {
+	account := s.markID(toOwnAccount(a))
+	account.Privacy = nil
+	u, _ := v.Usage(a.ID) // FileUsage returns the error
+	files, err := v.FileUsage(a.ID)
+	return &adminpb.ManagedAccount{
+		Account: account, Disabled: a.Disabled, StoredBytes: u.Bytes, QuotaBytes: u.Quota,
+		FileBytes: files.Bytes, FileQuotaBytes: files.Quota,
+	}, err
+}
+
+func (s adminService) CreateAccount(
+	ctx context.Context, r *adminpb.CreateAccountRequest,
+) (*adminpb.CreateAccountResponse, error) {
+	// An ID of the host program is not refused because it looks like another
+	// name. A reserved name itself would still let the account pose as somebody
+	// else.
+	name, err := s.accountName("name", r.Name)
+	skeleton, hostUser := text.Skeleton(name), s.options.Authenticator != nil || s.IsReservedName(name)
+	if !hostUser || slices.Contains(reservedNames, name) {
+		name, skeleton, err = s.canonicalAccountName(r.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.changeAccount(ctx, r, r.Password, &state.AdminUpdateAccount{
+		Name: name, Skeleton: skeleton, HostUser: hostUser,
+		Create: true, Kind: state.AccountKind(r.Kind), Operator: &r.Operator,
+	})
+	return &adminpb.CreateAccountResponse{Account: a}, explainTakenAccountName(err)
+}
+
+func (s adminService) UpdateAccount(
+	ctx context.Context, r *adminpb.UpdateAccountRequest,
+) (*adminpb.UpdateAccountResponse, error) {
+	const tooLow = "is below -1; use 0 for no limit, or -1 for the quota of the cluster"
+	switch {
+	case r.GetQuotaBytes() < -1:
+		return nil, grpcerr.Invalid("quota_bytes", tooLow)
+	case r.GetFileQuotaBytes() < -1:
+		return nil, grpcerr.Invalid("file_quota_bytes", tooLow)
+	}
+	name, err := s.resolveUser(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.changeAccount(ctx, r, r.Password, &state.AdminUpdateAccount{
+		Name:           name,
+		Kind:           state.AccountKind(r.Kind),
+		Operator:       r.Operator,
+		Disabled:       r.Disabled,
+		EndSessions:    r.EndSessions,
+		QuotaBytes:     r.QuotaBytes,
+		FileQuotaBytes: r.FileQuotaBytes,
+	})
+	return &adminpb.UpdateAccountResponse{Account: a}, err
+}
+
+// hidePassword returns a placeholder that reveals only whether a password is
+// set.
+func hidePassword(password string) string {
+	if password == "" {
+		return ""
+	}
+	return "(hidden)"
+}
+
+// changeAccount proposes a change of an account, and returns the account
+// afterwards. If password is not empty, the change includes its hash.
+func (s adminService) changeAccount(
+	ctx context.Context, r changeRequest, password string, change *state.AdminUpdateAccount,
+) (account *adminpb.ManagedAccount, err error) {
+	if change.Kind != 0 && change.Kind != state.Person && change.Kind != state.Bot {
+		return nil, grpcerr.Invalid("kind", "is neither PERSON nor BOT")
+	}
+	change.PasswordHash = hidePassword(password)
+	command, err := newCommand(callerFromContext(ctx), r.GetOperationId(), change)
+	if err != nil {
+		return nil, err
+	}
+	if password != "" {
+		err := cmp.Or(s.checkNewCredentials(ctx, change.Name), checkPassword("password", password, change.Name))
+		if err != nil {
+			return nil, err
+		}
+		// Each attempt hashes the password with a new salt, so retries are
+		// compared by the command with the placeholder.
+		command.Intent = state.Intent(command)
+		if change.PasswordHash, err = s.hashPassword(ctx, password); err != nil {
+			return nil, err
+		}
+		if command.Payload, err = proto.Marshal(change); err != nil {
+			return nil, err
+		}
+	}
+	result, err := s.propose(ctx, command)
+	if err != nil {
+		return nil, explain(err, chaterr.ErrInvalid,
+			"only persons have passwords, and guests cannot be operators; set the kind PERSON and a password")
+	}
+	// This read skips requireAccess, because the change may have ended the
+	// operator's own access.
+	err = s.withView(func(v *state.View) (err error) {
+		a, _, _ := v.Account(result.Account) // readManagedAccount returns the error
+		account, err = s.readManagedAccount(v, a)
+		return err
+	})
+	return account, errorAfterChange(err)
+}
+
+// checkNewCredentials returns an error if a call must not give a password or a
+// token to an account.
+func (s adminService) checkNewCredentials(ctx context.Context, name string) error {
+	switch {
+	case s.options.Authenticator != nil:
+		return chaterr.ErrHostAccounts
+	case s.IsReservedName(name):
+		return fmt.Errorf("%w: it has reserved the name %q", chaterr.ErrHostAccounts, name)
+	case adminCallerFromContext(ctx).isTrusted:
+		// As for a backup, chat.Options.PeerTLS decides about the encryption.
+		return nil
+	default:
+		return s.requireSecureTransport(ctx)
+	}
+}
+
+func (s adminService) CreateToken(
+	ctx context.Context, r *adminpb.CreateTokenRequest,
+) (*adminpb.CreateTokenResponse, error) {
+	name, err := s.accountName("user", r.User)
+	err = cmp.Or(err, checkSize("label", r.Label, state.MaxDisplayName), s.checkNewCredentials(ctx, name))
+	if err != nil {
+		return nil, err
+	}
+	token := auth.NewToken()
+	hash, _ := auth.HashToken(token)
+	_, err = s.proposeCommand(ctx, "", &state.AdminCreateToken{Name: name, TokenHash: hash, Label: r.Label})
+	if err != nil {
+		err = explain(err, chaterr.ErrNotAllowed,
+			"the bot belongs to the host program; use the credentials of the cluster")
+		return nil, explain(err, chaterr.ErrInvalid, "only bots get tokens; create an account of the kind BOT")
+	}
+	return &adminpb.CreateTokenResponse{Token: token}, nil
+}
+
+func (s adminService) DeleteAccount(
+	ctx context.Context, r *adminpb.DeleteAccountRequest,
+) (*adminpb.DeleteAccountResponse, error) {
+	name, err := s.accountName("user", r.User)
+	if err != nil {
+		return nil, err
+	}
+	change := &state.AdminDeleteAccount{Name: name, Erase: r.Erase}
+	return &adminpb.DeleteAccountResponse{}, s.proposeChange(ctx, r, change)
+}
+
+func (s adminService) ReleaseName(
+	ctx context.Context, r *adminpb.ReleaseNameRequest,
+) (*adminpb.ReleaseNameResponse, error) {
+	name, err := s.accountName("name", r.Name)
+	if err != nil {
+		return nil, err
+	}
+	err = s.proposeChange(ctx, r, &state.AdminReleaseName{Skeleton: text.Skeleton(name)})
+	if errors.Is(err, chaterr.ErrNoSuchUser) {
+		err = fmt.Errorf("%w: no deleted account or room holds this name; check its spelling", err)
+	}
+	return &adminpb.ReleaseNameResponse{}, err
+}
+
+// resolveUser returns the canonical name of the user whom a change names. If
+// the host program has such a user, the user has an account afterwards.
+func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
+	name, err := s.accountName("user", r.GetUser())
+	// For callers with an account, authorizeByHost has done this already.
+	if err == nil && adminCallerFromContext(ctx).isTrusted {
+		err = s.ensureTargetAccount(ctx, r)
+	}
+	return name, err
+}

@@ -1,0 +1,352 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/internal/text"
+)
+
+const (
+	// maxImportMessages is the largest number of messages in a request.
+	maxImportMessages = 1000
+	// maxImportReactors is the largest number of reactions of all users to one
+	// imported message. The message must fit into one command.
+	maxImportReactors = state.MaxImportCost / 2
+	// maxImportBytes is the size of its messages at which a command ends.
+	maxImportBytes = 256 << 10
+	// maxNamedAccounts is the largest number of names in an error.
+	maxNamedAccounts = 20
+)
+
+// These are the kinds of notes.
+const (
+	noteCleaned  = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
+	noteEmpty    = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
+	noteRejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
+)
+
+// outcomeNotes explains the outcomes that differ from the request.
+var outcomeNotes = map[state.ImportOutcome]struct {
+	kind adminpb.ImportNoteKind
+	text string
+}{
+	state.ImportWithoutReply: {noteCleaned, "reply_to names no earlier message of the same room or thread, " +
+		"so the message quotes nothing; import both into a new room to keep the quote"},
+	state.ImportWithoutThread: {noteCleaned, "the root of the thread is no earlier message of the room, " +
+		"so the reply is in the room itself; import both into a new room to keep the thread"},
+	state.ImportWithoutPin: {noteCleaned, "the room or thread has too many pins, so the message is not pinned"},
+	state.ImportOutOfOrder: {noteRejected, "the time is before that of the last message in the room or thread; " +
+		"sort the messages by time, and import them into a new room"},
+	state.ImportFromFuture: {noteRejected, "the time or that of the edit is in the future; correct it or its zone"},
+	state.ImportLive: {noteRejected, "the room or thread has a message that was not imported; " +
+		"import into a new room"},
+	state.ImportRoomDeleted: {noteRejected, "the room, or a user of the direct room, was deleted after an earlier import; " +
+		"to bring the messages back, choose another room name or key, or release the name of the user"},
+}
+
+// importCall is the state of one call of ImportMessages. A request can need
+// several commands, because the work of a command is limited.
+type importCall struct {
+	hostService
+	request   *adminpb.ImportMessagesRequest
+	response  adminpb.ImportMessagesResponse
+	confirmed map[string]bool // the account names of request.ConfirmedUsers
+	// readersErr is not nil if the room must get no new messages.
+	readersErr error
+
+	// The fields below belong to the next command.
+	command     *state.ImportMessages
+	users       map[string]uint32 // index in command.Users, by the name in the request
+	sources     []importSource    // of command.Messages
+	cost, bytes int
+}
+
+// importSource says where a message of a command comes from.
+type importSource struct {
+	index   int      // in the request
+	changes []string // notes that count only if the message is added
+}
+
+func (s hostService) ImportMessages(
+	ctx context.Context, r *adminpb.ImportMessagesRequest,
+) (*adminpb.ImportMessagesResponse, error) {
+	if len(r.Messages) > maxImportMessages {
+		return nil, grpcerr.Invalid("messages",
+			"has %d messages, at most %d are allowed; make several calls", len(r.Messages), maxImportMessages)
+	}
+	c := &importCall{hostService: s, request: r, confirmed: map[string]bool{}}
+	for _, user := range r.ConfirmedUsers {
+		// A message of a user with a bad name gets a note of its own.
+		if name, err := s.accountName("confirmed_users", user); err == nil {
+			c.confirmed[name] = true
+		}
+	}
+	err := c.beginCommand()
+	if err == nil {
+		err = c.addMembers(ctx)
+	}
+	for i := 0; i < len(r.Messages) && err == nil; i++ {
+		if cost := importCost(r.Messages[i]); c.cost+cost > state.MaxImportCost || c.bytes > maxImportBytes {
+			if err = cmp.Or(c.proposeImport(ctx), c.beginCommand()); err != nil {
+				break
+			}
+		}
+		c.addMessage(i, r.Messages[i])
+	}
+	if err == nil {
+		err = c.proposeImport(ctx)
+	}
+	slices.SortStableFunc(c.response.Notes, func(a, b *adminpb.ImportNote) int { return int(a.Index - b.Index) })
+	return &c.response, err
+}
+
+// importCost is at least the [state.ImportCost] that a message has after its
+// conversion.
+func importCost(m *adminpb.ImportedMessage) int {
+	reactors := 0
+	for _, r := range m.Reactions {
+		reactors += len(r.Users)
+	}
+	files := 2 * min(len(m.Attachments), state.MaxAttachments) // with thumbnails
+	return 1 + min(len(m.Mentions), state.MaxMentions) + min(reactors, maxImportReactors) + files
+}
+
+// beginCommand begins a command for the room of the request.
+func (c *importCall) beginCommand() (err error) {
+	r := c.request
+	c.command = &state.ImportMessages{
+		RoomKey: r.RoomKey, SourceId: r.SourceId, Public: r.Public, DisplayName: r.DisplayName, Topic: r.Topic,
+	}
+	c.users, c.sources, c.cost, c.bytes = map[string]uint32{}, nil, 0, 0
+	targets := slices.DeleteFunc([]bool{r.RoomId != "", r.RoomKey != "", r.RoomName != "", len(r.DirectUsers) > 0},
+		func(isSet bool) bool { return !isSet })
+	switch {
+	case len(targets) != 1:
+		err = grpcerr.Invalid("request", "needs exactly one of room_id, room_key, room_name and direct_users")
+	case r.RoomName == "" && (r.Public || r.SourceId != ""):
+		err = grpcerr.Invalid("request", "has public or source_id without room_name; remove them, or use room_name")
+	case r.RoomId != "":
+		c.command.Room, err = parseRoomID(r.RoomId)
+	case r.RoomKey != "":
+		err = checkRoomKey("room_key", r.RoomKey)
+	case r.RoomName != "":
+		c.command.Name, err = canonicalName("room_name", r.RoomName)
+		c.command.Skeleton = text.Skeleton(c.command.Name)
+	case len(r.DirectUsers) != 2:
+		err = grpcerr.Invalid("direct_users", "has %d users; name two", len(r.DirectUsers))
+	default:
+		c.command.Direct, err = c.addUsers("direct_users", r.DirectUsers)
+	}
+	return cmp.Or(err,
+		checkSize("source_id", r.SourceId, state.MaxRoomKey), checkRoomFields(nil, r.DisplayName, r.Topic, "", ""))
+}
+
+func (c *importCall) addUsers(field string, users []string) (indexes []uint32, err error) {
+	indexes = make([]uint32, len(users))
+	for i := 0; i < len(users) && err == nil; i++ {
+		indexes[i], err = c.addUser(field, users[i])
+	}
+	return indexes, err
+}
+
+// addUser returns the index of a user in the command.
+func (c *importCall) addUser(field, user string) (uint32, error) {
+	if i, ok := c.users[user]; ok {
+		return i, nil
+	}
+	name, err := c.accountName(field, user)
+	if err != nil {
+		return 0, err
+	}
+	displayName := c.request.DisplayNames[user]
+	if cleanLabels(&displayName); len(displayName) > state.MaxDisplayName {
+		displayName = strings.ToValidUTF8(displayName[:state.MaxDisplayName], "")
+	}
+	c.users[user] = uint32(len(c.command.Users))
+	c.command.Users = append(c.command.Users, &state.ImportedUser{
+		Name: name, Skeleton: text.Skeleton(name), DisplayName: displayName,
+		Unconfirmed: c.options.Authenticator == nil && !c.confirmed[name],
+		Key:         importKey(c.request.UserSourceIds[user]),
+	})
+	return c.users[user], nil
+}
+
+// addMessage cleans a message and adds it to the command, or else adds a note.
+func (c *importCall) addMessage(index int, m *adminpb.ImportedMessage) {
+	source, before := importSource{index: index}, m.Text
+	if cleanContent(&m.Text, m.Attachments); m.Text != before {
+		source.changes = append(source.changes, "control characters are removed from the text")
+	}
+	if m.Text == "" && m.Data == "" && len(m.Attachments) == 0 {
+		c.addNote(index, noteEmpty, "the message has no content")
+		return
+	}
+	out, err := c.convertMessage(m)
+	if err != nil {
+		reason := strings.TrimPrefix(err.Error(), chaterr.ErrInvalid.Error()+": ")
+		if !strings.Contains(reason, ";") {
+			reason += "; correct the field"
+		}
+		c.addNote(index, noteRejected, reason)
+		return
+	}
+	if !c.addReactions(out, m.Reactions) {
+		source.changes = append(source.changes, "reactions above the limits, or with a bad key or user, are omitted")
+	}
+	c.command.Messages, c.sources = append(c.command.Messages, out), append(c.sources, source)
+	c.cost, c.bytes = c.cost+state.ImportCost(out), c.bytes+proto.Size(out)
+}
+
+// convertMessage validates a message, and converts all but its reactions.
+func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.ImportedMessage, err error) {
+	out = &state.ImportedMessage{
+		Key: importKey(m.Id), ReplyTo: importKey(m.ReplyTo), ThreadRoot: importKey(m.ThreadRoot),
+		TimeMs: m.CreateTime.AsTime().UnixMilli(), UpdateTimeMs: m.UpdateTime.AsTime().UnixMilli(),
+		Text: m.Text, Type: m.Type, Data: m.Data, Pinned: m.Pinned,
+	}
+	switch {
+	case m.Id == "":
+		return nil, grpcerr.Invalid("id", "is empty; use the ID that the message has in its source")
+	case !m.CreateTime.IsValid() || out.TimeMs <= 0:
+		return nil, grpcerr.Invalid("the time", "is missing, or not after 1970")
+	case m.UpdateTime != nil && (!m.UpdateTime.IsValid() || out.UpdateTimeMs < out.TimeMs):
+		return nil, grpcerr.Invalid("the time of the edit", "is before that of the message")
+	case max(out.TimeMs, out.UpdateTimeMs) > time.Now().UnixMilli():
+		return nil, grpcerr.Invalid("the time", "or that of the edit is in the future; correct it or its zone")
+	}
+	if out.Mentions, out.Attachments, err = c.convertContent(m); err == nil {
+		out.Sender, err = c.addUser("sender", m.Sender)
+	}
+	return out, cmp.Or(err, checkMessageType(m.Type, m.Text))
+}
+
+// importKey returns the hash of an ID, which is 0 only for an empty ID.
+func importKey(id string) uint64 {
+	if id == "" {
+		return 0
+	}
+	sum := sha256.Sum256([]byte(id))
+	return max(1, binary.BigEndian.Uint64(sum[:]))
+}
+
+// addReactions adds the valid reactions to a message. It returns false if it
+// has omitted any.
+func (c *importCall) addReactions(m *state.ImportedMessage, reactions []*adminpb.ImportedReaction) (complete bool) {
+	complete = true
+	total, ofUser := 0, map[uint32]int{}
+	for _, r := range reactions {
+		out := &state.ImportedReaction{Key: text.CleanReaction(r.Key[:min(len(r.Key), maxInputBytes)])}
+		if len(m.Reactions) == state.MaxReactions || len(r.Key) > maxInputBytes || checkReaction(out.Key) != nil {
+			complete = false
+			continue
+		}
+		for _, name := range r.Users {
+			if total == maxImportReactors {
+				complete = false
+				break
+			}
+			user, err := c.addUser("reactions", name)
+			if err != nil || ofUser[user] == state.MaxOwnReactions {
+				complete = false
+				continue
+			}
+			out.Users = append(out.Users, user)
+			ofUser[user]++
+			total++
+		}
+		m.Reactions = append(m.Reactions, out)
+	}
+	return complete
+}
+
+// proposeImport proposes the command, and adds its outcomes to the response.
+func (c *importCall) proposeImport(ctx context.Context) error {
+	outcomes, err := c.runCommand(ctx)
+	if errors.Is(err, chaterr.ErrNameTaken) {
+		return c.explainTakenName(err)
+	} else if err != nil {
+		return err
+	}
+	for i, outcome := range outcomes {
+		note, hasNote := outcomeNotes[outcome]
+		if hasNote {
+			c.addNote(c.sources[i].index, note.kind, note.text)
+		}
+		switch {
+		case outcome == state.ImportExists:
+			c.response.Existing++
+		case note.kind != noteRejected:
+			c.response.Added++
+			for _, change := range c.sources[i].changes {
+				c.addNote(c.sources[i].index, noteCleaned, change)
+			}
+		}
+	}
+	return nil
+}
+
+// explainTakenName says whether users or the room are the reason for a refusal.
+func (c *importCall) explainTakenName(rejection error) error {
+	var names []string
+	if err := c.withView(func(v *state.View) (err error) {
+		names, err = v.DoubtfulUsers(c.command)
+		return err
+	}); err != nil {
+		return err
+	}
+	switch {
+	case len(names) == 0 && c.request.RoomKey != "":
+		return fmt.Errorf("%w: a room that no import has created has the key %q; "+
+			"choose another key, or use its room_id if its members may read the messages", rejection, c.request.RoomKey)
+	case len(names) == 0:
+		return fmt.Errorf("%w: a public room has a name like %q, or had it in the last 30 days; "+
+			"import a private room, choose another name, or delete that room and release its name",
+			rejection, c.command.Name)
+	}
+	return fmt.Errorf("%w: the accounts %q may belong to others, who would get the messages of these users; "+
+		"give the users other names, or confirm those whose accounts are theirs",
+		rejection, names[:min(len(names), maxNamedAccounts)])
+}
+
+// runCommand returns the outcomes of the command. With validate_only, it only
+// reads the state.
+func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOutcome, err error) {
+	if c.request.ValidateOnly || c.readersErr != nil {
+		err = c.withView(func(v *state.View) (err error) {
+			outcomes, err = v.CheckImport(c.command)
+			return err
+		})
+		if err == nil && slices.Contains(outcomes, state.ImportAdded) {
+			err = c.readersErr
+		}
+		if err != nil || c.request.ValidateOnly {
+			return outcomes, err
+		}
+	}
+	result, err := c.proposeCommand(ctx, "", c.command)
+	if err != nil {
+		return nil, err
+	}
+	if result.Room != 0 {
+		c.response.RoomId = formatRoomID(result.Room)
+	}
+	return result.ImportOutcomes, nil
+}
+
+func (c *importCall) addNote(index int, kind adminpb.ImportNoteKind, text string) {
+	c.response.Notes = append(c.response.Notes, &adminpb.ImportNote{Index: int32(index), Kind: kind, Text: text})
+}

@@ -1,0 +1,350 @@
+package handler
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	gstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+// Action is a call of a user. chat.Action describes the fields. The names are
+// canonical, and the labels and texts of Request are cleaned.
+type Action struct {
+	User, Method              string
+	RoomID, RoomName, RoomKey string
+	Target                    string
+	Attachments               []*chatpb.Attachment
+	Request                   proto.Message
+}
+
+// hostCall is a call of a user about which the host program is asked.
+type hostCall struct {
+	action Action
+
+	// refusal is the error with which the host program has refused a change, or
+	// nil. A refused change continues until its command is known, because
+	// propose has to record the refusal in the log.
+	rejection error
+}
+
+// hostCallKey is the context key of a *hostCall.
+type hostCallKey struct{}
+
+// hostCallFromContext returns the hostCall that authorizeByHost has stored, or
+// nil if the host program is not asked about the call.
+func hostCallFromContext(ctx context.Context) *hostCall {
+	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
+	return call
+}
+
+// maxActionBytes limits the size of a request about which the host program is
+// asked. Such a request waits in memory before its handler validates it. The
+// largest valid request names maxPresenceUsers users.
+const maxActionBytes = maxSubscribeBytes
+
+// authorizeByHost asks the host program whether the caller may make a call, and
+// creates the account of the user whom the call names. The host program is not
+// asked about its own calls.
+//
+// The handler must use the returned context. If the host program refuses a
+// change, authorizeByHost usually returns no error: the context carries the
+// refusal to propose, which records and returns it. See hostCall.refuse.
+func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
+	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
+		return ctx, nil
+	}
+	if err := s.checkStartsNoConversation(ctx, req); err != nil {
+		return nil, err
+	}
+	if !isLocal(ctx) && (s.options.Authorizer != nil || s.options.BeforeCommit != nil) {
+		if size := proto.Size(req.(proto.Message)); size > maxActionBytes {
+			return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxActionBytes)
+		}
+		a, err := s.newAction(ctx, method, req)
+		if err != nil {
+			return nil, err
+		}
+		call := &hostCall{action: a}
+		ctx = context.WithValue(ctx, hostCallKey{}, call)
+		// The caller could become a member before the command is applied, and
+		// the host program would not have been asked about that room.
+		if requestedKey(req) != "" && a.RoomID == "" {
+			return ctx, call.reject(grpcerr.ToStatus(chaterr.ErrNoSuchRoom), req)
+		}
+		if s.options.Authorizer != nil {
+			err := s.callAuthorizer(ctx, a)
+			// Ask about the new name too. Otherwise a user could evade the
+			// host's rules for names by renaming a room.
+			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil {
+				a.RoomName, _ = canonicalName("name", *r.Name) // the handler refuses invalid names
+				err = s.callAuthorizer(ctx, a)
+			}
+			if err != nil {
+				return ctx, call.reject(err, req)
+			}
+		}
+	} else if _, err := s.findRequestedRoom(ctx, req); err != nil { // only for its wait
+		return nil, err
+	}
+	return ctx, s.ensureTargetAccount(ctx, req)
+}
+
+func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
+	return s.callHost(ctx, "Authorizer", func(ctx context.Context) error { return s.options.Authorizer(ctx, a) })
+}
+
+// maxAccountHostCalls is the number of calls to functions of the host program
+// that run for one account at a time. Further calls wait, and at most
+// maxWaitingHostCalls of them may wait for all accounts together.
+const maxAccountHostCalls, maxWaitingHostCalls = 8, 4096
+
+// callHost calls f, a function of the host program, and returns its error. One
+// account could fill the queue of the host's database with thousands of calls,
+// so each call first waits for a turn of the caller's account. If the call gets
+// no turn, callHost returns a temporary error. The span of the call has the
+// name of the hook, and includes this wait.
+func (s *Service) callHost(ctx context.Context, hook string, f func(context.Context) error) (err error) {
+	ctx, span := tracing.StartStep(ctx, hook)
+	defer span.End(nil) // a refusal is no failure of the hook
+	account := callerFromContext(ctx).Account
+	if isLocal(ctx) || account == 0 {
+		return f(ctx)
+	}
+	if s.hostCalls.Do(ctx, turnKey(ctx), func() error { err = f(ctx); return nil }) != nil {
+		return cmp.Or(ctx.Err(), grpcerr.ToStatus(chaterr.ErrOverloaded))
+	}
+	return err
+}
+
+// newAction returns the Action that describes a request.
+func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
+	a := Action{Method: method, Request: withoutSecrets(req).(proto.Message)}
+	if r, ok := req.(interface{ GetRoomId() string }); ok {
+		a.RoomID = r.GetRoomId()
+	}
+	if r, ok := req.(interface{ GetTarget() *chatpb.Target }); ok {
+		a.RoomID = cmp.Or(r.GetTarget().GetRoomId(), r.GetTarget().GetThreadRoot().GetRoomId())
+	}
+	if id, err := s.findRequestedRoom(ctx, req); err != nil {
+		return a, err
+	} else if id != 0 {
+		a.RoomID = formatRoomID(id)
+	}
+	if r, ok := req.(interface{ GetAttachments() []*chatpb.Attachment }); ok {
+		a.Attachments = r.GetAttachments()
+		if err := s.describeStoredFiles(ctx, a.Attachments); err != nil {
+			return a, err
+		}
+	}
+	a.Target = s.targetName(req)
+	switch r := req.(type) {
+	case *chatpb.UploadFileRequest:
+		a.Attachments = []*chatpb.Attachment{{Name: r.Name, MediaType: r.MediaType, SizeBytes: r.SizeBytes}}
+	case *chatpb.CreateRoomRequest:
+		a.RoomName, _ = canonicalName("name", r.Name)
+	case *chatpb.JoinRoomRequest:
+		a.RoomName, _ = canonicalName("name", r.GetName())
+		if id, err := (roomService{Service: s}).resolveRoomID(ctx, r); err == nil {
+			a.RoomID = formatRoomID(id)
+		} else if !errors.Is(err, chaterr.ErrNoSuchRoom) {
+			return a, err
+		}
+	}
+	err := s.completeAction(ctx, &a)
+	return a, err
+}
+
+// namesDirectRoom reports whether a request names a direct room by its other
+// user.
+func namesDirectRoom(req proto.Message) bool {
+	r, hasTarget := req.(interface{ GetTarget() *chatpb.Target })
+	_, opens := req.(*chatpb.OpenDirectRoomRequest)
+	return opens || hasTarget && r.GetTarget().GetUser() != ""
+}
+
+// completeAction adds to an Action what only the state knows: the names of the
+// caller and of the room, and the ID and the other user of a direct room. It
+// replaces a thread by its parent room, so that the host's rules for a room
+// also apply to its threads.
+//
+// It returns ErrNoSuchRoom for an ID that has no room yet, because the ID could
+// belong to a thread by the time that the command is applied.
+func (s *Service) completeAction(ctx context.Context, a *Action) error {
+	account := callerFromContext(ctx).Account
+	room, _ := parseRoomID(a.RoomID) // the handler returns the error
+	return s.withViewOfRooms(ctx, func(v *state.View) error {
+		name, ok, err := v.AccountName(account)
+		if !ok {
+			return cmp.Or(err, chaterr.ErrUnauthenticated)
+		}
+		a.User = name
+		if room == 0 && a.Target != "" && namesDirectRoom(a.Request) {
+			if room, err = v.DirectRoom(account, a.Target); errors.Is(err, chaterr.ErrNoSuchUser) {
+				return nil
+			}
+		}
+		if room == 0 {
+			return err
+		}
+		names, err := v.RoomNames(account, room)
+		if err == nil {
+			a.setRoom(names)
+		}
+		return err
+	})
+}
+
+// setRoom describes a room that exists. A Target that the call names stays.
+func (a *Action) setRoom(names state.RoomNames) {
+	a.RoomID, a.RoomKey = formatRoomID(names.ID), names.Key
+	a.RoomName, a.Target = cmp.Or(names.Name, a.RoomName), cmp.Or(a.Target, names.Peer)
+}
+
+// withViewOfRooms is withView for rooms that may be newer than the state of
+// this node. If read returns ErrNoSuchRoom, it runs again on the newest state.
+func (s *Service) withViewOfRooms(ctx context.Context, read func(*state.View) error) error {
+	if err := s.withView(read); !errors.Is(err, chaterr.ErrNoSuchRoom) {
+		return err
+	}
+	if err := s.waitLinearizable(ctx); err != nil {
+		return err
+	}
+	return s.withView(read)
+}
+
+// refuse handles an error that a function of the host program has returned for
+// req. A plain error becomes ErrNotAllowed.
+//
+// For a change with an operation ID, refuse stores the error in c.refusal and
+// returns nil, so that the call continues to propose. In the other cases it
+// returns the error, and the call ends at once: if the call only reads, if it
+// has no operation ID, or if the error is temporary.
+func (c *hostCall) reject(err error, req any) error {
+	_, hasStatus := gstatus.FromError(err)
+	if !hasStatus && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("%w: %w", chaterr.ErrNotAllowed, err)
+	}
+	if isTemporary(err) {
+		return err
+	}
+	if r, isChange := req.(interface{ GetOperationId() string }); !isChange || r.GetOperationId() == "" {
+		return err
+	}
+	c.rejection = err
+	return nil
+}
+
+// isTemporary reports whether clients repeat a call that has failed with this
+// error of the host program.
+func isTemporary(err error) bool {
+	err = grpcerr.ToStatus(err)
+	// A plain error has the reason Internal, and counts as a refusal.
+	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err))
+}
+
+// propose proposes a command and returns its result. If the state refuses the
+// command, propose returns that refusal as an error.
+func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
+	c, err := s.prepareProposal(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.options.Replica.Propose(ctx, c)
+	if err = proposalError(ctx, result, err); err != nil {
+		return nil, err
+	}
+	return result, nil
+}
+
+// prepareProposal returns the command that goes into the log for c.
+//
+// If the host program has refused the call, an earlier attempt that the host
+// program has accepted may still be on its way, and could succeed after the
+// caller has received the refusal. Therefore the refusal is recorded under the
+// operation ID, in the place of the command. If the earlier attempt has
+// succeeded already, the result is that of the earlier attempt.
+func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state.Command, error) {
+	if err := cmp.Or(s.checkStall(ctx), s.requireRecentLogin(ctx, c)); err != nil {
+		return nil, err
+	}
+	if call := hostCallFromContext(ctx); call != nil && call.rejection != nil {
+		record, err := state.NewCommand(callerFromContext(ctx), c.OperationId, &state.RecordRefusal{})
+		if err != nil {
+			return nil, err
+		}
+		record.Intent = state.Intent(c)
+		c = record
+	}
+	s.setLimits(ctx, c)
+	return c, s.setRequester(ctx, c)
+}
+
+// proposalError returns the error of a call, for the outcome of a command from
+// prepareProposal.
+func proposalError(ctx context.Context, result *state.Result, err error) error {
+	if err == nil {
+		err = state.Err(result)
+	}
+	call := hostCallFromContext(ctx)
+	if call != nil && call.rejection != nil && (errors.Is(err, chaterr.ErrNotAllowed) || err == nil && !result.Duplicate) {
+		return call.rejection
+	}
+	return err
+}
+
+// isRejectedRetry reports whether the host program has refused a call. If such a
+// call succeeds, it is the retry of an attempt that was allowed. The caller has
+// lost the permission since, so the response must not contain the current
+// state.
+func isRejectedRetry(ctx context.Context) bool {
+	call := hostCallFromContext(ctx)
+	return call != nil && call.rejection != nil
+}
+
+// draftCommand returns a command that sends or edits a message. newCommand
+// builds the command from the current content of draft. [Options.BeforeCommit]
+// can change the draft, or refuse it like the Authorizer. It cannot change the
+// text of a streamed message, whose writer has counted the bytes.
+func (s *Service) draftCommand(
+	ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error),
+) (*state.Command, error) {
+	command, err := newCommand()
+	call := hostCallFromContext(ctx)
+	if err != nil || s.options.BeforeCommit == nil || call == nil || call.rejection != nil {
+		return command, err
+	}
+	written := draft.Text
+	err = s.callHost(ctx, "BeforeCommit", func(ctx context.Context) error {
+		return s.options.BeforeCommit(ctx, call.action, draft)
+	})
+	var changed *state.Command
+	if err == nil {
+		if draft.Stream {
+			draft.Text = written
+		}
+		cleanRequest(draft)
+		changed, err = newCommand() // fails if the new content is invalid
+	}
+	switch {
+	case err != nil:
+		if err := call.reject(err, draft); err != nil {
+			return nil, err
+		}
+	case !bytes.Equal(changed.Payload, command.Payload):
+		// BeforeCommit may change a retry in another way, so the state must
+		// compare a retry with the original request.
+		changed.Intent = state.Intent(command)
+		command = changed
+	}
+	return command, nil
+}

@@ -1,0 +1,103 @@
+package handler
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"sync"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
+)
+
+// clientAddress is the network address from which a call comes.
+type clientAddress struct {
+	addr netip.Addr
+
+	// network is the key for the limits of the client; see [limit.NetworkOf].
+	// It is zero for connections without an IP address.
+	network netip.Prefix
+
+	// isShared is true if the address may be that of a proxy, so that many
+	// clients may have it. A shared address has no rates of its own for failed
+	// logins and registrations. Those of each account still apply.
+	isShared bool
+
+	// isPrivate is true if the call is encrypted, or has not left this machine.
+	// It is also true for a call through a known proxy, because the proxy is
+	// responsible for the encryption.
+	isPrivate bool
+}
+
+// clientAddressOf returns the address of the client that makes a call.
+func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
+	proxies := s.options.TrustedProxies
+	if addr, ok := proxies.clientAddress(ctx); ok {
+		return clientAddress{addr: addr, network: limit.NetworkOf(addr), isPrivate: true}
+	}
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return clientAddress{isShared: true}
+	}
+	addr, isIP := limit.ParseAddr(p.Addr)
+	if proxies.mayBeForged(ctx, p.Addr) {
+		addr = netip.IPv4Unspecified() // all such calls share the limits of one client
+	}
+	local, _ := limit.ParseAddr(p.LocalAddr)
+	isInternal := addr.IsLoopback() || addr.IsPrivate() || addr.IsLinkLocalUnicast()
+	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil
+	return clientAddress{
+		addr: addr, network: limit.NetworkOf(addr), isShared: !isIP || isInternal && len(proxies) == 0,
+		isPrivate: isEncrypted || !isIP || addr.IsLoopback() || addr == local,
+	}
+}
+
+// requireSecureTransport returns ErrTLSRequired if somebody between the client
+// and this node can read a password in the call.
+func (s *Service) requireSecureTransport(ctx context.Context) error {
+	if !s.clientAddressOf(ctx).isPrivate {
+		s.logSecurity(ctx, plaintextRejected, "")
+		return fmt.Errorf("%w; if a proxy ends TLS, it must be one of the node's trusted proxies, "+
+			"and set X-Forwarded-For",
+			chaterr.ErrTLSRequired)
+	}
+	return nil
+}
+
+// minSharedUsers is the number of different users who must log in from one
+// address in a row before SharedAddress reports the address as a proxy.
+const minSharedUsers = 10
+
+// lastLogins detects a proxy that the host program has not configured. It
+// collects the users who log in from one shared address, and starts again at
+// each login from another address.
+type lastLogins struct {
+	mu    sync.Mutex // guards the fields below
+	addr  netip.Addr
+	users map[uint64]bool // by account; at most minSharedUsers
+}
+
+func (l *lastLogins) add(client clientAddress, account uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if client.addr != l.addr || !client.isShared || l.users == nil {
+		l.addr, l.users = client.addr, map[uint64]bool{}
+	}
+	if client.isShared && client.network.IsValid() && len(l.users) < minSharedUsers {
+		l.users[account] = true
+	}
+}
+
+// SharedAddress reports whether the last ten users have all logged in from the
+// same internal address, and returns that address. The address then probably
+// belongs to a proxy, and [Options.TrustedProxies] is missing. Clients behind
+// such a proxy have no rates of their own for failed logins and registrations.
+func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
+	l := &s.lastLogins
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.addr, len(l.users) == minSharedUsers
+}

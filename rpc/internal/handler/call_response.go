@@ -1,0 +1,55 @@
+package handler
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/rpc/internal/guard"
+)
+
+// responseBytesPerSecond is the rate at which an account receives unary
+// responses above [guard.SmallMessageBytes]. The account may receive the bytes
+// of responseBurst at once.
+const responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
+
+// countResponse applies the limits for large responses to the response of a
+// unary call. It returns an error if unread responses use too much memory, and
+// waits if the account exceeds responseBytesPerSecond.
+func (s *Service) countResponse(ctx context.Context, method string, m proto.Message) error {
+	size := proto.Size(m)
+	if size <= guard.SmallMessageBytes {
+		return nil
+	}
+	err := s.responses.Count(ctx, callerFromContext(ctx).Account, m, size)
+	if err != nil && methodAccess[method] != accessRead {
+		// ErrOverloaded would tell the client that its change was not made.
+		return fmt.Errorf("%w: %s", chaterr.ErrUnknownOutcome, err.Error())
+	}
+	if err != nil {
+		return err
+	}
+	return s.delayResponse(ctx, size)
+}
+
+// delayResponse waits while the large responses of a user exceed their rate.
+// Responses are encoded and compressed outside of the turns for reads, so this
+// work could otherwise occupy all processors.
+func (s *Service) delayResponse(ctx context.Context, size int) error {
+	caller := rateKey(ctx)
+	if isLocal(ctx) || caller.Account == 0 {
+		return nil
+	}
+	s.responseBytes.CountN(caller, size)
+	if wait := s.responseBytes.Wait(caller); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}

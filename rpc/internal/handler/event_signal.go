@@ -1,0 +1,96 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"time"
+
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/fanout"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+const (
+	// maxSignalBytes limits the data of a signal.
+	maxSignalBytes = 1024
+
+	// signalsPerSecond is the rate at which one account may send signals
+	// through one node. The signals of signalBurst may be sent at once.
+	signalsPerSecond, signalBurst = 10, 5 * time.Second
+)
+
+var signalName = regexp.MustCompile(`^[a-z0-9._-]{1,32}$`)
+
+func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalRequest) (*chatpb.SendSignalResponse, error) {
+	signal := nodeinfo.Signal{Account: callerFromContext(ctx).Account, Name: r.Name, Data: r.Data}
+	if err := cmp.Or(checkSignal(r), s.takeSignalRate(ctx)); err != nil {
+		return nil, err
+	}
+	err := s.withView(func(v *state.View) (err error) {
+		if signal.Room, err = s.resolveTarget(ctx, v, r.Target); err == nil && signal.Room != 0 {
+			signal.Parent, err = v.CheckSignal(signal.Account, signal.Room)
+		}
+		return err
+	})
+	// Room is 0 if the direct room or the thread does not exist yet. The signal
+	// then has no receivers.
+	if err == nil && signal.Room != 0 {
+		s.options.Signals.Send(signal)
+	}
+	return &chatpb.SendSignalResponse{}, s.ignoreMissingAccount(ctx, r.Target, err)
+}
+
+func checkSignal(r *chatpb.SendSignalRequest) error {
+	if !signalName.MatchString(r.Name) {
+		return grpcerr.Invalid("name", `must have 1 to 32 of the characters a-z, 0-9, ".", "_" and "-"`)
+	}
+	return checkSize("data", string(r.Data), maxSignalBytes)
+}
+
+// takeSignalRate counts a signal against the rate of the caller, or returns a
+// [chaterr.RateError]. The rate does not apply to the host program.
+func (s *Service) takeSignalRate(ctx context.Context) error {
+	if isLocal(ctx) {
+		return nil
+	}
+	return s.signalRates.Take(rateKey(ctx), 1)
+}
+
+// collectSignals adds the queued signals and the changes of presence that the
+// caller may see to s.signals.
+func (s *eventStream) collectSignals(ctx context.Context) error {
+	if err := s.collectPresences(ctx); err != nil {
+		return err
+	}
+	queued := omitHiddenRooms(ctx, s.visibility, s.sub.TakeSignals(), func(q *fanout.Signal) uint64 { return q.Room })
+	if err := s.visibility.Err(); err != nil || len(queued) == 0 {
+		return err
+	}
+	return s.withView(func(v *state.View) error {
+		for _, signal := range queued {
+			user, sees, err := v.SeesSignal(s.caller.Account, signal.Account, signal.Room, signal.ReadSeq != 0)
+			if err != nil {
+				return err
+			}
+			if sees {
+				s.signals = append(s.signals, toSignal(signal, user))
+			}
+		}
+		return nil
+	})
+}
+
+func toSignal(s *fanout.Signal, user string) *chatpb.Signal {
+	room := formatRoomID(s.Room)
+	if s.ReadSeq != 0 {
+		return &chatpb.Signal{Kind: &chatpb.Signal_ReadMarker{
+			ReadMarker: &chatpb.ReadMarker{RoomId: room, User: user, Seq: s.ReadSeq},
+		}}
+	}
+	return &chatpb.Signal{Kind: &chatpb.Signal_UserSignal{
+		UserSignal: &chatpb.UserSignal{RoomId: room, User: user, Name: s.Name, Data: s.Data},
+	}}
+}

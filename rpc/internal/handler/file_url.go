@@ -1,0 +1,192 @@
+package handler
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+// The token in the URL of a file is a fileGrant with a MAC. Its key is in the
+// record of the file. So all nodes can check the token, no other file accepts
+// it, and the cluster needs no further secret. rpc/web/DESIGN.md has more.
+
+const (
+	// maxFileURLs is the number of files in one call of BatchGetFileURLs.
+	maxFileURLs = 100
+
+	// urlPeriod is the time for which a session gets the same URL for a file.
+	// The URL then works for another period.
+	urlPeriod = 10 * time.Minute
+
+	// grantBytes is the size of an encoded fileGrant, and macBytes that of its
+	// MAC.
+	grantBytes, macBytes = 25, 17
+
+	// urlKeyBytes is the size of the key of the MAC.
+	urlKeyBytes = 16
+)
+
+var errURLExpired = fmt.Errorf("%w: the URL has expired; get another one from BatchGetFileURLs",
+	chaterr.ErrUnauthenticated)
+
+// fileGrant lets the holder of a URL download a file in a session.
+type fileGrant struct {
+	caller state.Actor
+	expiry time.Time
+
+	// asksAuthorizer is true if the Authorizer allows the download without the
+	// values in the context of a call, which the request for a URL lacks. It is
+	// then asked about each download. Otherwise its answer to BatchGetFileURLs
+	// counts until the expiry.
+	asksAuthorizer bool
+}
+
+// sign returns the token of a grant. key is the URL key of the file.
+func (g fileGrant) sign(key []byte) string {
+	data := binary.BigEndian.AppendUint64(nil, g.caller.Account)
+	data = binary.BigEndian.AppendUint64(data, g.caller.Session)
+	data = binary.BigEndian.AppendUint64(data, uint64(g.expiry.Unix()))
+	if data = append(data, 0); g.asksAuthorizer {
+		data[grantBytes-1] = 1
+	}
+	mac := hmac.New(sha256.New, key)
+	mac.Write(data)
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(data)[:grantBytes+macBytes])
+}
+
+// parseFileGrant reverses fileGrant.sign. ok is false unless the token was
+// signed with the key, and always for an empty key.
+func parseFileGrant(token string, key []byte) (g fileGrant, ok bool) {
+	data, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || len(data) < grantBytes || len(key) == 0 {
+		return g, false
+	}
+	g = fileGrant{
+		caller: state.Actor{Account: binary.BigEndian.Uint64(data), Session: binary.BigEndian.Uint64(data[8:])},
+		expiry: time.Unix(int64(binary.BigEndian.Uint64(data[16:])), 0), asksAuthorizer: data[grantBytes-1] == 1,
+	}
+	return g, hmac.Equal([]byte(g.sign(key)), []byte(token))
+}
+
+// fileGrantKey is the context key of the fileGrant of a download.
+type fileGrantKey struct{}
+
+func fileGrantFromContext(ctx context.Context) (g fileGrant, ok bool) {
+	g, ok = ctx.Value(fileGrantKey{}).(fileGrant)
+	return g, ok
+}
+
+// authenticateFileURL is authenticateCall for a download with a token in its
+// URL. The download itself checks the session, in the newest state.
+func (s *Service) authenticateFileURL(ctx context.Context, uri, token string) (context.Context, error) {
+	id, _ := state.FileID(uri)
+	var key []byte
+	readKey := func(v *state.View) (err error) {
+		key, err = v.FileURLKey(id)
+		return err
+	}
+	err := s.withView(readKey)
+	if err == nil && key == nil && state.ValidFileID(id) { // the file may be newer than the state of this node
+		if err = s.waitInShare(ctx, s.anonymousWaits, s.waitForNewestState); err == nil {
+			err = s.withView(readKey)
+		}
+	}
+	grant, ok := parseFileGrant(token, key)
+	switch {
+	case err != nil:
+		return nil, err
+	case !ok:
+		return nil, chaterr.ErrNoSuchFile
+	case time.Now().After(grant.expiry):
+		return nil, errURLExpired
+	}
+	return s.withCaller(context.WithValue(ctx, fileGrantKey{}, grant), grant.caller)
+}
+
+func (s fileService) BatchGetFileURLs(
+	ctx context.Context, r *chatpb.BatchGetFileURLsRequest,
+) (*chatpb.BatchGetFileURLsResponse, error) {
+	if n := len(r.Uris); n == 0 || n > maxFileURLs {
+		return nil, grpcerr.Invalid("uris", "has %d URIs, but needs 1 to %d", n, maxFileURLs)
+	}
+	if err := s.options.Bucket.Exists(); err != nil {
+		return nil, err
+	}
+	files, err := s.findFiles(ctx, r.Uris)
+	if err != nil {
+		return nil, err
+	}
+	urls, err := s.signFileURLs(ctx, files)
+	return &chatpb.BatchGetFileURLsResponse{Urls: urls}, err
+}
+
+// signFileURLs returns the URLs of the files that the host program lets the
+// caller download. It asks about each file, because the host program may refuse
+// a single one. The further questions are the same for all files of a room, so
+// it does not repeat them after they were allowed.
+func (s *Service) signFileURLs(ctx context.Context, files []state.File) (urls []*chatpb.FileURL, err error) {
+	type place struct {
+		access         state.FileAccess
+		room, uploader uint64
+	}
+	grants := map[place]fileGrant{}
+	for _, f := range files {
+		p := place{access: f.Access, room: f.Room}
+		if f.Room == 0 {
+			p.uploader = f.Uploader
+		}
+		if _, ok := grants[p]; ok {
+			err = s.askAboutFile(ctx, f, s.options.Authorizer, newDownloadAction(f))
+		} else if err = s.authorizeDownload(ctx, f, s.options.Authorizer); err == nil {
+			grants[p] = s.newFileGrant(ctx, f)
+		}
+		if err == nil {
+			urls = append(urls, &chatpb.FileURL{
+				Uri: state.FileScheme + f.ID, Url: fmt.Sprintf("files/%s?token=%s", f.ID, grants[p].sign(f.URLKey)),
+				ExpireTime: timestamppb.New(grants[p].expiry),
+			})
+		} else if isTemporary(err) { // a refusal only omits the file
+			return nil, err
+		}
+	}
+	return urls, nil
+}
+
+// newFileGrant returns the grant for a file that the caller may download.
+func (s *Service) newFileGrant(ctx context.Context, f state.File) fileGrant {
+	return fileGrant{
+		caller: callerFromContext(ctx), expiry: time.Now().Truncate(urlPeriod).Add(2 * urlPeriod),
+		asksAuthorizer: !isLocal(ctx) && s.options.Authorizer != nil &&
+			s.authorizeDownload(ctx, f, s.authorizeWithoutValues) == nil,
+	}
+}
+
+// authorizeWithoutValues calls the Authorizer with a context that has no
+// values. An Authorizer that relies on a value may panic, which is a refusal.
+func (s *Service) authorizeWithoutValues(ctx context.Context, a Action) (err error) {
+	if s.options.Authorizer == nil { // another node has signed the URL
+		return nil
+	}
+	defer func() {
+		if recover() != nil {
+			err = errors.New("the Authorizer needs the context of a call")
+		}
+	}()
+	return s.options.Authorizer(contextWithoutValues{ctx}, a)
+}
+
+type contextWithoutValues struct{ context.Context }
+
+func (contextWithoutValues) Value(any) any { return nil }

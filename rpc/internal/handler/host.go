@@ -1,0 +1,249 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// hostService implements raftchat.admin.v1.HostService. Only
+// RegisterTrustedAdmin registers it, so no account can call it, not even that
+// of an operator.
+type hostService struct {
+	adminpb.UnsafeHostServiceServer
+	*Service
+}
+
+var _ adminpb.HostServiceServer = hostService{}
+
+func (s hostService) EnsureRoom(
+	ctx context.Context, r *adminpb.EnsureRoomRequest,
+) (*adminpb.EnsureRoomResponse, error) {
+	command := &state.EnsureRoom{
+		Key: r.Key, DisplayName: r.DisplayName, Data: r.Data, Rules: toStateRules(r.Rules), Unread: r.Unread,
+	}
+	var err error
+	command.Members, err = s.memberNames(r.Members)
+	err = cmp.Or(checkRoomKey("key", r.Key),
+		checkRoomFields(command.Rules, r.GetDisplayName(), "", "", r.GetData()), err)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.proposeWithAccounts(ctx, r.OperationId, command, command.Members...)
+	if err != nil {
+		return nil, err
+	}
+	resp := &adminpb.EnsureRoomResponse{}
+	return resp, errorAfterChange(s.withView(func(v *state.View) error {
+		room, err := v.HostRoom(result.Room)
+		resp.Room = toRoom(room)
+		return err
+	}))
+}
+
+// memberNames returns the names of the accounts in the field members.
+func (s hostService) memberNames(members []string) (names []string, err error) {
+	if len(members) > state.MaxNamedMembers {
+		return nil, grpcerr.Invalid("members",
+			"has %d users, at most %d are allowed; make several calls", len(members), state.MaxNamedMembers)
+	}
+	names = make([]string, len(members))
+	for i, member := range members {
+		if names[i], err = s.accountName(fmt.Sprintf("members[%d]", i), member); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// proposeWithAccounts proposes a command that needs the accounts of users. It
+// first creates those of the host's users who have never made a call.
+//
+// An unknown user does not prevent the proposal, because a retry must get its
+// first result.
+func (s hostService) proposeWithAccounts(
+	ctx context.Context, operationID string, payload proto.Message, names ...string,
+) (*state.Result, error) {
+	var unknown string
+	for _, name := range names {
+		a, err := s.accountByName(name)
+		if err == nil && a.ID == 0 && (s.options.Authenticator != nil || s.options.LookupUser != nil) {
+			a, err = s.ensureHostAccount(ctx, Identity{ID: name}, false)
+		}
+		if err != nil && !errors.Is(err, chaterr.ErrNoSuchUser) {
+			return nil, err
+		}
+		if s.isRegistered(a) && s.IsReservedName(name) {
+			// The user would read the rooms that are meant for a bot.
+			return nil, fmt.Errorf("%w: a user has registered %q before it was reserved; "+
+				"reserve another name, or delete that account", chaterr.ErrNameTaken, name)
+		}
+		if a.ID == 0 {
+			unknown = name
+			break
+		}
+	}
+	result, err := s.proposeCommand(ctx, operationID, payload)
+	if errors.Is(err, chaterr.ErrNoSuchUser) && unknown != "" {
+		err = fmt.Errorf("%w: %q; correct the name, or create the user first", err, unknown)
+	}
+	return result, err
+}
+
+func (s hostService) FindRoom(ctx context.Context, r *adminpb.FindRoomRequest) (*adminpb.FindRoomResponse, error) {
+	if err := checkRoomKey("key", r.Key); err != nil {
+		return nil, err
+	}
+	resp := &adminpb.FindRoomResponse{}
+	return resp, s.withView(func(v *state.View) error {
+		id, _ := v.RoomByKey(state.Host, r.Key) // HostRoom returns the same errors
+		room, err := v.HostRoom(id)
+		resp.Room = toRoom(room)
+		return err
+	})
+}
+
+func (s hostService) RemoveMembers(
+	ctx context.Context, r *adminpb.RemoveMembersRequest,
+) (*adminpb.RemoveMembersResponse, error) {
+	room, roomErr := parseRoomID(r.RoomId)
+	names, err := s.memberNames(r.Members)
+	if err = cmp.Or(roomErr, err); err == nil {
+		_, err = s.proposeCommand(ctx, r.OperationId, &state.RemoveMembers{Room: room, Members: names})
+	}
+	return &adminpb.RemoveMembersResponse{}, err
+}
+
+func (s hostService) Post(ctx context.Context, r *adminpb.PostRequest) (*adminpb.PostResponse, error) {
+	if target := r.Message.GetTarget(); target.GetTo() == nil || target.GetUser() != "" {
+		return nil, grpcerr.Invalid("message.target", "is neither a room nor a thread")
+	}
+	message, err := s.newSendPayload(r.Message)
+	if err := cmp.Or(rejectNestedID("message", r.Message.OperationId), err); err != nil {
+		return nil, err
+	}
+	command := &state.PostMessage{Message: message}
+	var senders []string
+	if r.Sender != "" {
+		if command.Sender, err = s.accountName("sender", r.Sender); err != nil {
+			return nil, err
+		}
+		senders = append(senders, command.Sender)
+	}
+	result, err := s.proposeWithAccounts(ctx, r.OperationId, command, senders...)
+	if err != nil {
+		err = explain(err, chaterr.ErrInvalid, "a reply has no thread of its own; name the root of its thread")
+		return nil, explainUploader(err)
+	}
+	return &adminpb.PostResponse{Receipt: toReceipt(result)}, nil
+}
+
+func (s hostService) UpdatePost(
+	ctx context.Context, r *adminpb.UpdatePostRequest,
+) (*adminpb.UpdatePostResponse, error) {
+	u := r.Update
+	room, err := parseRoomID(u.GetRoomId())
+	if err := cmp.Or(rejectNestedID("update", u.GetOperationId()), err); err != nil {
+		return nil, err
+	}
+	update := &state.UpdateMessage{
+		Room: room, Seq: u.Seq, Text: u.Text, MentionsEveryone: u.MentionsEveryone, Data: u.Data, Revision: u.Revision,
+	}
+	if update.Mentions, update.Attachments, err = s.convertContent(u); err == nil {
+		_, err = s.proposeCommand(ctx, r.OperationId, &state.UpdatePost{Update: update})
+	}
+	err = explain(err, chaterr.ErrInvalid, "a message with a type needs a text")
+	return &adminpb.UpdatePostResponse{}, explainUploader(err)
+}
+
+// rejectNestedID rejects the operation ID of a request within a request. If it
+// were ignored, its caller would wrongly believe that a retry is safe.
+func rejectNestedID(field, id string) error {
+	if id == "" {
+		return nil
+	}
+	return grpcerr.Invalid(field+".operation_id", "must be empty; set operation_id at the top level of the request")
+}
+
+func (s hostService) ReadMessages(
+	ctx context.Context, r *adminpb.ReadMessagesRequest,
+) (*adminpb.ReadMessagesResponse, error) {
+	if r.Query == nil || r.Query.Target.GetUser() != "" {
+		return nil, grpcerr.Invalid("query.target", "is neither a room nor a thread")
+	}
+	page, err := messageService{Service: s.Service}.ListMessages(ctx, r.Query)
+	return &adminpb.ReadMessagesResponse{Page: page}, err
+}
+
+// readerOf returns the account as which a call reads messages. It is state.Host
+// for the callers of HostService.
+func readerOf(ctx context.Context) uint64 {
+	if caller, _ := ctx.Value(adminCallerKey{}).(adminCaller); caller.isTrusted {
+		return state.Host
+	}
+	return callerFromContext(ctx).Account
+}
+
+// checkRoomKey validates a field with the key of a room.
+func checkRoomKey(field, key string) error {
+	switch {
+	case key == "":
+		return grpcerr.Invalid(field, "is empty; use a key such as order:4711")
+	case strings.ContainsFunc(key, unicode.IsControl):
+		return grpcerr.Invalid(field, "has a control character; encode or hash such a key")
+	}
+	return checkSize(field, key, state.MaxRoomKey)
+}
+
+// checkMessageType validates the type of a new message with a text.
+func checkMessageType(messageType, text string) error {
+	switch {
+	case strings.ContainsFunc(messageType, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return grpcerr.Invalid("type", "has a space or a character that is not ASCII; use a name such as order")
+	case messageType != "" && text == "":
+		return grpcerr.Invalid("text", "is empty; add a text for the clients that do not know the type")
+	}
+	return checkSize("type", messageType, state.MaxMessageType)
+}
+
+// requestedKey returns the key by which a request names a room, if any.
+func requestedKey(req any) string {
+	switch r := req.(type) {
+	case interface{ GetTarget() *chatpb.Target }:
+		return r.GetTarget().GetRoomKey()
+	case interface{ GetRoomKey() string }:
+		return r.GetRoomKey()
+	default:
+		return ""
+	}
+}
+
+// findRequestedRoom returns the caller's room that a request names by its key,
+// or 0. Clients know a key before its room exists, and often use it right after
+// the host program has created the room through another node. So a key counts
+// as unknown only after this node has the newest state.
+func (s *Service) findRequestedRoom(ctx context.Context, req any) (room uint64, err error) {
+	key := requestedKey(req)
+	if key == "" {
+		return 0, nil
+	}
+	err = s.withViewOfRooms(ctx, func(v *state.View) (err error) {
+		room, err = v.RoomByKey(callerFromContext(ctx).Account, key)
+		return err
+	})
+	if errors.Is(err, chaterr.ErrNoSuchRoom) {
+		return 0, nil
+	}
+	return room, err
+}

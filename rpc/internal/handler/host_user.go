@@ -1,0 +1,285 @@
+package handler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	gstatus "google.golang.org/grpc/status"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/auth"
+	"example.com/chat/rpc/internal/text"
+)
+
+// Identity is a user of the host program. chat.Identity describes the fields.
+type Identity struct{ ID, DisplayName, AvatarURI string }
+
+// A host user is a user whom the host program authenticates, either with
+// [Options.Authenticator] or by creating a client within the process. Such a
+// user has an ordinary account, which the user's first call creates, and acts
+// in the [state.Account.HostSession]. So the user can continue on any node
+// without a command in the log, and read there without a leader.
+
+// identifyByHost returns the host user who makes a call. byHost is false if the
+// host program does not authenticate the call, so that the caller needs a
+// token.
+func (s *Service) identifyByHost(ctx context.Context) (user Identity, byHost bool, err error) {
+	if id, ok := localUser(ctx); ok {
+		return Identity{ID: id}, true, nil
+	}
+	if s.options.Authenticator == nil {
+		return Identity{}, false, nil
+	}
+	ctx, span := tracing.StartStep(ctx, "Authenticator")
+	defer span.End(nil)
+	user, err = s.options.Authenticator(ctx)
+	if err == nil && user.ID == "" {
+		err = chaterr.ErrUnauthenticated
+	}
+	if _, hasStatus := gstatus.FromError(err); err != nil && !hasStatus && ctx.Err() == nil {
+		err = fmt.Errorf("%w: %w", chaterr.ErrUnauthenticated, err)
+	}
+	return user, true, err
+}
+
+// isIdentifiedByHost reports whether the host program authenticates a call.
+func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
+	return isLocal(ctx) || s.options.Authenticator != nil
+}
+
+// authenticateHostUser returns the account and the session of a host user. If
+// necessary, it creates the account.
+func (s *Service) authenticateHostUser(ctx context.Context, user Identity, access access) (state.Actor, error) {
+	local := isLocal(ctx)
+	name, err := s.checkHostName(user.ID, local)
+	if err != nil {
+		return state.Actor{}, err
+	}
+	user.ID = name
+	var a state.Account
+	if err := s.withView(func(v *state.View) (err error) {
+		if a, _, err = v.AccountByName(name); a.ID != 0 && !a.Disabled && !local {
+			s.renewSession(v, hostActor(a))
+		}
+		return err
+	}); err != nil {
+		return state.Actor{}, err
+	}
+	// The host program itself can read as a disabled user.
+	if a.ID == 0 || s.isRegistered(a) || a.Disabled && (!local || access != accessRead) {
+		// The first calls of a user take turns, or each would add a command to
+		// the log.
+		if err := s.firstCalls.Do(ctx, name, func() (err error) {
+			a, err = s.ensureEnabledAccount(ctx, user, !local)
+			return err
+		}); err != nil {
+			return state.Actor{}, err
+		}
+	}
+	s.storeHostProfile(&a, user)
+	return hostActor(a), nil
+}
+
+func hostActor(a state.Account) state.Actor {
+	return state.Actor{Account: a.ID, Session: a.HostSession}
+}
+
+// ensureEnabledAccount is like ensureHostAccount, but refuses an account that
+// is disabled in the newest state.
+func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
+	a, err := s.ensureHostAccount(ctx, user, authenticated)
+	if err == nil && a.Disabled {
+		if err = s.waitLinearizable(ctx); err == nil {
+			a, err = s.ensureHostAccount(ctx, user, authenticated)
+		}
+		if a.Disabled {
+			err = chaterr.ErrAccountDisabled
+		}
+	}
+	return a, err
+}
+
+// checkHostName returns the name of the account of a host user. The
+// Authenticator must not return a reserved name.
+func (s *Service) checkHostName(id string, local bool) (string, error) {
+	name, err := s.accountName("user", id)
+	if err == nil && !local && s.IsReservedName(name) {
+		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account",
+			chaterr.ErrNotAllowed, name)
+	}
+	return name, err
+}
+
+// checkHostUser asks the Authenticator again who the caller is. It returns an
+// error if the Authenticator refuses the caller, or if it names a user who does
+// not own this account. It does not store the profile: the credentials of a
+// stream are old, and would undo each change once a minute.
+func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
+	if isLocal(ctx) {
+		return nil
+	}
+	user, _, err := s.identifyByHost(ctx)
+	if err != nil {
+		return err
+	}
+	a, err := s.findHostAccount(user.ID)
+	if err == nil && a.ID != account {
+		err = chaterr.ErrUnauthenticated
+	}
+	return err
+}
+
+// errAuthenticateAgain makes clients repeat a call, or resume a subscription.
+var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
+	"the caller must be authenticated again; repeat the call, or subscribe with the last cursor")
+
+// retryIfHostUser returns the error that the client receives for a call or a
+// stream that has ended with err.
+//
+// All clients of a host user share one session. When that session ends, only
+// the Authenticator knows which client has logged out. So these clients get
+// errAuthenticateAgain, and the Authenticator decides about each new call. The
+// clients of a disabled or deleted account do not retry, because a new call
+// would create a deleted account again.
+func (s *Service) retryIfHostUser(ctx context.Context, err error) error {
+	if !errors.Is(err, chaterr.ErrUnauthenticated) || !s.isIdentifiedByHost(ctx) {
+		return err
+	}
+	caller := callerFromContext(ctx)
+	a, readErr := s.accountByID(caller.Account)
+	// If the session is still active, the host program itself has refused.
+	if readErr != nil || a.Name == "" || a.Disabled || a.HostSession == caller.Session {
+		return err
+	}
+	return errAuthenticateAgain
+}
+
+// isRegistered reports whether an account belongs to a user who has registered
+// it with a password. The host program must not act as that user.
+func (s *Service) isRegistered(a state.Account) bool {
+	return a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword
+}
+
+// findHostAccount returns the account of a host user, or the zero Account if
+// there is none. It returns ErrNameTaken for an account that isRegistered.
+func (s *Service) findHostAccount(name string) (state.Account, error) {
+	a, err := s.accountByName(name)
+	if err == nil && s.isRegistered(a) {
+		return state.Account{}, fmt.Errorf(
+			"%w: %q was registered with a password, so the host program needs another name", chaterr.ErrNameTaken, name)
+	}
+	return a, err
+}
+
+// ensureHostAccount returns the account of a host user, and creates the account
+// if necessary. Before it creates or refuses an account, it checks the newest
+// state.
+//
+// authenticated is true if the Authenticator has returned the user, which
+// proves that the user exists. Otherwise ensureHostAccount asks
+// [Options.LookupUser], if that is set, and returns ErrNoSuchUser for an
+// unknown user.
+func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
+	name := user.ID
+	a, err := s.findHostAccount(name)
+	if a.ID != 0 || err != nil && !errors.Is(err, chaterr.ErrNameTaken) {
+		return a, err
+	}
+	if err := s.waitLinearizable(ctx); err != nil {
+		return a, err
+	}
+	if a, err = s.findHostAccount(name); err != nil || a.ID != 0 {
+		return a, err
+	}
+	if !authenticated && s.options.LookupUser != nil {
+		if user, err = s.lookUpHostUser(ctx, name); err != nil {
+			return a, err
+		} else if user.ID == "" {
+			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
+		}
+	}
+	change := &state.RegisterAccount{
+		Name: name, Skeleton: text.Skeleton(name), PasswordHash: auth.NoPassword, LogsIn: authenticated,
+	}
+	change.DisplayName, change.AvatarUri = user.profile()
+	_, err = s.proposeCommand(ctx, "", change)
+	// Another node or a user may have registered the name in the meantime.
+	if errors.Is(err, chaterr.ErrNameTaken) {
+		err = s.waitLinearizable(ctx)
+	}
+	if err != nil {
+		return a, err
+	}
+	if a, err = s.findHostAccount(name); err == nil && a.ID == 0 {
+		err = chaterr.ErrUnauthenticated // the account was deleted at once
+	}
+	return a, err
+}
+
+// lookUpHostUser returns the user of the host program with an ID. It returns
+// the zero Identity if there is none, or if [Options.LookupUser] is nil.
+func (s *Service) lookUpHostUser(ctx context.Context, id string) (user Identity, err error) {
+	if s.options.LookupUser == nil {
+		return Identity{}, nil
+	}
+	if err = s.callHost(ctx, "LookupUser", func(ctx context.Context) (err error) {
+		user, err = s.options.LookupUser(ctx, id)
+		return err
+	}); err != nil {
+		return Identity{}, fmt.Errorf("LookupUser for %q: %w", id, err)
+	}
+	// Many databases ignore case. Another spelling of an ID must not get an
+	// account, because nobody would ever read its messages.
+	if user.ID != id {
+		return Identity{}, nil
+	}
+	return user, nil
+}
+
+// ensureTargetAccount creates the account of the host user whom a change names,
+// so that others can send messages to a user who has never made a call.
+//
+// An unknown user is no error here. The state refuses such a change itself,
+// unless the change is a retry, which must get its first result.
+func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
+	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.LookupUser == nil {
+		return nil
+	}
+	// Do not create an account only to delete it: its erasure would erase
+	// nothing.
+	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {
+		return nil
+	}
+	name := s.targetName(req)
+	if name == "" {
+		return nil
+	}
+	_, err := s.ensureHostAccount(ctx, Identity{ID: name}, false)
+	if errors.Is(err, chaterr.ErrNoSuchUser) {
+		return nil
+	}
+	return err
+}
+
+// targetName returns the canonical name of the other user whom a request names.
+// It is empty if there is none, or if the handler will refuse the name.
+func (s *Service) targetName(req any) (name string) {
+	switch r := req.(type) {
+	case interface{ GetTarget() *chatpb.Target }:
+		name = r.GetTarget().GetUser()
+	case interface{ GetUser() string }:
+		name = r.GetUser()
+	case *chatpb.OpenDirectRoomRequest:
+		name = r.Name
+	}
+	if name != "" { // most requests name nobody, and an error is slow to create
+		name, _ = s.accountName("user", name)
+	}
+	return name
+}

@@ -1,0 +1,56 @@
+package handler
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+
+	"example.com/chat/rpc/adminpb"
+)
+
+// TestHostUser_CredentialsEnd: both kinds of streams end after the
+// Authenticator has stopped returning their user.
+func TestHostUser_CredentialsEnd(t *testing.T) {
+	for _, later := range []string{"", "bob"} {
+		synctest.Test(t, func(t *testing.T) {
+			h, expiry := newTestHost(t, zap.NewNop()), time.Now().Add(90*time.Second)
+			h.options.Authenticator = func(context.Context) (Identity, error) {
+				if time.Now().After(expiry) {
+					return Identity{ID: later}, nil
+				}
+				return Identity{ID: "alice"}, nil
+			}
+			ctx, cancel := context.WithDeadline(t.Context(), expiry.Add(sessionCheckInterval))
+			defer cancel()
+			sends, err := h.tryConnect(ctx, t, testUser{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			events, _, err := h.subscribe(ctx, testUser{}, "")
+			for err == nil {
+				_, err = events.Recv()
+			}
+			wantStatus(t, "Subscribe", err, codes.Unauthenticated, "UNAUTHENTICATED")
+			if time.Now().Before(expiry) {
+				t.Error("the stream has ended too early")
+			}
+			_, err = sends.Recv()
+			wantStatus(t, "Connect", err, codes.Unauthenticated, "UNAUTHENTICATED")
+		})
+	}
+}
+
+// TestHostUser_EraseDeleted: the erasure of a deleted account must not create a
+// new one and report a success.
+func TestHostUser_EraseDeleted(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	h.options.LookupUser = func(_ context.Context, id string) (Identity, error) { return Identity{ID: id}, nil }
+	err := h.ensureTargetAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "alice", Erase: true})
+	if a, _ := h.findHostAccount("alice"); err != nil || a.ID != 0 {
+		t.Errorf("got the account %d, %v", a.ID, err)
+	}
+}

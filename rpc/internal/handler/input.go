@@ -1,0 +1,194 @@
+package handler
+
+import (
+	"encoding/base64"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/oklog/ulid/v2"
+	"golang.org/x/text/secure/precis"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/internal/text/caseless"
+)
+
+// These are limits of requests. Package state has further limits.
+const (
+	defaultPageSize = 50
+	maxPageSize     = 500
+
+	// maxExaminedRecords is the largest number of records that a list or search
+	// examines in one call. Therefore a page may have few results, or none, and
+	// still have a token for the next page.
+	maxExaminedRecords = 500
+
+	// maxInputBytes limits names, patterns and page tokens before they are
+	// processed. It is longer than any useful input, and short enough to be
+	// folded quickly.
+	maxInputBytes = 256
+)
+
+// canonicalName returns the canonical form of a name: that of RFC 8265
+// (UsernameCaseMapped), and then of [caseless.Name]. For an invalid name, it
+// returns an empty string and an error that names the field of the request.
+//
+// Nodes with different Unicode tables could fold a name differently. Therefore
+// a name is folded before it is replicated, and the replicated state compares
+// only bytes. For a field that names a user, call [Service.accountName].
+func canonicalName(field, name string) (string, error) {
+	if name == "" {
+		return "", grpcerr.Invalid(field, "is empty")
+	}
+	if len(name) > maxInputBytes {
+		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(name), state.MaxName)
+	}
+	folded, err := precis.UsernameCaseMapped.String(name)
+	if plain := caseless.Name(folded); err == nil && plain != folded {
+		// The canonical form must itself be a valid name.
+		folded, err = precis.UsernameCaseMapped.String(plain)
+	}
+	if err != nil || folded == "" {
+		return "", grpcerr.Invalid(field, "has characters that are not allowed in names")
+	}
+	if len(folded) > state.MaxName {
+		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(folded), state.MaxName)
+	}
+	return folded, nil
+}
+
+// accountName returns the name of the account that a field of a request means.
+// With an Authenticator, that is the value itself, because only the host
+// program knows which IDs are the same user. Otherwise it is the canonicalName.
+// For an invalid value, accountName returns an empty string and an error.
+func (s *Service) accountName(field, value string) (string, error) {
+	if s.options.Authenticator == nil {
+		return canonicalName(field, value)
+	}
+	const advice = "an ID has 1 to 255 bytes of UTF-8 without control characters, so encode or hash other IDs"
+	switch {
+	case value == "":
+		return "", grpcerr.Invalid(field, "is empty")
+	case len(value) > state.MaxAccountName:
+		return "", grpcerr.Invalid(field, "has %d bytes; %s", len(value), advice)
+	case !utf8.ValidString(value):
+		return "", grpcerr.Invalid(field, "is not UTF-8; %s", advice)
+	case strings.ContainsFunc(value, unicode.IsControl):
+		return "", grpcerr.Invalid(field, "has a control character; %s", advice)
+	}
+	return value, nil
+}
+
+// checkSize returns an error if the value of a field has more than maxBytes.
+func checkSize(field, value string, maxBytes int) error {
+	if len(value) > maxBytes {
+		return grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(value), maxBytes)
+	}
+	return nil
+}
+
+// checkText validates the text of a message after cleanRequest. The text must
+// be UTF-8, and neither empty nor too long.
+func checkText(text string) error {
+	if text == "" {
+		return grpcerr.Invalid("text", "is empty, or has only control characters; write a text")
+	}
+	if !utf8.ValidString(text) {
+		return grpcerr.Invalid("text", "is not UTF-8")
+	}
+	return checkSize("text", text, state.MaxText)
+}
+
+// maxReactionBytes is the largest size of a reaction without its variation
+// selectors, which the node adds itself. The longest emoji has this size.
+const maxReactionBytes = 32
+
+// checkReaction validates the key of a reaction after cleanRequest.
+func checkReaction(key string) error {
+	if key == "" {
+		return grpcerr.Invalid("key", "has no visible character; use an emoji or a short text")
+	}
+	if len(key) > state.MaxReactionKey {
+		return checkSize("key", key, maxReactionBytes)
+	}
+	return checkSize("key", strings.ReplaceAll(key, "\ufe0f", ""), maxReactionBytes)
+}
+
+// parseOperationID returns the bytes of an operation ID, which is a ULID. It
+// returns nil for an empty ID. The cluster does not detect the retries of a
+// call without an ID.
+func parseOperationID(id string) ([]byte, error) {
+	if id == "" {
+		return nil, nil
+	}
+	u, err := ulid.ParseStrict(strings.ToUpper(id))
+	if err != nil {
+		return nil, grpcerr.Invalid("operation_id", "is not a ULID")
+	}
+	return u[:], nil
+}
+
+// formatRoomID returns the ID of a room in the form that clients see. Clients
+// must treat the ID as opaque.
+func formatRoomID(n uint64) string { return "r" + strconv.FormatUint(n, 10) }
+
+// parseRoomID reverses formatRoomID. It returns ErrNoSuchRoom for a malformed
+// ID.
+func parseRoomID(id string) (uint64, error) {
+	digits, ok := strings.CutPrefix(id, "r")
+	n, err := strconv.ParseUint(digits, 10, 64)
+	if !ok || err != nil || digits[0] == '0' {
+		return 0, chaterr.ErrNoSuchRoom
+	}
+	return n, nil
+}
+
+// pageRequest is the requested page of a list or search.
+type pageRequest struct {
+	size  int
+	after string // decoded page token; empty for the first page
+}
+
+func parsePageRequest(size int32, token string) (pageRequest, error) {
+	p := pageRequest{size: int(size)}
+	switch {
+	case size < 0:
+		return pageRequest{}, grpcerr.Invalid("page_size", "is negative")
+	case size == 0:
+		p.size = defaultPageSize
+	case size > maxPageSize:
+		p.size = maxPageSize
+	}
+	after, err := base64.RawURLEncoding.DecodeString(token)
+	if err != nil || len(after) > maxInputBytes {
+		return pageRequest{}, grpcerr.Invalid("page_token", "is not a token of this list")
+	}
+	p.after = string(after)
+	return p, nil
+}
+
+// parseNumberedPage is parsePageRequest for a list whose tokens come from
+// encodeNumberToken. n is the number in the token, or 0 for the first page.
+func parseNumberedPage(size int32, token string) (p pageRequest, n uint64, err error) {
+	if p, err = parsePageRequest(size, token); err != nil || p.after == "" {
+		return p, 0, err
+	}
+	if n, err = strconv.ParseUint(p.after, 10, 64); err != nil {
+		return p, 0, grpcerr.Invalid("page_token", "is not a token of this list")
+	}
+	return p, n, nil
+}
+
+func encodePageToken(after string) string { return base64.RawURLEncoding.EncodeToString([]byte(after)) }
+
+// encodeNumberToken returns the page token for a number. 0 means the end of the
+// list, which has no token.
+func encodeNumberToken(n uint64) string {
+	if n == 0 {
+		return ""
+	}
+	return encodePageToken(strconv.FormatUint(n, 10))
+}

@@ -1,0 +1,103 @@
+package handler
+
+import (
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/text"
+)
+
+// cleanRequest cleans the labels, texts and reactions of a request in place.
+// Every field that a user writes for other users to read belongs here.
+//
+// A filter of the host program could be evaded with characters that are removed
+// after its check. So a request is cleaned before the host program or a handler
+// sees it. The result depends only on the request, and a retry thus leads to
+// the same command.
+func cleanRequest(req any) {
+	switch r := req.(type) {
+	case *chatpb.SendRequest:
+		if r == nil { // see newSendPayload
+			return
+		}
+		if r.Stream { // see checkStreamedText
+			cleanAttachments(r.Attachments)
+		} else {
+			cleanContent(&r.Text, r.Attachments)
+		}
+		cleanChoices(r.Choices)
+	case *chatpb.AppendMessageRequest:
+		cleanChoices(r.GetChoices())
+	case *chatpb.UpdateMessageRequest:
+		cleanContent(&r.Text, r.Attachments)
+	case *chatpb.ReactRequest:
+		if len(r.Key) <= maxInputBytes {
+			r.Key = text.CleanReaction(r.Key)
+		}
+	case *chatpb.ReportMessageRequest:
+		r.Reason = text.CleanText(r.Reason)
+	case *chatpb.CreateRoomRequest:
+		cleanLabels(&r.DisplayName, &r.Topic)
+	case *chatpb.UpdateRoomRequest:
+		cleanLabels(r.DisplayName, r.Topic)
+	case *chatpb.CreateGuestRequest:
+		cleanLabels(&r.DisplayName)
+	case *chatpb.UpdateAccountRequest:
+		cleanLabels(r.DisplayName)
+	case *chatpb.UpdateSessionRequest:
+		cleanLabels(r.Label)
+	case *adminpb.EnsureRoomRequest:
+		cleanLabels(r.DisplayName)
+	case *adminpb.ImportMessagesRequest: // the handler cleans the messages, because it reports each change
+		cleanLabels(&r.DisplayName, &r.Topic)
+	case *adminpb.PostRequest:
+		cleanRequest(r.Message)
+	case *adminpb.AppendPostRequest:
+		cleanRequest(r.Append)
+	case *adminpb.UpdatePostRequest:
+		if r.Update != nil {
+			cleanRequest(r.Update)
+		}
+	case *adminpb.CreateTokenRequest:
+		cleanLabels(&r.Label)
+	case *adminpb.ResolveReportRequest:
+		r.Resolution = text.CleanText(r.Resolution)
+	}
+}
+
+// cleanContent cleans the text and the attachments of a message.
+func cleanContent(body *string, attachments []*chatpb.Attachment) {
+	*body = text.CleanText(*body)
+	cleanAttachments(attachments)
+}
+
+func cleanChoices(choices []string) {
+	for i := range min(len(choices), state.MaxChoices) { // the handler refuses more
+		cleanLabels(&choices[i])
+	}
+}
+
+func cleanAttachments(attachments []*chatpb.Attachment) {
+	if len(attachments) > state.MaxAttachments {
+		return // the handler refuses the message
+	}
+	for _, a := range attachments {
+		if a != nil {
+			cleanLabels(&a.Name, &a.MediaType)
+		}
+	}
+}
+
+// maxRawLabelBytes limits the work of cleaning a label. A longer label stays as
+// it is, and its handler refuses it for its size.
+const maxRawLabelBytes = 2 * state.MaxTopic
+
+// cleanLabels cleans fields of one line. It skips nil, which is an optional
+// field that is not set.
+func cleanLabels(labels ...*string) {
+	for _, label := range labels {
+		if label != nil && len(*label) <= maxRawLabelBytes {
+			*label = text.CleanLabel(*label)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package handler
+
+import (
+	"context"
+
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+func (s roomService) ListThreads(
+	ctx context.Context, r *chatpb.ListThreadsRequest,
+) (*chatpb.ListThreadsResponse, error) {
+	p, above, err := parseNumberedPage(r.PageSize, r.PageToken)
+	if err != nil {
+		return nil, err
+	}
+	var room uint64
+	if r.RoomId != "" || !r.OnlyFollowed {
+		if room, err = parseRoomID(r.RoomId); err != nil {
+			return nil, err
+		}
+	}
+	resp := &chatpb.ListThreadsResponse{}
+	return resp, s.withViewInTurn(ctx, func(v *state.View) error {
+		list := v.Threads
+		if r.OnlyFollowed {
+			list = v.FollowedThreads
+		}
+		next, err := list(callerFromContext(ctx).Account, room, above, maxExaminedRecords, addRooms(&resp.Threads, p))
+		resp.NextPageToken = encodeNumberToken(next)
+		return err
+	})
+}

@@ -1,0 +1,389 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+// roomService implements raftchat.v1.RoomService.
+type roomService struct {
+	chatpb.UnsafeRoomServiceServer
+	*Service
+}
+
+var _ chatpb.RoomServiceServer = roomService{}
+
+func (s roomService) OpenDirectRoom(
+	ctx context.Context, r *chatpb.OpenDirectRoomRequest,
+) (*chatpb.OpenDirectRoomResponse, error) {
+	name, err := s.accountName("name", r.Name)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.proposeCommand(ctx, r.OperationId, &state.OpenDirectRoom{Name: name})
+	if err != nil {
+		return nil, err
+	}
+	room, err := s.readChangedRoom(ctx, result.Room)
+	return &chatpb.OpenDirectRoomResponse{Room: room}, err
+}
+
+func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest) (*chatpb.CreateRoomResponse, error) {
+	name, skeleton, err := canonicalNewName(r.Name)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.CreateRoom{
+		Name:        name,
+		Skeleton:    skeleton,
+		Kind:        state.RoomKind(r.Kind),
+		Rules:       toStateRules(r.Rules),
+		DisplayName: r.DisplayName,
+		Topic:       r.Topic,
+		AvatarUri:   r.AvatarUri,
+		Data:        r.Data,
+	}
+	if command.Kind == state.PublicRoom {
+		command.Kind = 0 // the state takes 0 as PublicRoom
+	}
+	if err := checkRoomFields(command.Rules, r.DisplayName, r.Topic, r.AvatarUri, r.Data); err != nil {
+		return nil, err
+	}
+	result, err := s.proposeCommand(ctx, r.OperationId, command)
+	if err != nil {
+		return nil, explainTakenRoomName(err)
+	}
+	room, err := s.readChangedRoom(ctx, result.Room)
+	return &chatpb.CreateRoomResponse{Room: room}, err
+}
+
+// checkRoomFields validates the fields of a room.
+func checkRoomFields(rules *state.Rules, displayName, topic, avatarURI, data string) error {
+	if !state.ValidRules(rules) {
+		return grpcerr.Invalid("rules", "has a role or a time that is not allowed there")
+	}
+	return cmp.Or(
+		checkSize("display_name", displayName, state.MaxDisplayName), checkSize("topic", topic, state.MaxTopic),
+		checkSize("avatar_uri", avatarURI, state.MaxTopic), checkSize("data", data, state.MaxData),
+	)
+}
+
+func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*chatpb.GetRoomResponse, error) {
+	if r.RoomId != "" && r.RoomKey != "" {
+		return nil, grpcerr.Invalid("room_key", "is set together with room_id; set one of them")
+	}
+	resp, account := &chatpb.GetRoomResponse{}, callerFromContext(ctx).Account
+	err := s.withViewInTurn(ctx, func(v *state.View) error {
+		id, err := parseRoomID(r.RoomId)
+		if r.RoomKey != "" {
+			id, err = v.RoomByKey(account, r.RoomKey)
+		}
+		if err != nil {
+			return err
+		}
+		room, err := v.VisibleRoom(account, id)
+		if err == nil && room.Role < state.RoleInvited {
+			err = chaterr.ErrNotMember
+		}
+		resp.Room = toRoom(room)
+		return err
+	})
+	return resp, err
+}
+
+func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest) (*chatpb.UpdateRoomResponse, error) {
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	command := &state.UpdateRoom{
+		Room:        id,
+		Rules:       toStateRules(r.Rules),
+		DisplayName: r.DisplayName,
+		Topic:       r.Topic,
+		AvatarUri:   r.AvatarUri,
+		Data:        r.Data,
+	}
+	if r.Name != nil {
+		name, skeleton, err := canonicalNewName(*r.Name)
+		if err != nil {
+			return nil, err
+		}
+		command.Name, command.Skeleton = &name, skeleton
+	}
+	err = checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
+		return nil, explainTakenRoomName(err)
+	}
+	room, err := s.readChangedRoom(ctx, id)
+	return &chatpb.UpdateRoomResponse{Room: room}, err
+}
+
+func (s roomService) DeleteRoom(ctx context.Context, r *chatpb.DeleteRoomRequest) (*chatpb.DeleteRoomResponse, error) {
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	started := time.Now()
+	if _, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteRoom{Room: id}); err != nil {
+		return nil, err
+	}
+	// If this was a mistake, an operator needs the time for a restore. That is
+	// useful even if the name cannot be read.
+	a, _ := s.accountByID(callerFromContext(ctx).Account)
+	s.logSecurity(ctx, roomDeleted, a.Name, zap.String("room", r.RoomId), zap.Time("started", started))
+	return &chatpb.DeleteRoomResponse{}, nil
+}
+
+func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*chatpb.SetRoleResponse, error) {
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	name, err := s.accountName("user", r.User)
+	if err != nil {
+		return nil, err
+	}
+	if r.Role < chatpb.MemberRole_MEMBER_ROLE_BANNED || r.Role > chatpb.MemberRole_MEMBER_ROLE_OWNER {
+		return nil, grpcerr.Invalid("role", "is %v", r.Role)
+	}
+	if err := checkEndBan(r.EndBan, r.Role); err != nil {
+		return nil, err
+	}
+	command := &state.SetRole{Room: id, Name: name, Role: state.Role(r.Role), EndBan: r.EndBan}
+	_, err = s.proposeCommand(ctx, r.OperationId, command)
+	if r.EndBan {
+		err = explain(err, chaterr.ErrNotAllowed, "ending this ban needs a higher rank; ask the owner or an operator")
+	}
+	return &chatpb.SetRoleResponse{}, err
+}
+
+// checkEndBan validates the field end_ban of a request that sets a role.
+func checkEndBan(endBan bool, role chatpb.MemberRole) error {
+	if endBan && role != chatpb.MemberRole_MEMBER_ROLE_NONE {
+		return grpcerr.Invalid("end_ban", "needs the role NONE")
+	}
+	return nil
+}
+
+func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
+	id, err := s.resolveRoomID(ctx, r)
+	// The host program was asked about the room that had this name at that
+	// time. Refuse the call if the name has moved to another room since, or if
+	// it had no room.
+	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) {
+		err = cmp.Or(call.rejection, err, chaterr.ErrNoSuchRoom)
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.JoinRoom{Room: id})
+	if err != nil {
+		err = explain(err, chaterr.ErrNotAllowed, "you are banned, or need an invitation; ask a moderator")
+		return nil, explain(err, chaterr.ErrLimit, fmt.Sprintf("you have %d rooms with more than %d members; "+
+			"leave one of them", state.MaxActiveRooms, state.MaxArchiveMembers))
+	}
+	room, err := s.readChangedRoom(ctx, id)
+	return &chatpb.JoinRoomResponse{Room: room}, err
+}
+
+// resolveRoomID returns the ID of the room that a request names by its ID or by
+// its name. IDs are small numbers that callers could guess. So if the caller
+// has no access to the directory, an ID is accepted only for a room that the
+// caller knows.
+func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomRequest) (id uint64, err error) {
+	name := ""
+	if _, ok := r.Room.(*chatpb.JoinRoomRequest_RoomId); ok {
+		id, err = parseRoomID(r.GetRoomId())
+	} else {
+		name, err = canonicalName("name", r.GetName())
+	}
+	if err != nil || id != 0 && s.hasDirectory(ctx) {
+		return id, err
+	}
+	// The room or the invitation may be newer than the state of this node.
+	if err := s.waitLinearizable(ctx); err != nil {
+		return 0, err
+	}
+	err = s.withView(func(v *state.View) error {
+		known := false
+		if name == "" {
+			known, err = v.KnowsRoom(callerFromContext(ctx).Account, id)
+		} else {
+			id, err = v.RoomByName(name)
+			known = id != 0
+		}
+		if err == nil && !known {
+			err = chaterr.ErrNoSuchRoom
+		}
+		return err
+	})
+	return id, err
+}
+
+func (s roomService) LeaveRoom(ctx context.Context, r *chatpb.LeaveRoomRequest) (*chatpb.LeaveRoomResponse, error) {
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.LeaveRoom{Room: id})
+	return &chatpb.LeaveRoomResponse{}, err
+}
+
+// addRooms returns a function that adds rooms to a page, and returns false when
+// the page is full.
+func addRooms(page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
+	bytes := 0
+	return func(r state.Room) bool {
+		room := toRoom(r)
+		*page = append(*page, room)
+		bytes += proto.Size(room)
+		return len(*page) < p.size && bytes < maxPageBytes
+	}
+}
+
+func (s roomService) SearchRooms(
+	ctx context.Context, r *chatpb.SearchRoomsRequest,
+) (*chatpb.SearchRoomsResponse, error) {
+	p, err := parsePageRequest(r.PageSize, r.PageToken)
+	if err != nil {
+		return nil, err
+	}
+	pattern, err := parseNamePattern(r.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	page, next := matchPage[*chatpb.Room]{size: p.size, visibility: s.newVisibility(ctx)}, ""
+	account, hasDirectory := callerFromContext(ctx).Account, s.hasDirectory(ctx)
+	err = s.withViewInTurn(ctx, func(v *state.View) (err error) {
+		if !hasDirectory {
+			name, _ := canonicalName("pattern", r.Pattern) // no room has an empty name
+			id, err := v.RoomByName(name)
+			if err != nil || id == 0 {
+				return err
+			}
+			room, err := v.VisibleRoom(account, id)
+			page.add(toRoom(room), "")
+			return err
+		}
+		next, err = v.PublicRooms(account, p.after, maxExaminedRecords, pattern.Matches, func(room state.Room) bool {
+			return page.add(toRoom(room), encodePageToken(room.Name))
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &chatpb.SearchRoomsResponse{}
+	resp.Rooms, resp.NextPageToken, err = page.finish(encodePageToken(next), func(rooms []*chatpb.Room) []*chatpb.Room {
+		return omitHiddenRooms(ctx, page.visibility, rooms, idOfRoom)
+	})
+	return resp, err
+}
+
+func (s roomService) ListMembers(
+	ctx context.Context, r *chatpb.ListMembersRequest,
+) (*chatpb.ListMembersResponse, error) {
+	p, afterID, err := parseNumberedPage(r.PageSize, r.PageToken)
+	if err != nil {
+		return nil, err
+	}
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return nil, err
+	}
+	pattern, err := parseNamePattern(r.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	page, next := matchPage[*chatpb.Member]{size: p.size}, uint64(0)
+	if r.Pattern != "" { // a match reveals a part of a profile
+		page.visibility = s.newVisibility(ctx)
+	}
+	err = s.withViewInTurn(ctx, func(v *state.View) error {
+		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
+		if err == nil && room.Role < state.RoleReader &&
+			(room.Role < state.RoleInvited || r.Role < chatpb.MemberRole_MEMBER_ROLE_MODERATOR) {
+			err = chaterr.ErrNotMember
+		}
+		if err != nil {
+			return err
+		}
+		if room.Kind == state.Thread {
+			return chaterr.ErrNoSuchRoom
+		}
+		matches := s.userMatcher(pattern, r.Pattern)
+		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
+		next, err = v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
+			if r.Pattern != "" && !matches(m.Name, v.DisplayName(m.Account)) {
+				return true
+			}
+			if room.Role < state.RoleReader || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
+				m.ReadSeq = 0
+			}
+			return page.add(toMember(m), encodeNumberToken(m.Account))
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &chatpb.ListMembersResponse{}
+	resp.Members, resp.NextPageToken, err = page.finish(encodeNumberToken(next), func(m []*chatpb.Member) []*chatpb.Member {
+		const method = chatpb.AccountService_BatchGetAccounts_FullMethodName
+		return omitHiddenUsers(ctx, page.visibility, method, m, (*chatpb.Member).GetName)
+	})
+	return resp, err
+}
+
+// readChangedRoom returns a room as the caller sees it, after the caller's
+// change was committed. In a retry, the caller may have left the room already.
+// If the room is private or a thread, the result then has only the ID.
+func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.Room, err error) {
+	if isRejectedRetry(ctx) {
+		return toRoom(state.Room{ID: id}), nil
+	}
+	err = s.readAfterChange(ctx, func(v *state.View) error {
+		r, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
+		if errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) {
+			r, err = state.Room{ID: id}, nil
+		}
+		room = toRoom(r)
+		return err
+	})
+	return room, err
+}
+
+// readAfterChange is withViewInTurn for a read after a committed change. See
+// errorAfterChange for its errors.
+func (s *Service) readAfterChange(ctx context.Context, f func(*state.View) error) error {
+	return errorAfterChange(s.withViewInTurn(ctx, f))
+}
+
+// errorAfterChange converts the error of a read that follows a committed
+// change. Some errors would tell the client that the change was not made, so
+// errorAfterChange wraps these errors in ErrUnknownOutcome.
+func errorAfterChange(err error) error {
+	for _, notDone := range []error{
+		chaterr.ErrClosed, chaterr.ErrFault, chaterr.ErrOverloaded, chaterr.ErrUnauthenticated,
+	} {
+		if errors.Is(err, notDone) {
+			return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
+		}
+	}
+	return err
+}

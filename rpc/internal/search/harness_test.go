@@ -1,0 +1,114 @@
+package search
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"math"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/internal/text"
+)
+
+// testState is a state with three users, who are members of one room. The log
+// time is the index of the entry.
+type testState struct {
+	t     testing.TB
+	db    *pebble.DB
+	state *state.State
+	users []state.Actor
+	lobby uint64
+}
+
+var userNames = []string{"alice", "bob", "carol"}
+
+type quietLogger struct{ pebble.Logger }
+
+func (quietLogger) Infof(string, ...any) {}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func newTestState(t testing.TB) *testState {
+	db := must(pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, CacheSize: 64 << 20, Logger: quietLogger{pebble.DefaultLogger}}))
+	t.Cleanup(func() { must(0, db.Close()) })
+	s := &testState{t: t, db: db, state: must(state.Open(db, state.CurrentLevel))}
+	s.apply(state.Actor{}, &state.FormCluster{ClusterId: "c"})
+	for _, name := range userNames {
+		account, hash := s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"}).Account, sha256.Sum256([]byte(name))
+		session := s.apply(state.Actor{}, &state.CreateSession{Account: account, TokenHash: hash[:], PasswordVersion: 1}).Session
+		s.users = append(s.users, state.Actor{Account: account, Session: session})
+	}
+	s.lobby = s.createRoom("lobby")
+	return s
+}
+
+// apply applies commands in one entry, and returns the first result. They may
+// be refused.
+func (s *testState) apply(a state.Actor, payloads ...proto.Message) *state.Result {
+	var commands []*state.Command
+	for _, payload := range payloads {
+		commands = append(commands, must(state.NewCommand(a, nil, payload)))
+	}
+	index, b := s.state.Applied()+1, s.state.NewBatch()
+	results := must(b.Apply(index, 1, must(state.EncodeEntry(int64(index), commands))))
+	must(b.Commit())
+	return results[0]
+}
+
+func (s *testState) createRoom(name string) uint64 {
+	room := s.apply(s.users[0], &state.CreateRoom{Name: name}).Room
+	for _, u := range s.users {
+		s.apply(u, &state.JoinRoom{Room: room})
+	}
+	return room
+}
+
+// send sends a text n times as alice.
+func (s *testState) send(room uint64, n int, text string) {
+	for range n {
+		must(0, state.Err(s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), Text: text})))
+	}
+}
+
+// openView returns a view that lasts until the end of the test.
+func (s *testState) openView() *state.View {
+	v := must(s.state.NewView(func() {}))
+	s.t.Cleanup(func() { must(0, v.Close()) })
+	return v
+}
+
+// newQuery returns a query of bob.
+func (s *testState) newQuery(words string) Query {
+	return Query{Account: s.users[1].Account, Terms: text.ParseTerms(words), EndMS: math.MaxInt64}
+}
+
+type messageID struct{ room, seq uint64 }
+
+// searchResult is the outcome of all pages of a search.
+type searchResult struct {
+	found        []messageID
+	pages, reads int
+}
+
+// readAllPages uses pages of any size if pageSize is 0.
+func readAllPages(v *state.View, c *Cache, q Query, pageSize int) (r searchResult) {
+	v.StopWhen(func() error { r.reads++; return nil })
+	for next := (Cursor{}); r.pages == 0 || next != (Cursor{}); r.pages++ {
+		left := cmp.Or(pageSize, math.MaxInt)
+		next = must(ReadPage(v, c, q, next, func(m state.Message) bool {
+			r.found = append(r.found, messageID{m.Room, m.Seq})
+			left--
+			return left > 0
+		}))
+	}
+	return r
+}

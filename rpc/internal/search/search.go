@@ -1,0 +1,285 @@
+// Package search finds messages by their words, their sender and their time.
+//
+// There is no index on disk. A search reads the stored messages, and skips
+// whole blocks of messages with Bloom filters that each node keeps in a
+// [Cache]. The work for one page is limited, so a page may have few results, or
+// none, and still have a next page. DESIGN.md describes the order of the
+// results and the limits.
+package search
+
+import (
+	"container/heap"
+	"hash/maphash"
+	"math"
+	"sort"
+
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/internal/text"
+)
+
+// A search counts its work in units. One unit is the work to compare one short
+// message with the query.
+const (
+	// pageBudget is the work for one page. Each room adds roomBudget, because
+	// each page has to repeat the first step in each room.
+	pageBudget, roomBudget = 20_000, 32
+
+	// maxExtensions is the number of times that a page may get pageBudget
+	// again; see [Query.MayContinue].
+	maxExtensions = 50
+
+	// lookupCost is the work to find a record by its key.
+	lookupCost = 8
+
+	// Reading bytesPerUnit stored bytes costs one unit. Text that is not ASCII
+	// must also be folded, which costs one unit for foldedBytesPerUnit.
+	bytesPerUnit, foldedBytesPerUnit = 128, 16
+
+	// changesPerUnit is the number of entries in a room's index of changes that
+	// one unit of work reads.
+	changesPerUnit = 2
+
+	// filterCostFactor is the work to add a message to a filter, relative to
+	// its comparison.
+	filterCostFactor = 3
+)
+
+const (
+	// groupSize is the number of rooms whose messages are sorted together. An
+	// account can have any number of direct rooms, so a search goes through the
+	// rooms in groups.
+	groupSize = 2000
+
+	// firstStepSize is the number of messages that the first step in a room
+	// reads. Each further step reads twice as many, so that a page reads few
+	// messages beyond its end.
+	firstStepSize = 8
+)
+
+// Query selects the messages that meet all its conditions.
+type Query struct {
+	// Account is the account that searches. It finds only messages that it may
+	// read.
+	Account uint64
+
+	// Room restricts the search to a room with its threads, or to one thread. 0
+	// means all rooms of the account.
+	Room uint64
+
+	// AllowedRooms restricts the search to the rooms whose value is true. nil
+	// allows all rooms.
+	AllowedRooms map[uint64]bool
+
+	// Terms must all occur in the text of a message or in the names of its
+	// attachments.
+	Terms []text.Term
+
+	// Sender is the account that has sent the messages. 0 means all senders.
+	Sender uint64
+
+	// StartMS and EndMS limit the times of the messages, in Unix milliseconds.
+	// StartMS is inclusive, and EndMS is exclusive. For no upper limit, set
+	// EndMS to [math.MaxInt64].
+	StartMS, EndMS int64
+
+	// MayContinue is called when a page has used up its work without being
+	// full. If it returns true, the page gets some milliseconds of further
+	// work, at most 50 times. That is cheaper than a new page, which has to
+	// find its position in each room. nil means false.
+	MayContinue func() bool
+}
+
+// Cursor is the start of a page. The zero Cursor starts a search. Callers can
+// forge a Cursor, but no value gives access to further messages or removes a
+// limit.
+type Cursor struct {
+	// FirstRoom and LastRoom are the range of room IDs in the current group of
+	// rooms. LastRoom is 0 at the start of a group.
+	FirstRoom, LastRoom uint64
+
+	// Key is the greatest key that the page may contain.
+	Key SortKey
+}
+
+// pageSearch is the state of one call of ReadPage.
+type pageSearch struct {
+	Query
+	view   *state.View
+	cache  *Cache
+	from   SortKey
+	hashes []uint64 // of the words and the sender
+	yield  func(state.Message) bool
+
+	steps      stepHeap
+	budget     int     // remaining work
+	extensions int     // remaining; see maxExtensions
+	words      []byte  // memory for foldMessage
+	keys       hashSet // memory for readFilter
+}
+
+// ReadPage calls yield for each result, from the cursor from on, until yield
+// returns false or the work for one page is used up. next is the start of the
+// following page, or the zero Cursor at the end of the search.
+//
+// It returns chaterr.ErrNoSuchRoom or chaterr.ErrNotMember if the account
+// cannot search q.Room, and otherwise only errors of the view.
+func ReadPage(
+	v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool,
+) (next Cursor, err error) {
+	rooms, from, err := ReadRooms(v, q, from)
+	if err != nil {
+		return Cursor{}, err
+	}
+	s := &pageSearch{Query: q, view: v, cache: cache, from: from.Key, yield: yield}
+	for _, term := range q.Terms {
+		s.hashes = appendHashes(s.hashes, cache.seed, term.Words)
+	}
+	if q.Sender != 0 {
+		s.hashes = append(s.hashes, maphash.Comparable(cache.seed, q.Sender))
+	}
+	for _, room := range rooms {
+		if q.AllowedRooms == nil || q.AllowedRooms[room.ID] {
+			s.addRoom(room)
+		}
+	}
+	s.budget, s.extensions = pageBudget+roomBudget*len(rooms), maxExtensions
+	// All steps with the first key run regardless of the budget, so that each
+	// page makes progress.
+	for len(s.steps) > 0 && v.Err() == nil && (s.hasBudget() || s.steps[0].key.compare(s.from) >= 0) {
+		heap.Pop(&s.steps).(step).run()
+	}
+	if len(s.steps) > 0 {
+		next = Cursor{from.FirstRoom, from.LastRoom, s.steps[0].key}
+	} else if from.LastRoom != math.MaxUint64 {
+		next = Cursor{FirstRoom: from.LastRoom + 1}
+	}
+	return next, v.Err()
+}
+
+// hasBudget reports whether the page may do more work. It extends a budget that
+// is used up, if it can.
+func (s *pageSearch) hasBudget() bool {
+	for s.budget <= 0 && s.extensions > 0 && s.MayContinue != nil && s.MayContinue() {
+		s.budget += pageBudget
+		s.extensions--
+	}
+	return s.budget > 0
+}
+
+// ReadRooms returns the rooms that [ReadPage] would search from the cursor c
+// on. It also returns that cursor with all its fields set.
+func ReadRooms(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
+	// The limit has a margin, because the account can join further rooms of the
+	// group between two pages.
+	limit := groupSize + groupSize/10
+	if c.LastRoom == 0 {
+		limit, c.LastRoom, c.Key = groupSize, math.MaxUint64, SortKey{Position: state.Position{Index: math.MaxUint64}}
+	}
+	if q.Room != 0 {
+		room, err := v.SearchRoom(q.Account, q.Room)
+		return []state.SearchRoom{room}, Cursor{LastRoom: math.MaxUint64, Key: c.Key}, err
+	}
+	rooms, c.LastRoom = v.SearchRooms(q.Account, c.FirstRoom, c.LastRoom, limit)
+	return rooms, c, v.Err()
+}
+
+// addRoom adds the first steps for the messages and for the threads of a room.
+func (s *pageSearch) addRoom(room state.SearchRoom) {
+	isTooNew := func(seq uint64) bool {
+		p, timeMS := s.view.SentAt(room.ID, seq)
+		return timeMS >= s.EndMS || SortKey{p, room.ID, seq, 0}.compare(s.from) > 0
+	}
+	last := room.Last
+	if last >= room.FirstRoot && isTooNew(last) {
+		last = room.FirstRoot - 1 + uint64(sort.Search(int(last-room.FirstRoot), func(i int) bool {
+			return isTooNew(room.FirstRoot + uint64(i))
+		}))
+	}
+	s.addMessages(source{SearchRoom: room}, last, firstStepSize)
+	s.addThreads(room, last)
+}
+
+// addThreads adds a step for the threads whose root messages have sequence
+// numbers up to lastRoot. The step reads the newest of these threads, and adds
+// the step for the remaining threads.
+func (s *pageSearch) addThreads(room state.SearchRoom, lastRoot uint64) {
+	s.budget -= 3 * lookupCost
+	thread, root := s.view.LastThread(room, lastRoot)
+	if root == 0 {
+		return
+	}
+	p, _ := s.view.SentAt(room.ID, root)
+	key := SortKey{p, room.ID, root, thread.Last}
+	if key.compare(s.from) > 0 { // the previous page has ended in this thread
+		key.Reply = min(key.Reply, s.from.Reply)
+	}
+	heap.Push(&s.steps, step{key, func() {
+		if key.Reply >= thread.First {
+			s.readMessages(source{thread, key}, key.Reply, blockSize)
+		}
+		s.addThreads(room, root-1)
+	}})
+}
+
+// source is a room or a thread whose messages a search reads.
+type source struct {
+	state.SearchRoom
+	root SortKey // zero unless the messages are sorted with a root message
+}
+
+func (r source) sortKey(p state.Position, seq uint64) SortKey {
+	if r.root.Seq != 0 {
+		return SortKey{r.root.Position, r.root.Room, r.root.Seq, seq}
+	}
+	return SortKey{p, r.ID, seq, 0}
+}
+
+// addMessages adds a step that calls readMessages, unless the remaining
+// messages are too old.
+func (s *pageSearch) addMessages(r source, last, count uint64) {
+	if last < r.First {
+		return
+	}
+	s.budget -= lookupCost
+	if p, timeMS := s.view.SentAt(r.ID, last); timeMS >= s.StartMS {
+		heap.Push(&s.steps, step{r.sortKey(p, last), func() { s.readMessages(r, last, count) }})
+	}
+}
+
+// readMessages compares up to count messages with the query, from the sequence
+// number last downwards. If the filter rules out a match, it skips their whole
+// block instead. It adds a step for each match, and one step for the remaining
+// messages.
+func (s *pageSearch) readMessages(r source, last, count uint64) {
+	first := blockStart(last)
+	if !s.canSkipBlock(r.SearchRoom, last) {
+		s.budget -= lookupCost
+		first = max(first, r.First, last+1-min(count, last))
+		s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
+			if s.matches(m) {
+				key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
+				heap.Push(&s.steps, step{key, func() { s.yieldMessage(r.ID, seq) }})
+			}
+			first = seq
+			s.budget -= messageCost(bytes)
+			return s.budget > 0
+		})
+	}
+	s.addMessages(r, first-1, min(2*count, blockSize))
+}
+
+// yieldMessage passes a match to s.yield. It reads the match as a list of
+// messages does, and thus omits hidden messages and the messages of blocked
+// accounts.
+func (s *pageSearch) yieldMessage(room, seq uint64) {
+	s.budget -= 4 * lookupCost
+	// A refusal only omits the message, and the view keeps all other errors.
+	_, _ = s.view.Messages(s.Account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
+		if !s.yield(m) {
+			s.budget, s.extensions = 0, 0
+		}
+		return true
+	})
+}
+
+func messageCost(bytes int) int { return 1 + bytes/bytesPerUnit }
