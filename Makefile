@@ -1,5 +1,6 @@
 # What a change has to pass, and the tools for it. Tools are installed at these versions into .bin,
 # which git ignores: as tool lines of go.mod they would burden everybody who imports the library.
+APIDIFF_VERSION            = v0.0.0-20261121134650-e1094eeca1b5
 BUF_VERSION                = v1.75.0
 GOLANGCI_LINT_VERSION      = v2.15.0
 GOTESTSUM_VERSION          = v1.13.0
@@ -10,11 +11,12 @@ VTPROTOBUF_VERSION         = v0.6.1-0.20250313105119-ba97887b0a25
 
 GO  ?= go
 BIN := $(CURDIR)/.bin
+APIDIFF := $(BIN)/apidiff-$(APIDIFF_VERSION)
 BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat baseline client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat baseline baseline-api client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -114,18 +116,27 @@ lint-proto: $(BUF)
 checkgenerate: generate
 	@git diff --exit-code --stat -- '*.pb.go' '*.proto' rpc/web/openapi.yaml || { echo "run make generate and commit"; exit 1; }
 
-# checkcompat fails when a schema, the Go API or the exports of the npm package break those of the last release.
+# checkcompat fails when a schema or the Go API breaks that of the last release. TestNPM_Exports checks the npm package.
 # buf would compare each of our modules with the whole image of the release, so it gets an image on both sides.
-checkcompat: $(BUF)
+# apidiff always succeeds, and also reports the packages that only package chat uses, and the code of the schemas.
+NOT_API = (\./(rpc|rpc/web|rpc/chatpb|rpc/adminpb|fsm|membership)\.|package .*/examples/)
+checkcompat: $(BUF) $(APIDIFF)
 	$(BUF) build --config .buf/buf.yaml -o $(BIN)/schemas.binpb
 	$(BUF) breaking $(BIN)/schemas.binpb --config .buf/buf.yaml --exclude-imports --against .release/schemas.binpb.gz
-	$(GO) run ./internal/dev/apilist .release/api.txt
+	gzip -dc .release/api.gz > $(BIN)/api.released
+	$(APIDIFF) -m -incompatible $(BIN)/api.released $$($(GO) list -m) > $(BIN)/api.changes 2> $(BIN)/api.log || { cat $(BIN)/api.log; exit 1; }
+	@! grep -vE '^- $(NOT_API)' $(BIN)/api.changes || { echo "the API is not compatible with the last release; see CONTRIBUTING.md"; exit 1; }
 
 # baseline records the current feature level, schemas and API in .release. It is a step of a release, and of nothing else.
-baseline: $(BUF)
+baseline: $(BUF) baseline-api
 	$(GO) test ./internal/state -run TestCommandKinds_NewFieldHasLevel -write-release
 	$(BUF) build --config .buf/buf.yaml --exclude-source-info -o .release/schemas.binpb.gz
-	$(GO) run ./internal/dev/apilist > .release/api.txt
+	$(GO) test ./internal/dev/archtest -run TestNPM_Exports -write-release
+
+# The export data contains the path of the module, so rename writes it anew.
+baseline-api: $(APIDIFF)
+	GOFLAGS="$$($(GO) env GOFLAGS) -trimpath" $(APIDIFF) -m -w $(BIN)/api.released $$($(GO) list -m)
+	gzip -9n < $(BIN)/api.released > .release/api.gz
 
 # client builds the JavaScript client and the components in rpc/web from their sources and the schema, and
 # runs their linter and unit tests. It needs npm.
@@ -168,7 +179,7 @@ rename:
 	git ls-files '*.go' | xargs gofmt -w
 	git ls-files '*go.mod' | xargs -n 1 $(GO) mod edit -fmt
 	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent format
-	$(MAKE) generate
+	$(MAKE) generate baseline-api
 	$(MAKE) client
 
 # dist builds standalone for a release. Without cgo the programs need no C library, and any machine can build all of them.
@@ -186,6 +197,10 @@ dist:
 		printf '\n==== %s ====\n\n' "$$name"; find "$$dir" -maxdepth 1 -type f | grep -iE '/(licen[cs]e|copying|notice)[^/]*$$' | xargs cat; \
 	done; } > dist/licenses.txt
 	cd dist && sha256sum standalone-* > SHA256SUMS
+
+$(APIDIFF):
+	GOBIN=$(BIN) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	mv $(BIN)/apidiff $@
 
 $(BUF):
 	GOBIN=$(BIN) $(GO) install github.com/bufbuild/buf/cmd/buf@$(BUF_VERSION)

@@ -26,7 +26,7 @@ func validOptions(dir string) Options {
 	}
 }
 
-// TestOptions_Faults: New refuses each invalid option with an error that names
+// TestOptions_Faults: New rejects each invalid option with an error that names
 // the field and the valid values, and creates no directory.
 func TestOptions_Faults(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -147,7 +147,7 @@ func TestOptions_Defaults(t *testing.T) {
 	if got.Logger == nil {
 		t.Error("no logger")
 	}
-	got.Logger = nil
+	got.Logger, got.Test = nil, nil
 	want := Options{
 		NodeID: "n1", Advertise: "alone.invalid:0", BootstrapExpect: 1,
 		ClusterName: "chat", Heartbeat: 300 * time.Millisecond, DiskTimeout: 10 * time.Second,
@@ -164,7 +164,7 @@ func TestOptions_Defaults(t *testing.T) {
 		Limits:    Limits{FailedLoginsPerMinute: -1, RegistrationsPerHour: 5, MessagesPerSecond: 1, MessageBytesPerSecond: 2, RoomsPerDay: -1},
 	}
 	got = set.withDefaults()
-	got.Logger = nil
+	got.Logger, got.Test = nil, nil
 	if !reflect.DeepEqual(got, set) {
 		t.Errorf("got %+v, want %+v", got, set)
 	}

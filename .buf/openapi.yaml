@@ -13,7 +13,7 @@ openapiOptions:
                 curl -H 'Content-Type: application/json' -H "Authorization: Bearer $TOKEN" \
                   -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/raftchat.v1.MessageService/Send
 
-            Users: Login returns the token for the header Authorization of other calls. If the host program authenticates the
+            Users: Login returns the token for the header Authorization of other calls. If the application authenticates the
             users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
 
             Files: PUT or POST /files?name=NAME&room_id=ID stores the body as a file, and returns an Attachment. It needs

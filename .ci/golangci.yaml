@@ -11,12 +11,24 @@ linters:
   enable:
     - errcheck
     - errorlint
+    - forbidigo
     - govet
     - nolintlint # refuses an exception that has no reason, or is not needed
+    - revive
     - staticcheck
     - unparam
     - unused
   settings:
+    forbidigo:
+      forbid:
+        - pattern: ^(os\.(Exit|Stdout|Stderr)|signal\.\w+|fmt\.Print\w*|print|println|log\.(Fatal|Panic|Print|Set)\w*|zap\.(ReplaceGlobals|L|S|NewExample|NewProduction|NewDevelopment))$
+          msg: a library does not exit, print or handle signals
+        - pattern: ^time\.(Now|Since|Until|After|Sleep|Tick|New|Local|Load|Unix|Date|Parse|Time)\w*$
+          msg: the state must be the same on every node
+    revive:
+      rules:
+        - name: exported
+          arguments: [disableStutteringCheck, checkPublicInterface]
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -27,6 +39,17 @@ linters:
   exclusions:
     warn-unused: true
     rules:
+      # The rules of forbidigo are for the library, and that about time is for
+      # the state.
+      - path: _test\.go|^(examples|internal/dev)/
+        linters: [forbidigo]
+      - path-except: ^internal/state/[^/]+$
+        linters: [forbidigo]
+        text: same on every node
+      # Each public name has a comment. Internal methods often only implement
+      # an interface.
+      - path: (^|/)internal/|^examples/|^rpc/web/
+        linters: [revive]
       # Tests and examples clean up after they have checked their results, and
       # Serve always fails when the test stops its server.
       - path: _test\.go

@@ -115,7 +115,8 @@ type Options struct {
 	// Addresses has the current address of each node.
 	Addresses *membership.AddressBook
 
-	// StallTimeout is how long a leader may commit nothing before it steps down.
+	// StallTimeout is how long a leader may commit nothing before it steps
+	// down.
 	StallTimeout time.Duration
 
 	// chat.Options and chat.Limits describe the fields of this group.
@@ -159,7 +160,8 @@ func NewMachine(o Options) *Machine {
 		Heartbeat: o.Heartbeat, DiskTimeout: o.DiskTimeout, StallTimeout: o.StallTimeout, Rates: o.Rates,
 		WallClock: o.WallClock, SnapshotBytes: o.LogBytes, TrailingBytes: o.LogBytes,
 		Logger: o.Logger, ObserveProposal: o.Metrics.ObserveProposal,
-		// Pebble may retry failed operations without backoff until it is closed.
+		// Pebble may retry failed operations without backoff until it is
+		// closed.
 		OnFailure: func() { _ = state.Close() },
 	})
 	raft.OnLogWrite(o.Metrics.ObserveLogWrite)

@@ -18,42 +18,43 @@ const silentAfter = 3
 // contact is what the leader knows about a server from its calls. The leader
 // calls every server once a second.
 type contact struct {
-	// info is the last answer of the server. It is empty before the first
-	// answer.
+	// info is the last response of the server. It is empty before the first
+	// response.
 	info nodeinfo.Info
 
-	// lastAnswer is the time of the last answer. Before the first answer, it is
-	// the time of this leader's first call to the server.
-	lastAnswer time.Time
+	// lastResponse is the time of the last response. Before the first response,
+	// it is the time of this leader's first call to the server.
+	lastResponse time.Time
 
-	// unanswered is the number of failed calls since the last answer.
+	// unanswered is the number of failed calls since the last response.
 	unanswered int
 
 	// caughtUpSince is the time since which the server has kept up with the
 	// leader; see updateTarget. It is zero while the server does not keep up.
 	caughtUpSince time.Time
 
-	// behindSince is the time since which the server has answered without
+	// behindSince is the time since which the server has responded without
 	// keeping up, or zero. behindBy is the number of entries that the server
 	// lacked at that time.
 	behindSince time.Time
 	behindBy    uint64
 
-	// lags is true if the server lagged at its last answer; see leaderProgress.
+	// lags is true if the server lagged at its last response; see
+	// leaderProgress.
 	lags bool
 
-	// clockError is how far the wall clock of the server was ahead of the time
-	// of the cluster, at the last answer.
+	// clockError is how far the wall clock of the server was ahead of the
+	// cluster time, at the last response.
 	clockError time.Duration
 }
 
-// silence returns the time since the last answer of a server that has failed.
+// silence returns the time since the last response of a server that has failed.
 // It returns 0 until silentAfter calls in a row have failed.
 func (c contact) silence(now time.Time) time.Duration {
 	if c.unanswered < silentAfter {
 		return 0
 	}
-	return now.Sub(c.lastAnswer)
+	return now.Sub(c.lastResponse)
 }
 
 // contactServers calls all servers concurrently, waits for the calls, and
@@ -66,7 +67,7 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	for i, s := range servers {
 		c, known := previous[s.ServerID]
 		if !known {
-			c.lastAnswer = time.Now()
+			c.lastResponse = time.Now()
 		}
 		calls.Go(func() { results[i] = m.contactServer(s, c) })
 	}
@@ -92,24 +93,24 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
 		return c
 	}
 	_, now := m.options.Raft.Clock()
-	c.info, c.lastAnswer, c.unanswered, c.clockError = info, time.Now(), 0, info.Clock.Sub(now)
+	c.info, c.lastResponse, c.unanswered, c.clockError = info, time.Now(), 0, info.Clock.Sub(now)
 	c.lags = m.progress.lag(info.Applied) > 0
 	switch {
 	case info.Applied >= m.target:
 		c.behindSince = time.Time{}
 		if c.caughtUpSince.IsZero() {
-			c.caughtUpSince = c.lastAnswer
+			c.caughtUpSince = c.lastResponse
 		}
 	case c.behindSince.IsZero():
-		c.caughtUpSince, c.behindSince = time.Time{}, c.lastAnswer
+		c.caughtUpSince, c.behindSince = time.Time{}, c.lastResponse
 		c.behindBy = max(m.options.Raft.Applied(), info.Applied) - info.Applied
 	}
 	return c
 }
 
-// lacksSpace reports whether the cluster must refuse new data. That is the case
-// if some voters have little free disk space, and the other voters that answer
-// are no majority. The disks of a majority must never become full, because the
+// lacksSpace reports whether the cluster must reject new data. That is the case
+// if some voters have little free disk space, and the other voters that respond
+// are no quorum. The disks of a quorum must never become full, because the
 // cluster could then not even commit the deletion of data.
 func lacksSpace(servers []nodeinfo.Server, contacts map[string]contact) bool {
 	voters, low, enough := 0, 0, 0
@@ -129,7 +130,7 @@ func lacksSpace(servers []nodeinfo.Server, contacts map[string]contact) bool {
 }
 
 // usageLimit returns the usage in bytes below which an account may add data:
-// the highest limit for which a majority of the voters has space.
+// the highest limit for which a quorum of the voters has space.
 func usageLimit(servers []nodeinfo.Server, contacts map[string]contact) int64 {
 	if !lacksSpace(servers, contacts) {
 		return math.MaxInt64

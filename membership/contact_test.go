@@ -55,7 +55,8 @@ func TestUsageLimit(t *testing.T) {
 	}
 }
 
-// TestCheckSpaceAfter: a change is refused only if it causes the lack of space.
+// TestCheckSpaceAfter: a change is rejected only if it causes the lack of
+// space.
 func TestCheckSpaceAfter(t *testing.T) {
 	servers := []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "b", ServerID: "b"}}
 	steps := []cluster.Step{{Action: cluster.BecomeVoter, Server: "b"}, {Action: cluster.LeaveCluster, Server: "a"}}

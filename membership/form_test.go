@@ -16,11 +16,11 @@ import (
 )
 
 // testCluster is a set of nodes that form a cluster while the network loses
-// requests and answers and nodes crash. After a crash, a node has a new
+// requests and responses and nodes crash. After a crash, a node has a new
 // Membership and its old memoryStore.
 type testCluster struct {
 	nodes []*testNode
-	lossy bool // the network loses requests and answers
+	lossy bool // the network loses requests and responses
 
 	mu      sync.Mutex // guards the fields below
 	rng     *rand.Rand
@@ -249,7 +249,7 @@ func TestForm_Model(t *testing.T) {
 			for range 10 {
 				for _, n := range c.nodes {
 					if n.store.Cluster().ID == "" {
-						// a lower attempt is refused, and the next one is
+						// a lower attempt is rejected, and the next one is
 						// higher
 						_ = n.membership().tryForm(c.nodeInfos())
 						break
@@ -271,7 +271,7 @@ func TestForm_Model(t *testing.T) {
 
 // TestForm_Wiped erases the data directory of a node after the cluster was
 // formed. The node must not form another cluster, and must not start as a
-// founder, which could vote.
+// bootstrap node, which could vote.
 func TestForm_Wiped(t *testing.T) {
 	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// reconnectInterval is the longest pause between two attempts to connect to
-	// the seeds and servers that gossip does not see. The attempts are
+	// reconnectInterval is the longest backoff between two attempts to connect
+	// to the seeds and servers that gossip does not see. The attempts are
 	// necessary because memberlist forgets a dead node after 30 seconds, and
 	// does not look for it again.
 	reconnectInterval = 5 * time.Second

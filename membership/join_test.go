@@ -70,8 +70,8 @@ func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 }
 
 // TestCheckReplaceable_UnknownAddress: a server whose address another node has
-// taken gets its new address at once. Another node with its ID does not replace
-// it at once, because the server may run.
+// taken gets its new address immediately. Another node with its ID does not
+// replace it immediately, because the server may run.
 func TestCheckReplaceable_UnknownAddress(t *testing.T) {
 	m := New(Options{Self: nodeinfo.Info{ID: "a", ServerID: "a"}, Peers: &unreachable{}, Logger: zap.NewNop()})
 	old := nodeinfo.Server{ID: "b", ServerID: "b/1", Voter: true}
@@ -83,7 +83,7 @@ func TestCheckReplaceable_UnknownAddress(t *testing.T) {
 	}
 }
 
-// unreachable is a network in which no node answers.
+// unreachable is a network in which no node responds.
 type unreachable struct{ Peers }
 
 func (unreachable) Probe(context.Context, string, string) (nodeinfo.Info, error) {
@@ -92,7 +92,8 @@ func (unreachable) Probe(context.Context, string, string) (nodeinfo.Info, error)
 
 // TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one
 // of two copies. The other one must ask the nodes of its cluster even if they
-// were not members in their last metadata, because only their answer stops it.
+// were not members in their last metadata, because only their response stops
+// it.
 func TestRequestJoin_OldMetadata(t *testing.T) {
 	for clusterID, asks := range map[string]bool{"c": true, "": false} {
 		m := New(Options{
@@ -114,7 +115,7 @@ func (*followerOfB) Servers() ([]nodeinfo.Server, uint64, error) {
 	return []nodeinfo.Server{{ID: "b", Address: "b:1"}}, 1, nil
 }
 
-// addressPeers answers a request to join with the address at which it was
+// addressPeers responds to a request to join with the address at which it was
 // called.
 type addressPeers struct{ Peers }
 

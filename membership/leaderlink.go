@@ -79,6 +79,6 @@ func newUnreachableFinding(id, leader string) cluster.Finding {
 func newLagFinding(id string, lag uint64) cluster.Finding {
 	return cluster.Warning(cluster.ServerLags, id,
 		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
-		fmt.Sprintf("if the number does not fall, check the processor, the disk and the network of %s; "+
+		fmt.Sprintf("if the number does not fall, check the CPU, the disk and the network of %s; "+
 			"a wrong MTU lets only small packets pass", id))
 }

@@ -21,7 +21,8 @@ const minTransferInterval = time.Minute
 // results in leaderLink and leaderProgress. While there is no leader, it calls
 // all voters instead.
 func (m *Membership) probeLeaderLoop() {
-	// With a ticker, the next call follows at once after a call has timed out.
+	// With a ticker, the next call follows immediately after a call has timed
+	// out.
 	for range wait.Ticks(m.ctx, updateInterval) {
 		leader := m.options.Raft.Leader()
 		if addr, ok := m.options.AddressBook.serverAddr(leader); ok && leader != m.options.Self.ID {
@@ -47,7 +48,7 @@ func (m *Membership) probeLeaderLoop() {
 }
 
 // findMissingVoters calls all voters while no leader is known, and returns the
-// server IDs of the voters that do not answer. Gossip cannot replace these
+// server IDs of the voters that do not respond. Gossip cannot replace these
 // calls: it is slow to notice the failure of several nodes, and its pings do
 // not show that a node has another data directory.
 func (m *Membership) findMissingVoters() (missing []string) {
@@ -74,7 +75,7 @@ func (m *Membership) findMissingVoters() (missing []string) {
 	return missing
 }
 
-// transferIfUnreachable transfers the leadership to another voter if a majority
+// transferIfUnreachable transfers the leadership to another voter if a quorum
 // of the voters report that they cannot call this node. It returns true if it
 // has transferred the leadership.
 func (m *Membership) transferIfUnreachable(servers []nodeinfo.Server) bool {

@@ -12,11 +12,11 @@ import (
 // all servers support. version is the version of the configuration that has
 // these servers.
 //
-// The levels come from the answers to the leader's last calls, because gossip
+// The levels come from the responses to the leader's last calls, because gossip
 // may still have the level of the binary that a server ran before its restart.
 //
-// A voter that does not answer prevents the change. A non-voter that does not
-// answer prevents the change only while gossip sees it. If that non-voter
+// A voter that does not respond prevents the change. A non-voter that does not
+// respond prevents the change only while gossip sees it. If that non-voter
 // returns with an older binary, it stops until it is upgraded, but the cluster
 // has as many voters as before.
 func (m *Membership) raiseLevel(servers []nodeinfo.Server, version uint64) {

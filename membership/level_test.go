@@ -22,7 +22,7 @@ func (l *fakeServers) RaiseLevel(to uint32) error                  { l.level = t
 func (l *fakeServers) Servers() ([]nodeinfo.Server, uint64, error) { return nil, 1, nil }
 
 // newLevelTest returns the leader, a server with level self. support has the
-// levels of the other servers, or 0 for one that does not answer.
+// levels of the other servers, or 0 for one that does not respond.
 func newLevelTest(l *fakeServers, self uint32, support map[string]uint32) *Membership {
 	m := New(Options{Self: nodeinfo.Info{ID: "a", ServerID: "a", Level: self}, Raft: l, AddressBook: NewAddressBook(), Logger: zap.NewNop()})
 	m.contacts = map[string]contact{"a": {info: m.options.Self}}
@@ -36,7 +36,7 @@ func newLevelTest(l *fakeServers, self uint32, support map[string]uint32) *Membe
 }
 
 // TestRaiseLevel: the cluster gets the highest level that all servers support.
-// It keeps its level if a voter does not answer.
+// It keeps its level if a voter does not respond.
 func TestRaiseLevel(t *testing.T) {
 	for name, tt := range map[string]struct {
 		is, self, b, c uint32
@@ -62,10 +62,10 @@ func TestRaiseLevel(t *testing.T) {
 }
 
 // TestRaiseLevel_SilentNonvoter: a non-voter can prevent a higher level only
-// while it answers or gossip sees it.
+// while it responds or gossip sees it.
 func TestRaiseLevel_SilentNonvoter(t *testing.T) {
 	for name, tt := range map[string]struct {
-		support uint32 // 0 if the server does not answer
+		support uint32 // 0 if the server does not respond
 		seen    bool   // by gossip
 		want    uint32
 	}{

@@ -39,8 +39,8 @@ func checkChange(t *testing.T, c serverChange, leader string) {
 	}
 }
 
-// toleratedIf returns how many failures the cluster tolerates if only the
-// servers answer for which answers returns true.
+// toleratedIf returns how many failures the cluster tolerates if only those
+// servers respond for which answers returns true.
 func toleratedIf(servers []serverState, answers func(serverState) bool) int {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
@@ -51,7 +51,7 @@ func toleratedIf(servers []serverState, answers func(serverState) bool) int {
 
 // checkPlan carries out all changes of planChange. They must end, never cost
 // the quorum, and never tolerate fewer failures than both the first and the
-// last configuration. If all servers answer, all requested changes are made.
+// last configuration. If all servers respond, all requested changes are made.
 func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int) {
 	t.Helper()
 	before := servers
@@ -159,7 +159,7 @@ func TestPlanSteps_OtherRemovalWaits(t *testing.T) {
 	if steps, err := planSteps(servers, "a", 5, []string{"d"}); err != nil || len(steps) != 1 || steps[0].Server != "d" {
 		t.Errorf("remove d: %v, %v", steps, err)
 	}
-	if _, err := planSteps(servers, "a", 5, []string{"c"}); !errors.Is(err, chaterr.ErrQuorumAtRisk) || !strings.Contains(err.Error(), "until b answers") {
+	if _, err := planSteps(servers, "a", 5, []string{"c"}); !errors.Is(err, chaterr.ErrQuorumAtRisk) || !strings.Contains(err.Error(), "until b responds") {
 		t.Errorf("remove c: %v", err)
 	}
 }

@@ -19,7 +19,8 @@ func codesAndTexts(findings []cluster.Finding) string {
 	return strings.Join(texts, "\n")
 }
 
-// TestFindDifferences checks the findings about servers that answer the leader.
+// TestFindDifferences checks the findings about servers that respond to the
+// leader.
 func TestFindDifferences(t *testing.T) {
 	now := time.Now()
 	for name, tt := range map[string]struct {
@@ -35,7 +36,7 @@ func TestFindDifferences(t *testing.T) {
 		"it has just fallen behind": {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Minute), behindBy: 100}, 120_000, ""},
 	} {
 		m := New(Options{Self: nodeinfo.Info{ID: "a", Level: 3, Options: "Timeout=0s MaxVoters=5"}, Raft: &fakeServers{level: 2}, Logger: zap.NewNop()})
-		tt.contact.info.ID, tt.contact.lastAnswer = "b", now
+		tt.contact.info.ID, tt.contact.lastResponse = "b", now
 		servers := []ServerStatus{{Server: nodeinfo.Server{ID: "b", ServerID: "b"}, Alive: true, Lag: tt.lag}}
 		got := codesAndTexts(m.findDifferences(Status{Servers: servers}, map[string]contact{"b": tt.contact}))
 		if !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" {

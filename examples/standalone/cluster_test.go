@@ -254,9 +254,9 @@ func TestTools_Cluster(t *testing.T) {
 	}
 }
 
-// TestTools_SecondCluster: commands that cannot be undone fail while two
+// TestTools_SplitBrain: commands that cannot be undone fail while two
 // clusters run.
-func TestTools_SecondCluster(t *testing.T) {
+func TestTools_SplitBrain(t *testing.T) {
 	heavy.Only(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -287,7 +287,7 @@ func TestTools_SecondCluster(t *testing.T) {
 	waitFor(ports[1], "leader b")
 	_, _ = b.Process.Kill(), b.Wait() // it was killed
 	start("b", ports[1], "--join", fmt.Sprint("localhost:", ports[0]))
-	waitFor(ports[1], "SECOND_CLUSTER")
+	waitFor(ports[1], "SPLIT_BRAIN")
 	for _, line := range []string{"change b", "change b --yes", "remove a --yes", "admin delete-account alice --yes"} {
 		if got := call(ports[1], line); !strings.Contains(got, "split brain") {
 			t.Errorf("%s: got %s", line, got)

@@ -181,7 +181,7 @@ func TestTools(t *testing.T) {
 	if err := os.WriteFile(backup, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	want(1, "damaged data", "verify", backup)
+	want(1, "corrupt data", "verify", backup)
 	for _, bad := range [][]string{{"verify"}, {"backup"}, {"restore", "--from", "x"}, {"recover"}, {"recover", "--data-dir", ""}, {"replay", "x"}, {"backup", "--nope"}} {
 		want(cli.ExitUsage, "Run 'standalone "+bad[0]+" --help'", bad...)
 	}

@@ -37,8 +37,8 @@ const (
 //
 // Processes of the same user can share the directory, and no other user can
 // read its objects. A network file system must show each change to all machines
-// at once: mount NFS with lookupcache=none. As with all files, a context cannot
-// interrupt an operation that hangs in the file system.
+// immediately: mount NFS with lookupcache=none. As with all files, a context
+// cannot interrupt an operation that hangs in the file system.
 type Dir struct {
 	path        string
 	lastCleanup atomic.Int64 // in seconds since 1970

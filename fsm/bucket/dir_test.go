@@ -104,7 +104,7 @@ func TestDir_Leftovers(t *testing.T) {
 }
 
 // TestDir_SeveralSyncs: an object may end exactly where Put syncs, and is still
-// refused if its reader has more.
+// rejected if its reader has more.
 func TestDir_SeveralSyncs(t *testing.T) {
 	const syncBytes = 2 << 20
 	d := openDir(t, t.TempDir())

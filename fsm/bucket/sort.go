@@ -64,7 +64,7 @@ func (r *runs) add(keys []string) (err error) {
 		if r.file, err = os.CreateTemp("", "bucket-list-"); err != nil {
 			return err
 		}
-		_ = os.Remove(r.file.Name()) // so that a crash leaves nothing; Windows refuses
+		_ = os.Remove(r.file.Name()) // so that a crash leaves nothing; Windows rejects
 	}
 	slices.Sort(keys)
 	n, err := r.file.WriteString(strings.Join(keys, "\n"))

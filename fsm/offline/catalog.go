@@ -134,7 +134,7 @@ func (c *catalog) withRanges(err error) error {
 	return fmt.Errorf("%w; these times can be restored: %s", err, strings.Join(texts, ", "))
 }
 
-// ranges returns the times that find accepts, in their order. The answer of
+// ranges returns the times that find accepts, in their order. The result of
 // find changes only at a few times, so ranges tries each of them.
 func (c *catalog) ranges() (ranges []TimeRange) {
 	changes := []int64{c.nowMS + 1}

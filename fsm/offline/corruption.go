@@ -13,9 +13,9 @@ import (
 	"example.com/chat/fsm/internal/store"
 )
 
-// addCorruption adds err to r.Damage and returns nil if err means that data is
-// damaged or missing. It returns any other error, because a recovery must not
-// give up data that is only locked, forbidden, or in a newer format.
+// addCorruption adds err to r.Corruption and returns nil if err means that data
+// is corrupt or missing. It returns any other error, because a recovery must
+// not give up data that is only locked, forbidden, or in a newer format.
 func (r *Recovery) addCorruption(err error) error {
 	for _, corruption := range []error{ErrCorrupt, fs.ErrNotExist, io.EOF, io.ErrUnexpectedEOF, raft.ErrLogNotFound} {
 		if errors.Is(err, corruption) {
@@ -26,7 +26,7 @@ func (r *Recovery) addCorruption(err error) error {
 	return err
 }
 
-// openDir opens a data directory, even if its log is damaged.
+// openDir opens a data directory, even if its log is corrupt.
 func (r *Recovery) openDir(dir string) (*datadir.Dir, error) {
 	d, err := datadir.OpenExisting(dir)
 	if err == nil {

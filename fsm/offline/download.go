@@ -13,11 +13,11 @@ import (
 	"example.com/chat/internal/base/wait"
 )
 
-// One attempt to download an object may take downloadTimeout. The pause between
-// two attempts doubles from a second up to maxDownloadBackoff.
+// One attempt to download an object may take downloadTimeout. The backoff
+// between two attempts doubles from a second up to maxDownloadBackoff.
 const downloadTimeout, maxDownloadBackoff = 5 * time.Minute, 16 * time.Second
 
-// retryingBucket repeats downloads that fail or hang, because a restore can
+// retryingBucket retries downloads that fail or hang, because a restore can
 // take hours and make a million requests.
 type retryingBucket struct{ bucket.Bucket }
 

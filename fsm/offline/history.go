@@ -18,13 +18,13 @@ import (
 	"example.com/chat/internal/base/chaterr"
 )
 
-// parallelDownloads is the number of log objects that are downloaded at once.
-// Most objects have one second of the log, so the latency of the bucket limits
-// a restore.
+// parallelDownloads is the number of log objects that are downloaded
+// concurrently. Most objects have one second of the log, so the latency of the
+// bucket limits a restore.
 const parallelDownloads = 32
 
 // history is the continuous backup of one cluster. It forgets the objects that
-// turn out to be damaged, so its answers are always those for the rest.
+// turn out to be corrupt, so its results are always those for the rest.
 type history struct {
 	bucket    bucket.Bucket
 	clusterID string
@@ -33,7 +33,7 @@ type history struct {
 	bases []base             // the complete ones, ordered by their indexes
 	log   []backup.LogObject // ordered by their last entries
 
-	// The fields below also count incomplete bases and damaged objects.
+	// The fields below also count incomplete bases and corrupt objects.
 	startMS, endMS int64  // of the first and the last upload
 	lastEntry      uint64 // of all objects
 
@@ -183,13 +183,13 @@ func (h *history) explainEnd(s base) error {
 // errUnusableBase means that a base has failed, and that another one may help.
 var errUnusableBase = errors.New("the base is unusable")
 
-// forgetBase returns errUnusableBase if err says that a base is damaged, or
+// forgetBase returns errUnusableBase if err says that a base is corrupt, or
 // that the log does not lead from it to the hash of the cluster. It returns any
 // other error unchanged.
 func (h *history) forgetBase(s base, err error) error {
 	if errors.Is(err, chaterr.ErrDiverged) {
 		err = fmt.Errorf("%w: the log does not lead from base %s to the hash of the cluster: %s",
-			ErrCorrupt, s.Prefix(), err.Error()) // only the backup is damaged, so ErrDiverged is not wrapped
+			ErrCorrupt, s.Prefix(), err.Error()) // only the backup is corrupt, so ErrDiverged is not wrapped
 	}
 	if !errors.Is(err, ErrCorrupt) {
 		return err
@@ -202,15 +202,15 @@ func (h *history) forgetBase(s base, err error) error {
 
 // load fills an empty state from a base, and then applies the log up to the
 // entry last, or up to the first entry whose time is not before timeMS. It also
-// stops where the log ends, which damage can make earlier than expected. loaded
-// is called between the two steps.
+// stops where the log ends, which corruption can make earlier than expected.
+// loaded is called between the two steps.
 func (h *history) load(ctx context.Context, f *store.FSM, s base, last uint64, timeMS int64, loaded func()) error {
 	next, stop := iter.Pull2(backup.ReadBase(ctx, h.bucket, s.Base))
 	r := &partReader{next: next}
 	err := importState(f, h.progress.stateReader(ctx, r, s.Size))
 	stop()
-	// The state takes each stream that ends early for damage, but the bucket
-	// may only be unreachable.
+	// The state takes each stream that ends early for corruption, but the
+	// bucket may only be unreachable.
 	if err = cmp.Or(r.err, context.Cause(ctx), err); err == nil {
 		loaded()
 		err = h.replay(ctx, f, s.Index, last, timeMS)

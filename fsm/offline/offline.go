@@ -2,12 +2,13 @@
 // node. Its functions work on backups, on buckets, and on the data directories
 // of stopped nodes:
 //
-//   - [Verify] checks a backup or a data directory for damage.
+//   - [Verify] checks a backup or a data directory for corruption.
 //   - [Restore] creates a new cluster from a backup.
 //   - [VerifyBucket] proves the continuous backup in a bucket.
-//   - [RestoreAt] creates a new cluster from any second of that backup.
+//   - [RestoreAt] creates a new cluster from that backup (point-in-time
+//     recovery).
 //   - [Recover] creates a new cluster from one node, after the permanent loss
-//     of the majority of the voters.
+//     of quorum.
 //   - [Replay] tests an upgrade on a copy of a data directory.
 //
 // The program examples/standalone has a subcommand for each function. Backups
@@ -28,7 +29,7 @@ import (
 // error that has the same name in another package of this module is the same
 // value.
 var (
-	// ErrCorrupt means that data is damaged or missing. The text of the error
+	// ErrCorrupt means that data is corrupt or missing. The text of the error
 	// names the file. [Verify] describes how to repair a node.
 	ErrCorrupt = chaterr.ErrCorrupt
 
@@ -37,11 +38,11 @@ var (
 	ErrDataDirInUse = chaterr.ErrDataDirInUse
 
 	// ErrUpgradeNeeded means that a newer version of this library has written
-	// the data. Repeat the call with that version.
+	// the data. Retry the call with that version.
 	ErrUpgradeNeeded = chaterr.ErrUpgradeNeeded
 
 	// ErrOtherCluster means that [Verify] has found files of two clusters in
-	// one data directory. Repair the node as if its directory were damaged.
+	// one data directory. Repair the node as if its directory were corrupt.
 	ErrOtherCluster = chaterr.ErrOtherCluster
 
 	// ErrTimeNotInBackup means that the continuous backup does not have a time:

@@ -34,7 +34,7 @@ type Recovery struct {
 	// node.
 	NodeID, Address string
 
-	OldClusterID string // the cluster that has lost its majority
+	OldClusterID string // the cluster that has lost its quorum
 	NewClusterID string // empty if Recover has changed nothing
 
 	// Removed are the other servers of the old cluster. Only their ID, Address
@@ -42,8 +42,8 @@ type Recovery struct {
 	Removed []cluster.Server
 
 	// Unreachable are the IDs of the servers in Removed whose machines have not
-	// answered, so that these servers may still be running. The machines of the
-	// other servers have refused the connection: nothing runs at their
+	// responded, so that these servers may still be running. The machines of
+	// the other servers have refused the connection: nothing runs at their
 	// addresses.
 	Unreachable []string
 
@@ -55,8 +55,8 @@ type Recovery struct {
 	LastTime   time.Time // of the last change that the node has received
 	OldDataDir string    // where Recover moves the old data directory
 
-	// Damage describes the damaged or missing parts of the data directory. If
-	// there are any, acknowledged changes may be lost, and Removed may be
+	// Corruption describes the corrupt or missing parts of the data directory.
+	// If there are any, acknowledged changes may be lost, and Removed may be
 	// incomplete.
 	Corruption []string
 }
@@ -66,11 +66,10 @@ type Recovery struct {
 const serverDialTimeout = 2 * time.Second
 
 // Recover creates a new cluster of one node from the data directory of a
-// stopped node. Use it only after the permanent loss of the majority of the
-// voters. The new cluster gets the path dir, and the old directory is kept at
-// [Recovery.OldDataDir].
+// stopped node. Use it only after the permanent loss of quorum. The new cluster
+// gets the path dir, and the old directory is kept at [Recovery.OldDataDir].
 //
-// A server that is only unreachable from this machine may belong to a majority
+// A server that is only unreachable from this machine may belong to a quorum
 // that still serves clients. So a person has to confirm the loss: lost must
 // contain the node IDs of all other servers. Otherwise Recover changes nothing,
 // and returns its plan together with [ErrServersNotNamed]. Before you name a
@@ -89,14 +88,15 @@ const serverDialTimeout = 2 * time.Second
 // repeat such changes if they were made after [Recovery.LastTime]. Changes that
 // had reached this node are kept, even if they were never acknowledged.
 //
-// Sessions continue. The cluster has a new ID, so it refuses the cursors that
+// Sessions continue. The cluster has a new ID, so it rejects the cursors that
 // clients have from the old cluster, and old nodes that return. An old node
-// refuses clients as long as it reaches the recovered node. It can join the new
+// rejects clients as long as it reaches the recovered node. It can join the new
 // cluster with an empty data directory.
 //
-// If the log, the state or snapshots are damaged or missing, Recover takes the
+// If the log, the state or snapshots are corrupt or missing, Recover takes the
 // newest readable state and the log entries that follow it. lost must then also
-// contain the ID of this node, to confirm that you have read [Recovery.Damage].
+// contain the ID of this node, to confirm that you have read
+// [Recovery.Corruption].
 func Recover(ctx context.Context, dir string, lost ...string) (r Recovery, err error) {
 	defer addPrefix(&err, "chat: recover")
 	if dir, err = datadir.ResolvePath(dir); err != nil {
@@ -203,7 +203,7 @@ func (r *Recovery) checkRecoverable(d *datadir.Dir, checked store.CheckResult) e
 			"use the data directory of one of its servers, %s, or restore a backup",
 			r.NodeID, r.OldClusterID, others)
 	case !voters && len(r.Corruption) == 0:
-		return fmt.Errorf("node %q needs no other node for a majority: start it as before", r.NodeID)
+		return fmt.Errorf("node %q needs no other node for a quorum: start it as before", r.NodeID)
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 		case results[i] == nil:
 			return fmt.Errorf("%w: the address %s of server %q accepts connections; "+
 				"a server that runs may have acknowledged changes that this node does not have; "+
-				"if the majority is lost for good, stop all nodes, also those with empty directories",
+				"if the quorum is lost for good, stop all nodes, also those with empty directories",
 				ErrQuorumAlive, s.Address, s.ID)
 		case !errors.Is(results[i], syscall.ECONNREFUSED):
 			r.Unreachable = append(r.Unreachable, s.ID)

@@ -54,7 +54,7 @@ func listen(t *testing.T) (addr raft.ServerAddress, stop func()) {
 }
 
 // TestRecover_Unreachable: Recover changes nothing while another server
-// answers, even a non-voter, and until the caller has named all other servers.
+// responds, even a non-voter, and until the caller has named all other servers.
 // The plan distinguishes servers that refuse connections from those that cannot
 // be reached.
 func TestRecover_Unreachable(t *testing.T) {
@@ -111,8 +111,8 @@ func TestRecover_Rejects(t *testing.T) {
 }
 
 // TestRecover_CorruptSnapshot: the only snapshot may be the only place that
-// names the other servers. Recover must check them even if a table is damaged,
-// or it would start a second cluster beside a healthy one.
+// names the other servers. Recover must check them even if a table is corrupt,
+// or it would cause a split brain beside a healthy cluster.
 func TestRecover_CorruptSnapshot(t *testing.T) {
 	addr, _ := listen(t)
 	dir, _ := newStoppedNode(t, false)

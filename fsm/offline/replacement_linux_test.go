@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestRestore_MountPoint: a mount point is refused before the backup is read,
+// TestRestore_MountPoint: a mount point is rejected before the backup is read,
 // and stays empty.
 func TestRestore_MountPoint(t *testing.T) {
 	dir := t.TempDir()

@@ -54,8 +54,8 @@ func TestRecover_SymbolicLink(t *testing.T) {
 	}
 }
 
-// TestRestore_InvalidOptions: Restore creates no directory that a node
-// would refuse.
+// TestRestore_InvalidOptions: Restore creates no directory that a node would
+// reject.
 func TestRestore_InvalidOptions(t *testing.T) {
 	for field, o := range map[string]RestoreOptions{
 		"NodeID":    {NodeID: "a/b", DataDir: t.TempDir(), Advertise: "a:1"},

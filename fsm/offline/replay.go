@@ -28,7 +28,7 @@ type Replayed struct {
 	Content [32]byte // SHA-256 of all records
 }
 
-// replayBatch is the number of entries that are applied at once.
+// replayBatch is the number of entries that are applied in one batch.
 const replayBatch = 128
 
 // Replay tests an upgrade before it is rolled out: a new version must get the
@@ -42,7 +42,7 @@ const replayBatch = 128
 // applies them to a temporary copy of the state, which it then removes.
 //
 // Replay fails with [ErrUpgradeNeeded] at an entry that this version does not
-// know, with [ErrCorrupt] at a damaged entry, and with [ErrDataDirInUse] if the
+// know, with [ErrCorrupt] at a corrupt entry, and with [ErrDataDirInUse] if the
 // node is running. After an error, [Replayed.To] is the last entry that was
 // applied.
 func Replay(ctx context.Context, dir string) (r Replayed, err error) {
@@ -65,7 +65,7 @@ func Replay(ctx context.Context, dir string) (r Replayed, err error) {
 	}
 	r.From = f.Applied()
 	err = replayLog(ctx, d, f)
-	comparison := f.Comparison()
+	comparison := f.Consistency()
 	r.To, r.Level, r.Hash = f.Applied(), comparison.Level, comparison.Hash
 	if err == nil {
 		r.Content, err = hashRecords(f)

@@ -67,18 +67,18 @@ func (o RestoreOptions) validate() (err error) {
 // directory of this node, which must not exist or must be empty. If Restore
 // fails, the directory is still missing or empty. It fails with
 // [ErrDataDirInUse] if a node runs in the directory, and with [ErrCorrupt] if
-// the backup is damaged. ctx cannot interrupt a call of backup.Read.
+// the backup is corrupt. ctx cannot interrupt a call of backup.Read.
 //
 // Stop all nodes of the old cluster first, and restore only one node. Then
 // start that node, and let the other nodes join it with empty directories. If
 // the restored node is still alone and meets another cluster with the same
-// name, it refuses clients.
+// name, it rejects clients.
 //
 // Accounts, rooms and messages are as they were in the backup, and the new
 // cluster still recognizes retried operations. Restore ends all sessions,
 // because users may have ended some of them after the backup. So bots need new
 // tokens, and guests need new accounts. The cluster has a new ID. It therefore
-// refuses the old nodes, and the cursors that clients have from the old
+// rejects the old nodes, and the cursors that clients have from the old
 // cluster.
 //
 // All changes after the backup are lost: repeat erasures, deletions, bans and
@@ -95,7 +95,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 	}
 	_, err = o.restore(ctx, dir, func(f *store.FSM) error {
 		err := importState(f, progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
-		return cmp.Or(context.Cause(ctx), err) // a canceled read is no damage
+		return cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	})
 	return err
 }

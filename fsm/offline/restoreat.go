@@ -33,8 +33,8 @@ type Restored struct {
 	// cluster has gone back. Show them to the operator.
 	Warnings []string
 
-	// Damage describes the damaged objects that other objects have replaced.
-	// The result is still complete.
+	// Corruption describes the corrupt objects that other objects have
+	// replaced. The result is still complete.
 	Corruption []string
 }
 
@@ -59,7 +59,7 @@ type Restored struct {
 // Without that option, RestoreAt only reads, and the old cluster may continue.
 //
 // RestoreAt fails with [ErrTimeNotInBackup], or with [ErrCorrupt] if an object
-// that it needs is damaged or missing. Both errors name the times that can be
+// that it needs is corrupt or missing. Both errors name the times that can be
 // restored. If ctx ends, RestoreAt removes what it has created.
 func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, err error) {
 	if err := o.validate(); err != nil {
@@ -101,7 +101,7 @@ func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int6
 		if err := h.load(ctx, f, s, math.MaxUint64, timeMS, func() {}); err != nil {
 			return err
 		}
-		// Damage may have ended the log before the time.
+		// Corruption may have ended the log before the time.
 		if _, best, err := c.find(timeMS); err != nil {
 			return err
 		} else if best.Base != s.Base {
@@ -109,7 +109,7 @@ func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int6
 		}
 		r = Restored{
 			OldClusterID: h.clusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
-			ConfirmedEntry: f.Comparison().Verified, Newest: h.endsBefore(timeMS),
+			ConfirmedEntry: f.Consistency().Verified, Newest: h.endsBefore(timeMS),
 			Warnings: c.warnings(h, f.Applied(), timeMS),
 		}
 		for _, corruption := range h.corruption {

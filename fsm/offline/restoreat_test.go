@@ -62,7 +62,7 @@ func (c *fakeCluster) commit(at float64, payload proto.Message) uint64 {
 	e := &raft.Log{Index: uint64(len(c.log) + 1), Term: 1}
 	e.Data = must(state.EncodeEntry(second(at).UnixMilli(), []*state.Command{command}))
 	must(0, state.Err(must(store.Results(c.state.Apply(e)))[0]))
-	c.log, c.hashes[e.Index] = append(c.log, e), c.state.Comparison().Hash
+	c.log, c.hashes[e.Index] = append(c.log, e), c.state.Consistency().Hash
 	return e.Index
 }
 
@@ -74,10 +74,10 @@ func (c *fakeCluster) change(seconds ...float64) (index uint64) {
 	return index
 }
 
-// compare commits a comparison of states, and returns the index of its mark.
+// compare commits a consistency check, and returns the index of its mark.
 func (c *fakeCluster) compare(at float64) uint64 {
 	mark := c.commit(at, &state.MarkState{})
-	c.commit(at, &state.VerifyState{Index: mark, Hash: c.state.Comparison().MarkHash})
+	c.commit(at, &state.VerifyState{Index: mark, Hash: c.state.Consistency().MarkHash})
 	return mark
 }
 
@@ -102,7 +102,8 @@ func (c *fakeCluster) writeBase(at float64) backup.Base {
 	return must(backup.WriteBase(c.t.Context(), c.bucket, "old", second(at), c.state.WriteBase))
 }
 
-// damage changes a bit in the last object with a prefix, and returns its key.
+// corruption changes a bit in the last object with a prefix, and returns its
+// key.
 func (c *fakeCluster) corruption(prefix string) string {
 	objects := c.bucket.Objects(prefix)
 	key := slices.Max(slices.Collect(maps.Keys(objects)))
@@ -292,7 +293,7 @@ func TestRestoreAt_WrongHash(t *testing.T) {
 	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, "to the hash of the cluster")
 }
 
-// A bucket that fails is not damage, and a short failure ends no restore.
+// A bucket that fails is not corruption, and a short failure ends no restore.
 func TestRestoreAt_BucketFails(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {

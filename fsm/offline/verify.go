@@ -53,15 +53,15 @@ func newVerifyOptions(options []VerifyOption) (o verifyOptions) {
 // free space as the backup has.
 //
 // The error lists all problems, each with the name of the file. It wraps
-// [ErrCorrupt] if data is damaged, and [ErrDataDirInUse] if the node is
+// [ErrCorrupt] if data is corrupt, and [ErrDataDirInUse] if the node is
 // running. If ctx ends, Verify first finishes the log or the states that it is
 // checking.
 //
-// To repair a node with a damaged data directory, move the directory away, and
+// To repair a node with a corrupt data directory, move the directory away, and
 // start the node with Seeds and without BootstrapExpect. The node then copies
-// the state from the other nodes. This is safe as long as the majority of the
-// voters is undamaged, so repair one node after the other. Without such a
-// majority, keep all directories, and use [Recover].
+// the state from the other nodes. This is safe as long as a quorum of the
+// voters is intact, so repair one node after the other. Without such a quorum,
+// keep all directories, and use [Recover].
 func Verify(ctx context.Context, path string, options ...VerifyOption) (_ Verified, err error) {
 	defer addPrefix(&err, "chat")
 	info, err := os.Stat(path)
@@ -126,7 +126,7 @@ func verifyBackup(ctx context.Context, name string, progress progressFunc) (v Ve
 	b, err := store.CheckBackup(progress.stateReader(ctx, f, fileSize(f)), filepath.Join(temp, "state"), zap.NewNop(),
 		progress.checkStep())
 	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
-	err = cmp.Or(context.Cause(ctx), err) // a canceled read is no damage
+	err = cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	if err = errors.Join(err, os.RemoveAll(temp)); err != nil {
 		return v, fmt.Errorf("%s: %w", name, err)
 	}

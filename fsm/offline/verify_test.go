@@ -22,8 +22,8 @@ func newEntries(n uint64) (entries []*raft.Log) {
 	return entries
 }
 
-// TestVerify_Corruption damages one part of a data directory at a time. The error
-// of Verify must say what is damaged.
+// TestVerify_Corruption corrupts one part of a data directory at a time. The
+// error of Verify must say what is corrupt.
 func TestVerify_Corruption(t *testing.T) {
 	for name, tt := range map[string]struct {
 		corruption func(d *datadir.Dir) error

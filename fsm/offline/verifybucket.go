@@ -40,7 +40,7 @@ type VerifiedBucket struct {
 // meanwhile. It takes about as long as two or three restores, and needs the
 // space for one of them in [os.TempDir].
 //
-// The error lists all problems. It wraps [ErrCorrupt] if objects are damaged or
+// The error lists all problems. It wraps [ErrCorrupt] if objects are corrupt or
 // missing, and [ErrTimeNotInBackup] if the newest state cannot be restored for
 // another reason, such as an owner of the bucket that has uploaded nothing. In
 // both cases, [VerifiedBucket.Ranges] has the times that are left. An earlier
@@ -82,7 +82,8 @@ type historyCheck struct {
 	*history
 	result *VerifiedBucket // nil unless the cluster has the newest state
 
-	// problems has the damage in each base, and in the log up to the next base.
+	// problems has the corruption in each base, and in the log up to the next
+	// base.
 	problems map[backup.Base][]error
 	// hashes has the hash at the index of a base, as the log has produced it
 	// from the base before.
@@ -132,15 +133,15 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 	}
 	corruptionBefore := len(c.corruption)
 	if err := c.load(ctx, f, s, last, never, func() {
-		if hash, ok := c.hashes[s.Index]; ok && hash != f.Comparison().Hash {
+		if hash, ok := c.hashes[s.Index]; ok && hash != f.Consistency().Hash {
 			c.corruption = append(c.corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
 		}
 	}); err != nil {
 		return err
 	}
-	switch s = c.bases[i]; { // damage may have changed it
+	switch s = c.bases[i]; { // corruption may have changed it
 	case s.lastEntry >= last:
-		c.hashes[last] = f.Comparison().Hash
+		c.hashes[last] = f.Consistency().Hash
 	case s.untilMS != never && len(c.corruption) == corruptionBefore:
 		if err := c.explainEnd(s); errors.Is(err, ErrCorrupt) {
 			c.corruption = append(c.corruption, err)
@@ -150,7 +151,7 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 		return nil
 	}
 	*c.result = VerifiedBucket{
-		ClusterID: c.clusterID, LastEntry: f.Applied(), ConfirmedEntry: f.Comparison().Verified,
+		ClusterID: c.clusterID, LastEntry: f.Applied(), ConfirmedEntry: f.Consistency().Verified,
 		LastTime: time.UnixMilli(f.TimeMS()),
 	}
 	return c.checkFiles(ctx, f)

@@ -36,8 +36,8 @@ func withEachAuthorizer(b *testing.B, names []string, run func(*testing.B, *chat
 	}
 }
 
-// measureCPUTime reports the processor time of run as cpu-ns/op. It
-// includes the clients.
+// measureCPUTime reports the CPU time of run as cpu-ns/op. It includes the
+// clients.
 func measureCPUTime(b *testing.B, run func()) {
 	now := func() int64 {
 		var r syscall.Rusage

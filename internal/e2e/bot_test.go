@@ -33,7 +33,7 @@ func echo(_ context.Context, q chat.Question, a *chat.Answer) error {
 	return err
 }
 
-// roomWith returns the target for a new room of the host program.
+// roomWith returns the target for a new room of the application.
 func roomWith(t *testing.T, c *chattest.Cluster, key string, members ...string) client.Target {
 	return client.ToRoom(mustGet(c.Leader().Admin().EnsureRoom(t.Context(), admin.Room{Key: key, Members: members})).ID)
 }
@@ -191,8 +191,8 @@ func TestBot_Name(t *testing.T) {
 	})
 }
 
-// TestBot_Authenticator expects that the host program cannot authenticate a
-// user as the bot, and that the account of the bot returns after its deletion.
+// TestBot_Authenticator expects that the application cannot authenticate a user
+// as the bot, and that the account of the bot returns after its deletion.
 func TestBot_Authenticator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: echo}}))
@@ -288,8 +288,8 @@ func TestBot_Resume(t *testing.T) {
 	})
 }
 
-// TestBot_ManyCustomers lets 100 rooms ask at once, and each answer takes 20 s.
-// It expects that all answers begin within a second.
+// TestBot_ManyCustomers lets 100 rooms ask concurrently, and each answer takes
+// 20 s. It expects that all answers begin within a second.
 func TestBot_ManyCustomers(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {

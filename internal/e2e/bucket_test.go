@@ -92,7 +92,7 @@ func TestBucket_OwnDirectories(t *testing.T) {
 }
 
 // TestBucket_Copy moves a cluster to a copy of its bucket. The first node with
-// the copy moves the cluster, and the original is refused from then on, until
+// the copy moves the cluster, and the original is rejected from then on, until
 // the cluster takes it again.
 func TestBucket_Copy(t *testing.T) {
 	heavy.Only(t)

@@ -43,7 +43,7 @@ func untilBackedUp(c *chattest.Cluster) {
 }
 
 // The bucket never lacks a change for two seconds, although it is slow and the
-// leaders fail. The last of them loses its majority.
+// leaders fail. The last of them loses its quorum.
 func TestContinuousBackup_TwoSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, b := startWithBackup(t, 3, time.Hour)

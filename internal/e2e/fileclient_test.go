@@ -50,7 +50,7 @@ func TestTransfer_NodeIsKilled(t *testing.T) {
 	})
 }
 
-// TestTransfer_HostClient: the host program transfers a file in the name of a
+// TestTransfer_HostClient: the application transfers a file in the name of a
 // user, without the quota and the Authorizer.
 func TestTransfer_HostClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestExportZip(t *testing.T) {
 	})
 }
 
-// The host program can read every file, so NO_SUCH_FILE needs an explanation.
+// The application can read every file, so NO_SUCH_FILE needs an explanation.
 func TestPost_FileOfSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 1), t.Context()

@@ -25,8 +25,8 @@ func sendStoredFile(ctx context.Context, c *client.Client, roomID string) string
 }
 
 // TestFileDeletion deletes a message and a room with files while the bucket
-// hangs, and kills the leader. It expects that the access ends at once, that
-// the cleanup does not wait for the bucket, and that the bytes are gone a
+// hangs, and kills the leader. It expects that the access ends immediately,
+// that the cleanup does not wait for the bucket, and that the bytes are gone a
 // minute after the bucket has returned.
 func TestFileDeletion(t *testing.T) {
 	heavy.Only(t)

@@ -40,7 +40,7 @@ func wantError(t *testing.T, what string, got, want error) {
 	}
 }
 
-// TestIdentity_IDs uses IDs that a folded name would merge or refuse. It
+// TestIdentity_IDs uses IDs that a folded name would merge or reject. It
 // expects an account for each, which every kind of request finds.
 func TestIdentity_IDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -89,8 +89,9 @@ func TestIdentity_IDs(t *testing.T) {
 	})
 }
 
-// TestHostStartsConversations expects that users talk only where the host
-// program has put them, and cannot tell strangers from users who do not exist.
+// TestHostStartsConversations expects that users talk only where the
+// application has put them, and cannot tell users who share no room from users
+// who do not exist.
 func TestHostStartsConversations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newIdentityCluster(t, func(o *chat.Options) {
@@ -140,7 +141,7 @@ func TestHostStartsConversations(t *testing.T) {
 	})
 }
 
-// TestIdentity_Profile changes the profiles that the host program supplies. It
+// TestIdentity_Profile changes the profiles that the application supplies. It
 // expects that the accounts follow them, that users cannot overwrite them, and
 // that mentions and searches use the display names.
 func TestIdentity_Profile(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// hostHistory returns the messages of a room as the host program reads them.
+// hostHistory returns the messages of a room as the application reads them.
 func hostHistory(t *testing.T, host *admin.Client, target client.Target) string {
 	t.Helper()
 	var lines []string
@@ -132,7 +132,7 @@ func TestHostRoom_LaggingNode(t *testing.T) {
 	})
 }
 
-// TestHostRoom_TypeOfBots: a bot and the host program can send and edit a card.
+// TestHostRoom_TypeOfBots: a bot and the application can send and edit a card.
 func TestHostRoom_TypeOfBots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1)
@@ -152,7 +152,7 @@ func TestHostRoom_TypeOfBots(t *testing.T) {
 }
 
 // TestHostRoom_Authorizer expects that a key evades no Authorizer, and that its
-// refusal does not tell a stranger that the key exists.
+// rejection does not tell a non-member that the key exists.
 func TestHostRoom_Authorizer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
@@ -193,7 +193,7 @@ func TestHostRoom_NotForOperators(t *testing.T) {
 	})
 }
 
-// TestHostRoom_Card changes the status of an order: the host program edits the
+// TestHostRoom_Card changes the status of an order: the application edits the
 // card, answers in its thread, and clears the title.
 func TestHostRoom_Card(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

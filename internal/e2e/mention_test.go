@@ -14,7 +14,7 @@ import (
 )
 
 // TestFindMentions_Fallback: if the search among the members takes too long,
-// names are still found exactly. If no call answers, each word counts as a
+// names are still found exactly. If no call responds, each word counts as a
 // name. Neither case holds up the message for more than 3 s.
 func TestFindMentions_Fallback(t *testing.T) {
 	const search, read = chatpb.RoomService_ListMembers_FullMethodName, chatpb.AccountService_BatchGetAccounts_FullMethodName

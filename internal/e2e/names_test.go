@@ -18,7 +18,7 @@ func TestNames_LookAlike(t *testing.T) {
 			o.ReservedNames = []string{"Mail"}
 		}))
 		ctx, n, alice, eve := t.Context(), c.Nodes[0], c.Client("alice"), c.Client("casey")
-		for _, id := range []string{"userl", "user1", "a1ice"} { // users of the host program
+		for _, id := range []string{"userl", "user1", "a1ice"} { // users of the application
 			host := mustGet(n.Client(ctx, id))
 			if got := mustGet(host.Send(ctx, client.ToUser(id), client.Draft{Text: "a note"})); got.Seq != 1 {
 				t.Errorf("%s shares an account", id)
@@ -54,7 +54,7 @@ func TestNames_LookAlike(t *testing.T) {
 	})
 }
 
-// TestNames_Deleted: a stranger does not get the name of a deleted account,
+// TestNames_Deleted: another user does not get the name of a deleted account,
 // and thus not its messages, until an operator releases the name.
 func TestNames_Deleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

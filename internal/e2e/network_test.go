@@ -34,7 +34,7 @@ type networkFaults struct {
 	cannotDial   atomic.Value // it cannot connect to other nodes
 	smallInbound atomic.Value // it receives no large packets
 	smallReturn  atomic.Value // it sends no large packets
-	dialDelay    atomic.Int64 // of all connections, like that of a slow name server
+	dialDelay    atomic.Int64 // of all connections, like that of a slow DNS server
 }
 
 func (f *networkFaults) option() chattest.Option {
@@ -252,7 +252,7 @@ func hasFinding(s cluster.Status, code, node string) bool {
 	})
 }
 
-// TestReady_OnlyHeartbeats creates a follower that answers heartbeats, but
+// TestReady_OnlyHeartbeats creates a follower that responds to heartbeats, but
 // receives no entries or cannot forward changes. It expects that the follower
 // is not ready, and that a finding of the leader names it.
 func TestReady_OnlyHeartbeats(t *testing.T) {
@@ -341,9 +341,9 @@ func TestSharedAddress_Reads(t *testing.T) {
 	})
 }
 
-// TestSubscribe_HostInterceptor lets the interceptors of the host program begin
-// to refuse a user. It expects that the user's subscription ends with
-// HOST_REFUSED when it opens its next stream.
+// TestSubscribe_HostInterceptor lets the interceptors of the application begin
+// to reject a user. It expects that the user's subscription ends with
+// HOST_REJECTED when it opens its next stream.
 func TestSubscribe_HostInterceptor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var revoked atomic.Bool
@@ -371,7 +371,7 @@ func TestSubscribe_HostInterceptor(t *testing.T) {
 		revoked.Store(true)
 		must(events.WatchPresence("bob")) // opens a new stream
 		_, err := events.Next(within(t, 10*time.Second))
-		if status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REFUSED" {
+		if status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REJECTED" {
 			t.Errorf("got %v", err)
 		}
 	})

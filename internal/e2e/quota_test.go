@@ -29,7 +29,7 @@ import (
 var longDraft = client.Draft{Text: strings.Repeat("x", 16<<10)}
 
 // sendUntilRejected sends long texts and returns their number and the first
-// error. The client waits if it exceeds a rate.
+// error. The client waits if it exceeds a rate limit.
 func sendUntilRejected(ctx context.Context, from *client.Client, to client.Target) (sent int, err error) {
 	for ; err == nil; sent++ {
 		_, err = from.Send(ctx, to, longDraft)
@@ -54,7 +54,7 @@ func (f *forwardedFor) option() chattest.Option {
 var trustProxies = chattest.WithOptions(func(_ int, o *chat.Options) { o.TrustedProxies = []string{"127.0.0.1"} })
 
 // TestQuota_Flood lets eve send long texts with the default limits. She must be
-// refused before 128 MiB, while others still send. An operator finds her, and
+// rejected before 128 MiB, while others still send. An operator finds her, and
 // she can continue after a deletion or with a higher quota.
 func TestQuota_Flood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -97,8 +97,8 @@ func TestQuota_Flood(t *testing.T) {
 }
 
 // TestQuota_Pools lets the guests of one address send through a follower. They
-// must have the rate and the quota of two accounts, and must not hinder a guest
-// from another address.
+// must have the rate limit and the quota of two accounts, and must not hinder a
+// guest from another address.
 func TestQuota_Pools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const quota, rate = 256 << 10, 16 << 10
@@ -138,9 +138,9 @@ func TestQuota_Pools(t *testing.T) {
 	})
 }
 
-// TestQuota_Rejections lets guests of one address repeat 60 refused sends at a
-// time. Each attempt takes processor time, so after a burst they must get only
-// about 80 attempts a second.
+// TestQuota_Rejections lets guests of one address retry 60 rejected sends at a
+// time. Each attempt takes CPU time, so after a burst they must get only about
+// 80 attempts a second.
 func TestQuota_Rejections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
@@ -167,7 +167,7 @@ func TestQuota_Rejections(t *testing.T) {
 		}
 		attackers.Wait()
 		if n := rejected.Load(); n < 100 || n > 500 {
-			t.Errorf("%d calls were refused in two seconds", n)
+			t.Errorf("%d calls were rejected in two seconds", n)
 		}
 	})
 }
@@ -178,8 +178,8 @@ func createGuestRoom(ctx context.Context, owner *client.Client) string {
 }
 
 // TestQuota_LowDisk restarts a node with a reserve of which only three quarters
-// are free. It expects that a large account is refused and can delete, and that
-// a small account still sends.
+// are free. It expects that a large account is rejected and can delete, and
+// that a small account still sends.
 func TestQuota_LowDisk(t *testing.T) {
 	heavy.Only(t)
 	disk := mustGet(vfs.Default.GetDiskUsage(t.TempDir()))
@@ -197,7 +197,7 @@ func TestQuota_LowDisk(t *testing.T) {
 		n.Stop()
 		n.Options.MinFreeDisk = int64(disk.AvailBytes / 3 * 4)
 		n.Restart()
-		c.Until("the largest accounts are refused", func() bool {
+		c.Until("the largest accounts are rejected", func() bool {
 			return strings.Contains(findingText(n, "LOW_DISK"), "KiB or more")
 		})
 		_, err := sendUntilRejected(ctx, eve, client.ToRoom(room))
@@ -210,7 +210,7 @@ func TestQuota_LowDisk(t *testing.T) {
 
 // BenchmarkFlood measures the sends of alice on three nodes with real disks,
 // first alone and then during a flood. The attackers ignore RetryInfo, and use
-// the processors of the nodes. One operation is a send in each of the phases:
+// the CPUs of the nodes. One operation is a send in each of the phases:
 //
 //	go test ./internal/e2e -run '^$' -bench Flood -benchtime 1000x
 func BenchmarkFlood(b *testing.B) {
@@ -234,7 +234,7 @@ func benchmarkFlood(b *testing.B, guests, calls int, text string) {
 	}
 	measure := func() (p99 time.Duration, failed int) {
 		var times []time.Duration
-		ticker := time.NewTicker(time.Second / 40) // below the rate of an account
+		ticker := time.NewTicker(time.Second / 40) // below the rate limit of an account
 		defer ticker.Stop()
 		for b.N > len(times) {
 			<-ticker.C

@@ -14,9 +14,9 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// TestSplitBrain_Restored restores a backup in place of one of three nodes.
-// It expects that the restored node refuses clients while the other nodes run,
-// and serves them after the other nodes have stopped.
+// TestSplitBrain_Restored restores a backup in place of one of three nodes. It
+// expects that the restored node rejects clients while the other nodes run, and
+// serves them after the other nodes have stopped.
 func TestSplitBrain_Restored(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -41,10 +41,11 @@ func TestSplitBrain_Restored(t *testing.T) {
 	})
 }
 
-// TestSplitBrain_BootstrapNodesWiped empties the disks of the three founders of
-// five nodes. Without a bucket, they form an empty cluster. The test expects
-// that this cluster refuses clients once a node with the data is back, and that
-// an operator who asks this node does not get the status of the empty cluster.
+// TestSplitBrain_BootstrapNodesWiped empties the disks of the three bootstrap
+// nodes of five nodes. Without a bucket, they form an empty cluster. The test
+// expects that this cluster rejects clients once a node with the data is back,
+// and that an operator who asks this node does not get the status of the empty
+// cluster.
 func TestSplitBrain_BootstrapNodesWiped(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -138,9 +139,9 @@ func TestSplitBrain_SeedsAreMembers(t *testing.T) {
 }
 
 // TestSplitBrain_AddedNodesWiped starts four empty nodes with the options of
-// the three founders, while the only founder that still has its directory is
-// down. It expects that the empty nodes wait for this founder instead of
-// forming a cluster.
+// the three bootstrap nodes, while the only bootstrap node that still has its
+// directory is down. It expects that the empty nodes wait for this bootstrap
+// node instead of forming a cluster.
 func TestSplitBrain_AddedNodesWiped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)

@@ -110,7 +110,7 @@ func TestStream_Failover(t *testing.T) {
 }
 
 // TestStream_Ends tries each way in which a streamed message can end, with the
-// writers of a bot and of the host program.
+// writers of a bot and of the application.
 func TestStream_Ends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, bot, room := newBotRoom(t, 1)

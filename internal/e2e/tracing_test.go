@@ -50,7 +50,7 @@ func describeSpan(s sdktrace.ReadOnlySpan, all []sdktrace.ReadOnlySpan) string {
 }
 
 // TestTracing sends in each way to a follower, and expects a trace with the
-// hooks, the spans of the host program in them, the queue and the commit.
+// hooks, the spans of the application in them, the queue and the commit.
 func TestTracing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		recorder := tracetest.NewSpanRecorder()
@@ -94,7 +94,7 @@ func TestTracing(t *testing.T) {
 		expectError(t, err, client.ErrNoSuchUser)
 		expectTrace("Send[error.type=NO_SUCH_USER](" + steps + ")")
 
-		// The middleware of the host program has a span for each request.
+		// The middleware of the application has a span for each request.
 		api := n.Handler("/")
 		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, span := host.Start(r.Context(), "http")
@@ -122,7 +122,7 @@ func TestTracing(t *testing.T) {
 		}, &chatpb.SocketRequest{Token: new("token of alice")}))
 		expectTrace("Send[link](Authenticator " + steps + ")")
 
-		// Hooks are not asked about the host program.
+		// Hooks are not asked about the application.
 		ctx, span := host.Start(t.Context(), "order")
 		mustGet(n.Admin().EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"alice"}}))
 		mustGet(orders.Send(ctx, client.ToUser("alice"), client.Draft{Text: "secret"}))

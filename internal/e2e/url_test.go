@@ -124,7 +124,7 @@ func (c *urlCluster) awaitVoters(want ...string) {
 func TestURL_Grow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newURLCluster(t)
-		c.start("n1", chat.Options{DataDir: c.options("n1").DataDir})
+		c.start("n1", chat.Options{DataDir: c.options("n1").DataDir, Test: c.knobs["n1"]})
 		c.order()
 		for _, id := range []string{"n3", "n2", "n1"} {
 			c.start(id, c.options(id))
@@ -221,7 +221,7 @@ func TestURL_OwnURLBlocked(t *testing.T) {
 func TestURL_WrongAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newURLCluster(t)
-		c.start("n1", chat.Options{DataDir: c.options("n1").DataDir})
+		c.start("n1", chat.Options{DataDir: c.options("n1").DataDir, Test: c.knobs["n1"]})
 		fixes := map[string]string{
 			"http://n1/chat/":   "give all nodes the same secret",
 			"http://n1/talk/":   "end the URL with the prefix of Node.Handler",

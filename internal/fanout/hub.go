@@ -382,7 +382,7 @@ func (s *Subscription) Wake() {
 }
 
 // Park lets a subscriber wait without a goroutine. It returns false if
-// [Subscription.Next] would return at once. Otherwise it returns true, and
+// [Subscription.Next] would return immediately. Otherwise it returns true, and
 // resume will run once, on another goroutine, as soon as Next would return.
 // Park ends the validity of the last result of Next, and must not be called
 // concurrently with Next.

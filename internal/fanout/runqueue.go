@@ -16,11 +16,11 @@ const functionsPerGoroutine = 32
 //
 // A function may block, for example in a write to a client that does not read.
 // So while functions wait, one spare goroutine is always ready to start, and
-// takes over as soon as a processor is free.
+// takes over as soon as a CPU is free.
 //
 // Go runs a new goroutine ahead of the others, for up to 10 ms. A long queue
-// would thus keep the heartbeats of raft from the processors. So each goroutine
-// first lets the others run, and ends after functionsPerGoroutine functions.
+// would thus keep the heartbeats of raft from the CPUs. So each goroutine first
+// lets the others run, and ends after functionsPerGoroutine functions.
 type RunQueue struct {
 	mu       sync.Mutex // guards the fields below
 	waiting  []func()

@@ -18,7 +18,7 @@ import (
 
 // BenchmarkRaft_AppendEntries measures one raft call between two nodes over
 // loopback: a heartbeat, an entry of 300 bytes, and one of 256 KiB. The
-// receiver answers immediately. The processor time is that of both nodes.
+// receiver responds immediately. The CPU time is that of both nodes.
 func BenchmarkRaft_AppendEntries(b *testing.B) {
 	entry := func(size int) *raft.AppendEntriesRequest {
 		req := newHeartbeat()
@@ -46,8 +46,7 @@ func BenchmarkRaft_AppendEntries(b *testing.B) {
 }
 
 // BenchmarkRaft_InstallSnapshot measures a snapshot of 64 MiB between two nodes
-// over loopback, without disks. The processor time is that of both nodes, per
-// MiB.
+// over loopback, without disks. The CPU time is that of both nodes, per MiB.
 func BenchmarkRaft_InstallSnapshot(b *testing.B) {
 	const size, block = 64 << 20, 256 << 10
 	a, addr := newLoopbackPair(b)
@@ -64,7 +63,7 @@ func BenchmarkRaft_InstallSnapshot(b *testing.B) {
 }
 
 // blockSnapshot is a snapshot of zeros that implements io.WriterTo, like those
-// of package fsm.
+// of package store.
 type blockSnapshot struct{ size, block int }
 
 func (s blockSnapshot) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
@@ -123,7 +122,7 @@ func newLoopbackPair(b *testing.B) (*RaftTransport, string) {
 	return made[0], addrs[1]
 }
 
-// cpuTime returns the processor time of this process in nanoseconds.
+// cpuTime returns the CPU time of this process in nanoseconds.
 func cpuTime(b *testing.B) int64 {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -133,7 +132,7 @@ func cpuTime(b *testing.B) int64 {
 }
 
 // BenchmarkTunnel_Open measures how two nodes open and close a tunnel on an
-// existing connection. The processor time is that of both nodes.
+// existing connection. The CPU time is that of both nodes.
 func BenchmarkTunnel_Open(b *testing.B) {
 	_, a, _, accepted := newPair(b, nil)
 	before := cpuTime(b)

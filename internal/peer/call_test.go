@@ -68,7 +68,7 @@ func (f fakeMembership) Join(ctx context.Context, n nodeinfo.Info, forwarded boo
 }
 func (f fakeMembership) Self() nodeinfo.Info { return f.self() }
 
-// newCallPair starts the nodes a and b. Both answer calls with r and m.
+// newCallPair starts the nodes a and b. Both serve calls with r and m.
 func newCallPair(t testing.TB, l fakeReplica, m Membership) (n *simnet.Net, a, b *Calls) {
 	t.Helper()
 	n = simnet.New(time.Millisecond)
@@ -263,7 +263,7 @@ func TestCalls_Errors(t *testing.T) {
 	}
 }
 
-// During an upgrade, the other node may not know a method. Repeating the call
+// During an upgrade, the other node may not know a method. Retrying the call
 // would be useless.
 func TestCalls_UnknownMethod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -276,7 +276,7 @@ func TestCalls_UnknownMethod(t *testing.T) {
 	})
 }
 
-// A call without an answer ends at its deadline or earlier. The error is
+// A call without a response ends at its deadline or earlier. The error is
 // ErrUnknownOutcome if the call was sent, and ErrNoLeader if not.
 func TestCalls_Unanswered(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -370,14 +370,15 @@ func TestCalls_DeadTunnel(t *testing.T) {
 	})
 }
 
-// When a node that was unreachable opens a tunnel, it can be called at once.
+// When a node that was unreachable opens a tunnel, it can be called
+// immediately.
 func TestCalls_NodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, b := newCallPair(t, fakeReplica{}, fakeMembership{self: func() nodeinfo.Info { return nodeinfo.Info{ID: "b"} }})
 		n.Reject("a", "b")
 		for range 100 {
 			if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); err == nil {
-				t.Fatal("an unreachable node has answered")
+				t.Fatal("an unreachable node has responded")
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
@@ -416,7 +417,7 @@ func TestCalls_NodeMoves(t *testing.T) {
 	})
 }
 
-// PeerService cannot be called through the host's server.
+// PeerService cannot be called through the application's server.
 func TestCalls_NotOnHostServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _, _ := newCallPair(t, fakeReplica{}, fakeMembership{})

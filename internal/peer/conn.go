@@ -32,9 +32,9 @@ const frameSize = 32<<10 - 16 - frameOverhead
 
 // bufferedFrames is the number of frames that a [Conn] queues in each
 // direction. Each frame passes through several goroutines. Without queues, each
-// goroutine would wait until the next goroutine gets a processor. Strangers can
-// fill these queues, too, but maxPendingHandshakes limits the number of their
-// streams.
+// goroutine would wait until the next goroutine gets a CPU. Unauthenticated
+// clients can fill these queues, too, but maxPendingHandshakes limits the
+// number of their streams.
 const bufferedFrames = 8
 
 // closeTimeout is the time that a closed Conn has to send the remaining frames.
@@ -75,7 +75,7 @@ type Conn struct {
 	stream     frameStream
 	ctx        context.Context  // ends with the stream
 	closeSend  func()           // ends this side of the stream, after the sent frames
-	abort      func()           // ends the stream at once
+	abort      func()           // ends the stream immediately
 	clientConn *grpc.ClientConn // carries the stream; nil on the accepting node
 
 	// The handshake sets these fields.
@@ -140,9 +140,9 @@ func (s clientStream) receive() ([]byte, error) {
 }
 
 // maxHandshakeFrames limits the number of frames before a caller is
-// authenticated. A stranger could otherwise keep a processor busy with empty
-// frames. The limit leaves room for the handshake, for the bufferedFrames that
-// may follow the handshake at once, and for keepalives.
+// authenticated. An unauthenticated client could otherwise keep a CPU busy with
+// empty frames. The limit leaves room for the handshake, for the bufferedFrames
+// that may follow the handshake immediately, and for keepalives.
 const maxHandshakeFrames = 32
 
 type serverStream struct {

@@ -76,7 +76,7 @@ func FuzzServerHandshake(f *testing.F) {
 	})
 }
 
-// FuzzClientHandshake answers with arbitrary frames. None opens a tunnel.
+// FuzzClientHandshake responds with arbitrary frames. None opens a tunnel.
 func FuzzClientHandshake(f *testing.F) {
 	x := NewTunnels(testOptions("a", nil))
 	f.Add([]byte{0}, []byte{})

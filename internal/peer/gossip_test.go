@@ -156,7 +156,7 @@ func TestGossip_Memberlist(t *testing.T) {
 		time.Sleep(time.Minute)
 		n.Heal("a", "b")
 		waitUntil(t, "the nodes see each other again", func() bool {
-			_, _ = a.list.Join([]string{SeedName("b")}) // repeated until it succeeds
+			_, _ = a.list.Join([]string{SeedName("b")}) // retried until it succeeds
 			return a.seesOnly("a", "b") && b.seesOnly("a", "b")
 		})
 	})

@@ -184,7 +184,7 @@ func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 
 // A node receives a call as a server of another cluster with the same name and
 // secret. The subscriber is called only after the caller has proved that its
-// hello is not a recorded one. The tunnel is refused in either case.
+// hello is not a recorded one. The tunnel is rejected in either case.
 func TestIdentity_OtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
@@ -277,7 +277,7 @@ func TestIdentity_UnknownPurpose(t *testing.T) {
 	})
 }
 
-// impostor answers at the address of node b.
+// impostor responds at the address of node b.
 type impostor struct {
 	peerpb.UnimplementedTunnelServiceServer
 	answer func(hello []byte) []byte
@@ -295,9 +295,9 @@ func (i impostor) Tunnel(s grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb
 	return err
 }
 
-// Without the secret, a process at b's address cannot answer as b, neither with
-// recorded frames nor with reflected ones. The hello that it receives does not
-// open a tunnel to its sender either.
+// Without the secret, a process at b's address cannot respond as b, neither
+// with recorded frames nor with reflected ones. The hello that it receives does
+// not open a tunnel to its sender either.
 func TestIdentity_Impostor(t *testing.T) {
 	recorded := func(t *testing.T) (answer []byte) {
 		_, a, _, _ := newPair(t, nil)

@@ -15,7 +15,7 @@ import (
 
 // maxPendingHandshakes limits the number of streams that are in the handshake.
 // Each has three goroutines, and buffers at most one message of the size that
-// the host's server accepts.
+// the application's server accepts.
 const maxPendingHandshakes = 64
 
 // pendingHandshakes are the streams whose callers are not authenticated yet.
@@ -61,13 +61,13 @@ func (p *pendingHandshakes) finish(h *pendingHandshake, err error) error {
 	case p.closed && h.evicted:
 		return errClosing
 	case h.evicted:
-		return status.Error(codes.ResourceExhausted, "too many handshakes at once")
+		return status.Error(codes.ResourceExhausted, "too many concurrent handshakes")
 	}
 	p.removeLocked(h)
 	return err
 }
 
-// close ends all handshakes and refuses new ones.
+// close ends all handshakes and rejects new ones.
 func (p *pendingHandshakes) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 )
 
 // A thousand streams are opened and send nothing. There are never more than
-// maxPendingHandshakes handshakes, the others are refused immediately, and
+// maxPendingHandshakes handshakes, the others are rejected immediately, and
 // nodes can open tunnels without a delay.
 func TestPendingHandshakes_Flood(t *testing.T) {
 	for name, hosts := range map[string]int{"one host": 1, "a thousand hosts": 1000} {
@@ -43,7 +43,7 @@ func TestPendingHandshakes_Flood(t *testing.T) {
 					}
 					synctest.Wait()
 					if got := countHandshakes(b); got > maxPendingHandshakes {
-						t.Fatalf("%d handshakes at once", got)
+						t.Fatalf("%d concurrent handshakes", got)
 					}
 					c, err := dial(t, a, RaftControl, "b", "b")
 					if err != nil {
@@ -133,7 +133,7 @@ func TestPendingHandshakes_HostKey(t *testing.T) {
 	}
 }
 
-// Close ends pending handshakes immediately, and later ones are refused.
+// Close ends pending handshakes immediately, and later ones are rejected.
 func TestPendingHandshakes_Close(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _, b, _ := newPair(t, nil)
@@ -155,8 +155,8 @@ func TestPendingHandshakes_Close(t *testing.T) {
 	})
 }
 
-// Strangers with many addresses do not displace a valid hello, and recorded
-// hellos do not displace a new handshake.
+// Unauthenticated clients with many addresses do not displace a valid hello,
+// and recorded hellos do not displace a new handshake.
 func TestPendingHandshakes_ValidHello(t *testing.T) {
 	var p pendingHandshakes
 	add := func(host string, valid bool) *pendingHandshake {

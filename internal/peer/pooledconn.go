@@ -150,8 +150,8 @@ func (t *Tunnels) removeBrokenConns() {
 // in time: TCP needs a quarter of an hour, and a server with default options
 // allows an HTTP/2 ping only every five minutes.
 //
-// A refusal does not count as a failure while the connection has other tunnels,
-// because replacing the connection would end these tunnels.
+// A rejection does not count as a failure while the connection has other
+// tunnels, because replacing the connection would end these tunnels.
 func (t *Tunnels) recordHandshake(key poolKey, pooled *pooledConn, start time.Time, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -43,7 +43,7 @@ func TestPooledConn_Unused(t *testing.T) {
 				t.Error("a tunnel was opened")
 			}
 			if err := calls.Adopt(withTimeout(t, time.Second), id, id, "", nodeinfo.Cluster{}); err == nil {
-				t.Error("a call was answered")
+				t.Error("a call got a response")
 			}
 		}
 		time.Sleep(2 * idleTimeout)
@@ -129,8 +129,8 @@ func TestPooledConn_ReplacedDuringDial(t *testing.T) {
 	})
 }
 
-// If the host's server limits the age of connections, open tunnels survive, and
-// new ones get a new connection.
+// If the application's server limits the age of connections, open tunnels
+// survive, and new ones get a new connection.
 func TestPooledConn_GoAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil, grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: time.Minute}))

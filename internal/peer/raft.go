@@ -45,7 +45,7 @@ type RaftTransport struct {
 }
 
 // failurePeriod describes consecutive failures to send entries or a snapshot to
-// a server that answers heartbeats.
+// a server that responds to heartbeats.
 type failurePeriod struct {
 	first, last time.Time
 	logged      bool
@@ -56,7 +56,8 @@ const (
 	failureLogDelay = 10 * time.Second
 
 	// maxFailureGap is the longest time between two failures of one period. A
-	// longer gap means that the server did not answer heartbeats in between.
+	// longer gap means that the server did not respond to heartbeats in
+	// between.
 	maxFailureGap = 2 * keepaliveTimeout
 )
 
@@ -171,8 +172,8 @@ func (r *RaftTransport) TimeoutNow(
 	return r.NetworkTransport.TimeoutNow(id, dialTarget(id, a), req, resp)
 }
 
-// AppendEntries sends a heartbeat at once. Any other request waits until the
-// server is reachable.
+// AppendEntries sends a heartbeat immediately. Any other request waits until
+// the server is reachable.
 func (r *RaftTransport) AppendEntries(
 	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
@@ -213,8 +214,8 @@ func (r *RaftTransport) InstallSnapshot(
 }
 
 // logFailures logs a warning if entries and snapshots do not reach a server for
-// failureLogDelay, although it answers heartbeats. A proxy that limits the size
-// of messages can be the reason. err is the result of the last call.
+// failureLogDelay, although it responds to heartbeats. A proxy that limits the
+// size of messages can be the reason. err is the result of the last call.
 func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -236,7 +237,7 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 	period.last = now
 	if !period.logged && now.Sub(period.first) >= failureLogDelay {
 		period.logged = true
-		r.logger.Warn("server answers heartbeats, but does not receive log entries",
+		r.logger.Warn("server responds to heartbeats, but does not receive log entries",
 			zap.String("id", nodeinfo.IDOfServer(string(id))), zap.Error(err))
 	}
 }
@@ -268,8 +269,8 @@ func (r *RaftTransport) recordResult(id raft.ServerID, err error) error {
 //
 // Without this, raft would count the failures and wait up to 10.24 s before it
 // calls the server again (replication.go, maxFailureScale). If another server
-// failed during that time, the cluster could not commit, although a majority
-// was healthy.
+// failed during that time, the cluster could not commit, although a quorum was
+// healthy.
 func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
@@ -351,11 +352,11 @@ func (l *raftStreamLayer) Accept() (net.Conn, error) {
 }
 
 // Dial opens a tunnel to a server. The address comes from dialTarget and raft's
-// configuration. Only a leader can change the configuration, so if a majority
-// has moved, the servers must find each other without it: Dial tries the
-// address from lookupAddr first. Each address gets half of the timeout, so that
-// one without an answer leaves time for the other. A wrong address does no
-// harm, because the handshake proves the server ID.
+// configuration. Only a leader can change the configuration, so if a quorum has
+// moved, the servers must find each other without it: Dial tries the address
+// from lookupAddr first. Each address gets half of the timeout, so that one
+// without a response leaves time for the other. A wrong address does no harm,
+// because the handshake proves the server ID.
 func (l *raftStreamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if wait.IsClosed(l.closed) { // raft's goroutines can still run after Close
 		return nil, net.ErrClosed

@@ -29,7 +29,7 @@ type raftPair struct {
 	aTunnels, bTunnels *Tunnels
 	a, b               *RaftTransport
 	knownAddrs         map[string]string // current addresses of nodes that have moved
-	handle             func(raft.RPC)    // answers the calls to b, one at a time like raft
+	handle             func(raft.RPC)    // responds to the calls to b, one at a time like raft
 }
 
 func newRaftPair(t testing.TB, wrap func(i int, c net.Conn) net.Conn) *raftPair {
@@ -186,8 +186,8 @@ func appendEntries(r *RaftTransport, req any) (any, error) {
 	return resp, r.AppendEntries("b", "b", req.(*raft.AppendEntriesRequest), resp)
 }
 
-// A snapshot of 20 MiB arrives complete, although the host's server accepts at
-// most 4 MiB per message, and further calls work.
+// A snapshot of 20 MiB arrives complete, although the application's server
+// accepts at most 4 MiB per message, and further calls work.
 func TestRaft_Snapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)
@@ -410,7 +410,7 @@ func TestRaft_Close(t *testing.T) {
 		}
 		for range 2 {
 			if err := <-errs; err == nil {
-				t.Error("a call was answered")
+				t.Error("a call got a response")
 			}
 		}
 		if took := time.Since(start); took > 10*time.Millisecond {
@@ -436,12 +436,12 @@ func TestRaft_Close(t *testing.T) {
 
 // The first call reaches a server that is either at the address from lookupAddr
 // or at the one in raft's configuration. Another node at the wrong address is
-// not mistaken for it, and a wrong address without an answer leaves enough time
-// for the right one.
+// not mistaken for it, and a wrong address without a response leaves enough
+// time for the right one.
 func TestRaft_Moved(t *testing.T) {
 	for name, tt := range map[string]struct {
 		known, configured string
-		silent            string // this address does not answer
+		silent            string // this address does not respond
 		fails             bool
 	}{
 		"known": {known: "b", configured: "old"},
@@ -505,7 +505,7 @@ func TestRaft_LogsFailures(t *testing.T) {
 		r.logFailures("b/1", net.ErrClosed)
 		time.Sleep(failureLogDelay)
 		if r.logFailures("b/1", net.ErrClosed); logs.Len() != 2 {
-			t.Error("logged a server that answers no heartbeats either")
+			t.Error("logged a server that responds to no heartbeats either")
 		}
 	})
 }

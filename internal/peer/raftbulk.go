@@ -14,10 +14,10 @@ const (
 	// snapshot. The transfer itself has no deadline: it fails when its tunnel
 	// has delivered nothing for keepaliveTimeout.
 	bulkDialTimeout = 10 * time.Second
-	// After a failure, entries are sent again at once. After further failures,
-	// the pause doubles from minResendBackoff to maxResendBackoff.
+	// After a failure, entries are sent again immediately. After further
+	// failures, the backoff doubles from minResendBackoff to maxResendBackoff.
 	minResendBackoff, maxResendBackoff = 10 * time.Millisecond, time.Second
-	// maxKeptListSize limits the answer on a RaftKeptFiles tunnel, in bytes.
+	// maxKeptListSize limits the response on a RaftKeptFiles tunnel, in bytes.
 	// It is enough for the files of the largest snapshot.
 	maxKeptListSize = 16 << 20
 )
@@ -42,10 +42,10 @@ func (l bulkStreamLayer) Close() error {
 	return l.raftStreamLayer.Close()
 }
 
-// sendEntries repeats a message with entries until the server answers, or until
-// this node is no longer the leader of a server at this address. If raft saw
-// the failures, it would pause for up to 10.24 s, long after the link has
-// healed.
+// sendEntries retries a message with entries until the server responds, or
+// until this node is no longer the leader of a server at this address. If raft
+// saw the failures, it would back off for up to 10.24 s, long after the link
+// has healed.
 func (r *RaftTransport) sendEntries(
 	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {

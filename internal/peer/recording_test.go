@@ -196,7 +196,7 @@ func (r recording) decrypt(trafficSecrets [][]byte) (content []byte) {
 	for _, secret := range trafficSecrets {
 		ciphers := []cipher.AEAD{
 			must(cipher.NewGCM(must(aes.NewCipher(expandLabel(secret, "key", nil, 16))))),
-			must(chacha20poly1305.New(expandLabel(secret, "key", nil, 32))), // on processors without AES instructions
+			must(chacha20poly1305.New(expandLabel(secret, "key", nil, 32))), // on CPUs without AES instructions
 		}
 		iv, sequence := expandLabel(secret, "iv", nil, 12), byte(0)
 		for _, record := range r.encrypted {

@@ -375,7 +375,7 @@ func (c *resumableConn) currentTunnel() *Conn {
 
 // lastProgress returns when the other end has last acknowledged some, but not
 // all, of the written frames. An acknowledgment of all frames does not count as
-// progress, because a node that refuses a transfer sends such an
+// progress, because a node that rejects a transfer sends such an
 // acknowledgment, too.
 func (c *resumableConn) lastProgress() time.Time {
 	c.mu.Lock()

@@ -177,7 +177,7 @@ func TestResumableConn_Ends(t *testing.T) {
 	}
 }
 
-// resettingConn is a connection through a proxy that refuses large messages.
+// resettingConn is a connection through a proxy that rejects large messages.
 type resettingConn struct{ net.Conn }
 
 func (c resettingConn) Write(p []byte) (int, error) {

@@ -19,10 +19,10 @@ import (
 // The first frame on each tunnel of a [resumableConn] comes from the dialling
 // node. It has the random ID of the connection. If the tunnel replaces another
 // one, the frame also has the number of frames that the node has received. The
-// accepting node answers with its own number, or closes the tunnel if it does
+// accepting node responds with its own number, or closes the tunnel if it does
 // not know the ID.
 //
-// The dialling node sends no data before the answer. Otherwise the data could
+// The dialling node sends no data before the response. Otherwise the data could
 // share a packet with the end of the handshake, and a link that drops large
 // packets would look like a broken tunnel instead of a stalled one.
 
@@ -102,7 +102,7 @@ func (c *resumableConn) redial(nonce []byte, open func(node string) (*Conn, erro
 	return tunnel, peerReceived, err
 }
 
-// greet sends the first frame of a tunnel, and returns the answer. After an
+// greet sends the first frame of a tunnel, and returns the response. After an
 // error, the tunnel is aborted.
 func greet(tunnel *Conn, frame []byte) (peerReceived uint64, err error) {
 	_, _ = tunnel.Write(frame) // ReadFrame returns the reason
@@ -128,8 +128,8 @@ func (s *resumableConns) accept(tunnel *Conn) net.Conn {
 	switch {
 	case err == nil && c == nil && len(frame) == nonceSize:
 		c, _ := s.start(tunnel, nonce, (*resumableConn).awaitTunnel) // nil after close
-		// c has nothing to send yet, so this answer is the first frame. If the
-		// write fails, the next read of the tunnel returns the reason.
+		// c has nothing to send yet, so this response is the first frame. If
+		// the write fails, the next read of the tunnel returns the reason.
 		_, _ = tunnel.Write(make([]byte, ackSize))
 		return c
 	case err == nil && c != nil && len(received) == ackSize:

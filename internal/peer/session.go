@@ -26,15 +26,15 @@ const (
 	frameOverhead = lengthSize + 2*recordOverhead
 
 	// maxTLSHandshakeSize limits the bytes that a node reads during the TLS
-	// handshake. Another node sends less than 1 KiB. Without the limit, a
-	// stranger with a recorded hello could make the node parse 256 KiB of
+	// handshake. Another node sends less than 1 KiB. Without the limit, an
+	// attacker with a recorded hello could make the node parse 256 KiB of
 	// certificates.
 	maxTLSHandshakeSize = 8 << 10
 )
 
 var (
 	// errFrameChanged ends a tunnel on which a frame was changed, inserted,
-	// repeated or omitted.
+	// replayed or omitted.
 	errFrameChanged = errors.New("a frame was changed on the way; " +
 		"check the network, and which process listens on the node's address")
 
@@ -131,7 +131,7 @@ func (s *session) encrypt(data []byte) (frame []byte, err error) {
 }
 
 // decrypt returns the data of the next frame, and overwrites the frame with
-// that data. After an invalid frame, it refuses all frames.
+// that data. After an invalid frame, it rejects all frames.
 func (s *session) decrypt(frame []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -186,7 +186,7 @@ func (b *recordBuffer) Write(p []byte) (int, error) {
 	if b.tunnel == nil {
 		b.written = append(b.written, p...)
 	} else {
-		// If the other node has refused the tunnel, only the next read returns
+		// If the other node has rejected the tunnel, only the next read returns
 		// its reason.
 		_, _ = b.tunnel.Write(p)
 	}

@@ -284,13 +284,14 @@ func TestTunnel_RejectsOtherTLS(t *testing.T) {
 		}
 	}
 	for _, id := range []string{"c", ""} {
-		if err := meet(t, false, certificate(secret, id)); err == nil || !strings.Contains(err.Error(), "answer of node") {
-			t.Errorf("an answer as node %q: got %v", id, err)
+		if err := meet(t, false, certificate(secret, id)); err == nil || !strings.Contains(err.Error(), "response of node") {
+			t.Errorf("a response as node %q: got %v", id, err)
 		}
 	}
 }
 
-// A stranger that begins TLS without a valid hello receives no byte of TLS.
+// An unauthenticated client that begins TLS without a valid hello receives no
+// byte of TLS.
 func TestTunnel_NoTLSForStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _, _, _ := newPair(t, nil)

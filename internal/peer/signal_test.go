@@ -51,7 +51,7 @@ func TestSendSignals_OnlyServers(t *testing.T) {
 		}
 		for _, when := range []string{"during", "before"} {
 			if err := sendTwice(true); !errors.Is(err, chaterr.ErrNoLeader) || received.Load() != 3 {
-				t.Errorf("removed %s the stream: got %v and %d frames, want a refusal and 3", when, err, received.Load())
+				t.Errorf("removed %s the stream: got %v and %d frames, want a rejection and 3", when, err, received.Load())
 			}
 		}
 	})

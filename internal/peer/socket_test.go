@@ -167,7 +167,7 @@ func TestSocket_Identity(t *testing.T) {
 				}
 				_, err := dial(t, a, Call, "b", socketTLSURL)
 				if !errors.Is(err, chaterr.ErrPeerRejected) || !strings.Contains(err.Error(), tt.want) {
-					t.Errorf("got %v, want a refusal with %q", err, tt.want)
+					t.Errorf("got %v, want a rejection with %q", err, tt.want)
 				}
 			})
 		})

@@ -177,5 +177,5 @@ type connectError struct {
 func (e connectError) Error() string { return e.text }
 func (e connectError) Unwrap() error { return e.cause }
 
-// GRPCStatus lets callers find the text as they do for a refused tunnel.
+// GRPCStatus lets callers find the text as they do for a rejected tunnel.
 func (e connectError) GRPCStatus() *status.Status { return status.New(codes.Unavailable, e.text) }

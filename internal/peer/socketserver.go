@@ -51,7 +51,7 @@ func (t *Tunnels) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := t.checkSocketCaller(r); err != nil {
 		t.rejectionLog.Do(func() {
-			t.options.Logger.Warn("refused a tunnel", zap.String("from", r.RemoteAddr), zap.Error(err))
+			t.options.Logger.Warn("rejected a tunnel", zap.String("from", r.RemoteAddr), zap.Error(err))
 		})
 		reject(http.StatusForbidden, status.Convert(err).Message())
 		return

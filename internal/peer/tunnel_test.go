@@ -465,7 +465,7 @@ func TestTunnel_CallerFails(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		n, a, _, _ := newPair(t, func(_, b *Options) {
 			b.Logger = zap.New(core)
-			// b answers late
+			// b responds late
 			b.ClusterID = func() string { time.Sleep(time.Millisecond); return "c" }
 		})
 		var recorded [][]byte
@@ -493,7 +493,7 @@ func TestTunnel_CallerFails(t *testing.T) {
 	})
 }
 
-// After Disable, a node refuses tunnels of that purpose.
+// After Disable, a node rejects tunnels of that purpose.
 func TestTunnel_DisabledPurpose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, _ := newPair(t, nil)

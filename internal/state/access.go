@@ -25,7 +25,7 @@ type access struct {
 	role         Role
 }
 
-// access returns a refusal if an account may not read a room.
+// access returns a rejection if an account may not read a room.
 func (r *reader) access(account, room uint64) (access, *Result) {
 	if account == Host {
 		return r.hostAccess(0, room)

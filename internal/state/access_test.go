@@ -60,7 +60,7 @@ func TestAccess_Rooms(t *testing.T) {
 	s.grants("open a direct room as a guest", may(s.guest, &OpenDirectRoom{Name: "bob"}),
 		does(s.bob, &OpenDirectRoom{Name: "guest"}))
 	s.grants("invite a known contact", may(s.bob, &SetRole{Room: s.room, Name: "carol", Role: RoleInvited}),
-		does(s.carol, &UpdateAccount{RefuseNewContacts: new(true)}), does(s.carol, &OpenDirectRoom{Name: "bob"}))
+		does(s.carol, &UpdateAccount{RejectNewContacts: new(true)}), does(s.carol, &OpenDirectRoom{Name: "bob"}))
 	ban := &SetRole{Room: s.room, Name: "bob", Role: RoleBanned}
 	s.allows("ban a member who blocks the owner", may(s.alice, ban), blocksUser(s.bob, "alice"))
 	s.grants("ban as a guest", may(s.guest, ban),

@@ -24,7 +24,7 @@ func kindOf(a *fsmpb.Account) AccountKind { return cmp.Or(a.GetKind(), Person) }
 const noPassword = "!"
 
 // registerAccount creates the account of a person who registers, or of a user
-// of the host program.
+// of the application.
 func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
 		return newRejection(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
@@ -62,7 +62,7 @@ func (t *tx) addAccount(n newName, passwordHash string) (id uint64, a *fsmpb.Acc
 
 // changePassword replaces the password hash and ends all sessions of the
 // account. A thief may have a copy of the actor's own token, so the actor gets
-// a new session, too. The command is refused if the password was changed after
+// a new session, too. The command is rejected if the password was changed after
 // the node had checked the old one.
 func (t *tx) changePassword(c *ChangePassword) *Result {
 	a := t.activeAccount(t.account)
@@ -98,7 +98,7 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	setIfPresent(&profile.Data, c.Data)
 	setIfPresent(&a.HidePresence, c.HidePresence)
 	setIfPresent(&a.HideReadMarkers, c.HideReadMarkers)
-	setIfPresent(&a.RefuseNewContacts, c.RefuseNewContacts)
+	setIfPresent(&a.RejectNewContacts, c.RejectNewContacts)
 	return t.recordAccount(t.account, a, profile)
 }
 
@@ -215,12 +215,12 @@ type Account struct {
 	Kind            AccountKind
 	Operator        bool
 	Disabled        bool
-	HostBot         bool // a bot that the host program has made, and no operator
+	HostBot         bool // a bot that the application has made, and no operator
 
-	// These fields are true if the field belongs to the host program.
+	// These fields are true if the field belongs to the application.
 	DisplayNameFromHost, AvatarFromHost bool
 
-	// HostSession is the session in which the account acts if the host program
+	// HostSession is the session in which the account acts if the application
 	// has authenticated the user. It is the same on all nodes, has no token,
 	// and does not expire. No command creates it: when it ends, another one
 	// takes its place. It is not active while the account is disabled.
@@ -228,14 +228,14 @@ type Account struct {
 }
 
 // Privacy contains the privacy settings of an account.
-type Privacy struct{ HidePresence, HideReadMarkers, RefuseNewContacts bool }
+type Privacy struct{ HidePresence, HideReadMarkers, RejectNewContacts bool }
 
 func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 	p = shownProfile(a, p)
 	return Account{
 		id, a.Name, a.PasswordHash, a.PasswordVersion, a.CreateTimeMs, a.LoginTimeMs,
 		p.DisplayName, p.AvatarUri, p.Data,
-		Privacy{a.HidePresence, a.HideReadMarkers, a.RefuseNewContacts}, kindOf(a), a.Operator, a.Disabled,
+		Privacy{a.HidePresence, a.HideReadMarkers, a.RejectNewContacts}, kindOf(a), a.Operator, a.Disabled,
 		a.HostBot, p.DisplayNameFromHost, p.AvatarFromHost, hostSessionOf(id, a),
 	}
 }

@@ -67,7 +67,7 @@ func (t *tx) acceptsContact(account uint64) bool {
 		return true
 	}
 	return !t.blocks(account, t.account) &&
-		(!t.activeAccount(account).GetRefuseNewContacts() || t.has(directKey(account, t.account)))
+		(!t.activeAccount(account).GetRejectNewContacts() || t.has(directKey(account, t.account)))
 }
 
 // isBlockedByPeer reports whether a room is direct, and its other account

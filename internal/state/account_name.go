@@ -21,9 +21,8 @@ func skeletonHash(name, skeleton string) uint64 {
 type newName struct {
 	name, skeleton string
 
-	// hostUser is true for the ID of a user of the host program. The host
-	// program knows its users apart, so only an equal name prevents the
-	// account.
+	// hostUser is true for the ID of a user of the application. The application
+	// knows its users apart, so only an equal name prevents the account.
 	hostUser bool
 }
 
@@ -52,9 +51,9 @@ func (r *reader) isNameTaken(n newName) bool {
 }
 
 // holdAccountName removes the name of a deleted account, and keeps its skeleton
-// taken. Otherwise a stranger could register the name, and receive what others
-// still send to it. Nobody can choose the name of a guest, so that name is not
-// held.
+// taken. Otherwise somebody else could register the name, and receive what
+// others still send to it. Nobody can choose the name of a guest, so that name
+// is not held.
 func (t *tx) holdAccountName(a *fsmpb.Account) {
 	t.remove(nameKey(keyName, a.Name))
 	rec := t.skeleton(a.SkeletonHash)
@@ -170,8 +169,8 @@ func (t *tx) takeRoomName(room, owner uint64, details *fsmpb.RoomDetails, name, 
 }
 
 // holdRoomName removes the name of a public room, and holds it for the owner.
-// Otherwise a stranger could create a room with the name, and own the room that
-// users still join by this name. payer is charged until the hold ends.
+// Otherwise somebody else could create a room with the name, and own the room
+// that users still join by this name. payer is charged until the hold ends.
 func (t *tx) holdRoomName(rec *fsmpb.Room, details *fsmpb.RoomDetails, payer uint64) {
 	t.remove(nameKey(keyPublic, rec.Name))
 	held := &fsmpb.Skeleton{Owner: rec.Owner, Payer: payer}

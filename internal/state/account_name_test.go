@@ -20,7 +20,7 @@ func TestNames_Concurrent(t *testing.T) {
 	}
 }
 
-// TestNames_HostUsers: users of the host program can share a skeleton, which is
+// TestNames_HostUsers: users of the application can share a skeleton, which is
 // taken until the last of them is deleted and released. The state then has no
 // trace of their names.
 func TestNames_HostUsers(t *testing.T) {

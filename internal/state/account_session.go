@@ -15,7 +15,7 @@ import (
 // RenewSession when the stored time is older than this.
 const renewalInterval = 24 * time.Hour
 
-// createSession creates a session for a login. It is refused if the password
+// createSession creates a session for a login. It is rejected if the password
 // was changed after the node had checked it.
 func (t *tx) createSession(c *CreateSession) *Result {
 	a := t.activeAccount(c.Account)
@@ -239,7 +239,7 @@ func (v *View) Session(tokenHash []byte) (a Actor, ok bool, err error) {
 
 // NeedsRenewal reports whether a node should propose [RenewSession] for an
 // actor that makes a call, so that its session or its guest account does not
-// expire while it is in use, or so that a user of the host program has a recent
+// expire while it is in use, or so that a user of the application has a recent
 // login time. nowMS may be later than log time, which stands still in an idle
 // cluster. overdue is true if the session is expired at nowMS. Only the result
 // of the command then tells whether the session is still valid.
@@ -264,7 +264,7 @@ func (v *View) NeedsRenewal(actor Actor, nowMS int64) (due, overdue bool) {
 
 // LoginAge returns the time since a person has entered the password for a
 // session. nowMS may be later than log time. The result is 0 for guests, bots
-// and users of the host program, because they cannot log in again.
+// and users of the application, because they cannot log in again.
 func (v *View) LoginAge(a Actor, nowMS int64) (time.Duration, error) {
 	var s fsmpb.Session
 	if !v.get(v.tokenKey(a.Account, a.Session), &s) || kindOf(v.account(a.Account)) != Person {

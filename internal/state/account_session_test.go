@@ -85,7 +85,7 @@ func TestSession_Expires(t *testing.T) {
 }
 
 // TestSession_IdleTimeout: the session of a person ends without use, and needs
-// at most one renewal a day. The sessions of the host program have no such
+// at most one renewal a day. The sessions of the application have no such
 // timeout.
 func TestSession_IdleTimeout(t *testing.T) {
 	h := newHarness(t)
@@ -155,8 +155,8 @@ func TestSession_LoginNetworks(t *testing.T) {
 	}
 }
 
-// TestSession_NewPasswordForgetsNetworks: the network of a thief who has
-// logged in with the old password loses its own rate of guesses.
+// TestSession_NewPasswordForgetsNetworks: the network of a thief who has logged
+// in with the old password loses its own rate limit of guesses.
 func TestSession_NewPasswordForgetsNetworks(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

@@ -7,7 +7,7 @@ import (
 )
 
 // The commands in this file ignore the roles and the rules of rooms. tx.run has
-// checked that the actor is an operator or the host program.
+// checked that the actor is an operator or the application.
 
 // adminUpdateAccount creates or changes any account.
 func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
@@ -29,7 +29,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	// The kind determines whether sessions expire. An operator may have the
-	// tokens of a bot that the host program takes over.
+	// tokens of a bot that the application takes over.
 	hostBot := kind == Bot && (a.HostBot || c.Kind == Bot && t.account == 0)
 	if c.EndSessions || c.GetDisabled() || c.PasswordHash != "" || kind != kindOf(a) || hostBot != a.HostBot {
 		t.endSessions(account, a)
@@ -60,7 +60,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	return t.recordAccount(account, a, profile)
 }
 
-// findAccount returns the account with a canonical name, or a refusal.
+// findAccount returns the account with a canonical name, or a rejection.
 func (t *tx) findAccount(name string) (account uint64, a *fsmpb.Account, rejection *Result) {
 	account = t.accountID(name)
 	if a = t.activeAccount(account); a == nil {
@@ -127,7 +127,7 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	return t.changeRole(c.Room, rec, account, cmp.Or(m, &fsmpb.Member{Left: true}), c.Role, roleOperator)
 }
 
-// findNamedRoom returns a public or private room, or a refusal.
+// findNamedRoom returns a public or private room, or a rejection.
 func (t *tx) findNamedRoom(room uint64) (*fsmpb.Room, *Result) {
 	switch rec := t.room(room); {
 	case !isManaged(rec):

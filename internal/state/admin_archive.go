@@ -11,7 +11,7 @@ import (
 
 // A subscription follows all active rooms of its account, so their number needs
 // a limit. The ActiveRooms record lists them, and all other memberships are
-// archived. DESIGN.md has the rules.
+// archived. ROOMS.md has the rules.
 
 // maxArchiveCandidates is the number of rooms among which a command chooses the
 // one that it archives.
@@ -80,7 +80,7 @@ func (t *tx) restore(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Memb
 }
 
 // acceptDirectRoom stops counting a direct room of an account among those that
-// strangers have opened. It ignores other rooms.
+// other users have opened. It ignores other rooms.
 func (t *tx) acceptDirectRoom(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
 	if !m.GetByStranger() {
 		return

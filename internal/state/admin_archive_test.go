@@ -299,7 +299,7 @@ func TestArchive_Blocked(t *testing.T) {
 	h.checkActive(alice, room)
 }
 
-// TestArchive_ImportedDirectRoom: strangers displace an imported direct room
+// TestArchive_ImportedDirectRoom: other users displace an imported direct room
 // for neither of its users.
 func TestArchive_ImportedDirectRoom(t *testing.T) {
 	limitActiveRooms(t, 1)
@@ -347,7 +347,7 @@ func TestArchive_LargeRooms(t *testing.T) {
 }
 
 // TestRevokeInRooms: the leader continues in the rooms of a disabled or deleted
-// account that the command has not reached. Invitations are void at once.
+// account that the command has not reached. Invitations are void immediately.
 func TestRevokeInRooms(t *testing.T) {
 	limitActiveRooms(t, 2)
 	h := newHarness(t)
@@ -469,8 +469,8 @@ func BenchmarkManyRooms(b *testing.B) {
 	}
 }
 
-// TestArchive_RestoreCounts checks that the rate of a sender includes the work
-// to restore the members of a room.
+// TestArchive_RestoreCounts checks that the rate limit of a sender includes the
+// work to restore the members of a room.
 func TestArchive_RestoreCounts(t *testing.T) {
 	h := newHarness(t)
 	alice, names := h.addUser("alice"), []string{"alice", "bob", "carol", "dave"}

@@ -21,8 +21,8 @@ func EncodeEntry(timeMS int64, commands []*fsmpb.Command) ([]byte, error) {
 	return fsmpb.Append(nil, &fsmpb.Entry{Format: entryFormat, TimeMs: timeMS, Commands: commands})
 }
 
-// Batch applies log entries and writes all their changes at once, together with
-// the operations and the applied index. After a crash, the store therefore
+// Batch applies log entries and writes all their changes atomically, together
+// with the operations and the applied index. After a crash, the store therefore
 // never contains half an entry. Commit or close a batch before you call
 // NewBatch again.
 type Batch struct {
@@ -59,10 +59,10 @@ func (s *State) NewBatch() *Batch {
 // Apply carries out the commands of one entry and returns a result for each.
 //
 // It fails with [chaterr.ErrUpgradeNeeded] if the entry needs a newer version,
-// with [chaterr.ErrCorrupt] if the entry or a record is damaged, with
-// [chaterr.ErrDiverged] if a comparison finds that this node has another state
-// than most voters, and with another error if the store fails. After an error,
-// the batch may contain half of the entry and must be closed.
+// with [chaterr.ErrCorrupt] if the entry or a record is corrupt, with
+// [chaterr.ErrDiverged] if a consistency check finds that this node has another
+// state than most voters, and with another error if the store fails. After an
+// error, the batch may contain half of the entry and must be closed.
 func (b *Batch) Apply(index, term uint64, data []byte) ([]*Result, error) {
 	commands, timeMS, err := b.decodeEntry(index, data)
 	if err != nil {
@@ -173,7 +173,7 @@ func (b *Batch) decodeEntry(index uint64, data []byte) ([]decodedCommand, int64,
 		}
 		p, err := k.decodePayload(c)
 		if err != nil {
-			p = nil // every node refuses the command
+			p = nil // every node rejects the command
 		} else if k.hasUnknownFields(p) {
 			return nil, 0, fmt.Errorf("entry %d, command %d: a %v with unknown fields: %w",
 				index, i, c.Kind, chaterr.ErrUpgradeNeeded)
@@ -186,7 +186,7 @@ func (b *Batch) decodeEntry(index uint64, data []byte) ([]decodedCommand, int64,
 
 func hasUnknownFields(m proto.Message) bool { return len(m.ProtoReflect().GetUnknown()) > 0 }
 
-// applyCommand carries out one command. A refused command changes nothing.
+// applyCommand carries out one command. A rejected command changes nothing.
 func (b *Batch) applyCommand(number int, d decodedCommand) (*Result, error) {
 	t := &b.tx
 	t.reset(d)
@@ -251,7 +251,7 @@ func (b *Batch) writePebble(c change) error {
 }
 
 // deleteOldOperations deletes the operations that are older than
-// OperationWindow. Their IDs are refused for their age, so the records are no
+// OperationWindow. Their IDs are rejected for their age, so the records are no
 // longer needed.
 func (b *Batch) deleteOldOperations() error {
 	cutoff := b.meta.TimeMs - OperationWindow.Milliseconds()

@@ -77,7 +77,7 @@ func TestApply_Halts(t *testing.T) {
 	}
 }
 
-// TestApply_Malformed: a payload that cannot be decoded is refused, and the
+// TestApply_Malformed: a payload that cannot be decoded is rejected, and the
 // next command takes effect.
 func TestApply_Malformed(t *testing.T) {
 	h := newHarness(t)
@@ -112,7 +112,7 @@ func TestFormCluster(t *testing.T) {
 	}
 }
 
-// TestOpen_Newer: Open refuses a state that a newer version has written.
+// TestOpen_Newer: Open rejects a state that a newer version has written.
 func TestOpen_Newer(t *testing.T) {
 	for name, meta := range map[string]*fsmpb.Meta{
 		"format": {Format: format + 1, Level: 1},
@@ -134,7 +134,7 @@ func TestOpen_Newer(t *testing.T) {
 	}
 }
 
-// FuzzApply: Apply panics for no input, and an entry that it refuses changes
+// FuzzApply: Apply panics for no input, and an entry that it rejects changes
 // nothing.
 func FuzzApply(f *testing.F) {
 	h := newHarness(f)
@@ -160,7 +160,7 @@ func FuzzApply(f *testing.F) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(before, dumpRecords(t, h.db)) {
-			t.Error("a refused entry has changed the state")
+			t.Error("a rejected entry has changed the state")
 		}
 	})
 }

@@ -33,7 +33,7 @@ func (t *tx) deleteRoom(c *DeleteRoom) *Result {
 func (t *tx) removeRoom(room uint64, rec *fsmpb.Room) *Result {
 	details := t.details(room)
 	if rec.Kind == PublicRoom {
-		t.holdRoomName(rec, details, 0) // no quota may refuse a deletion
+		t.holdRoomName(rec, details, 0) // no quota may reject a deletion
 	}
 	t.markDeleted(room, rec)
 	t.recordRoom(room, rec, details)
@@ -201,8 +201,8 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 }
 
 // cleanThread deletes a thread of a deleted room. It removes the messages of a
-// short thread at once, because a room can have millions of threads. A longer
-// thread needs steps of its own.
+// short thread in one command, because a room can have millions of threads. A
+// longer thread needs steps of its own.
 func (t *tx) cleanThread(thread uint64) {
 	rec := t.room(thread)
 	if rec == nil {

@@ -6,7 +6,7 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// formCluster sets the cluster ID. It is refused if the cluster already has
+// formCluster sets the cluster ID. It is rejected if the cluster already has
 // another ID.
 func (t *tx) formCluster(c *FormCluster) *Result {
 	switch {

@@ -8,11 +8,11 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// Comparison is the data with which nodes find out whether their states have
+// Consistency is the data with which nodes find out whether their states have
 // diverged. At a [MarkState] command, called the mark, each node records the
 // hash of its state. A later [VerifyState] command contains the hash that most
 // voters have recorded.
-type Comparison struct {
+type Consistency struct {
 	Level    uint32 // feature level of the cluster
 	Applied  uint64 // index of the last entry in the state
 	Hash     uint64 // of the state after that entry
@@ -20,7 +20,7 @@ type Comparison struct {
 	MarkHash uint64 // of the state before the mark
 
 	// Changes is the number of successful commands since the mark. The commands
-	// of the comparison itself do not count.
+	// of the consistency check itself do not count.
 	Changes uint64
 
 	// Verified is the index of the last mark at which this node had the same
@@ -33,26 +33,26 @@ type Comparison struct {
 }
 
 // Pending reports whether the last mark is not verified yet.
-func (a Comparison) Pending() bool { return a.Mark > a.Verified }
+func (a Consistency) Pending() bool { return a.Mark > a.Verified }
 
 // HasUncheckedPanic reports whether a command was quarantined after the last
-// mark. The next comparison then finds nodes on which the command did not
-// panic.
-func (a Comparison) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
+// mark. The next consistency check then finds nodes on which the command did
+// not panic.
+func (a Consistency) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
 
-func newConsistencyCheck(m *fsmpb.Meta) Comparison {
-	return Comparison{
+func newConsistency(m *fsmpb.Meta) Consistency {
+	return Consistency{
 		Level: m.Level, Applied: m.Index, Hash: m.Hash,
 		Mark: m.GetMark().GetIndex(), MarkHash: m.GetMark().GetHash(), Changes: m.Changes - m.GetMark().GetChanges(),
 		Verified: m.VerifiedIndex, Quarantined: m.Quarantined, QuarantinedAt: m.QuarantineIndex,
 	}
 }
 
-// Comparison returns the data for comparing the state.
-func (s *State) Comparison() Comparison { return newConsistencyCheck(s.meta) }
+// Consistency returns the data for comparing the state.
+func (s *State) Consistency() Consistency { return newConsistency(s.meta) }
 
-// Comparison returns the data for comparing the state.
-func (v *View) Comparison() Comparison { return newConsistencyCheck(v.meta) }
+// Consistency returns the data for comparing the state.
+func (v *View) Consistency() Consistency { return newConsistency(v.meta) }
 
 // markState records the hash of the state before this entry.
 func (t *tx) markState(*MarkState) *Result {
@@ -92,9 +92,10 @@ type Panic struct {
 }
 
 // runWithRecover is run for commands that may panic. A command that panics is
-// refused, on every node alike. If it panics on one node only, because of a
-// damaged record or bad memory, the next comparison finds that node. A panic of
-// the store does not get here: record_reader.go turns it into an error.
+// rejected, on every node alike. If it panics on one node only, because of a
+// corrupt record or bad memory, the next consistency check finds that node. A
+// panic of the store does not get here: record_reader.go turns it into an
+// error.
 func (t *tx) runWithRecover(d decodedCommand) (r *Result, p *Panic) {
 	defer func() {
 		if cause := recover(); cause != nil {

@@ -51,7 +51,7 @@ func TestQuarantine(t *testing.T) {
 			t.Fatalf("round %d: got %v", i, rs)
 		}
 		want.applyEntry(before, after)
-		if a := h.state.Comparison(); a.Quarantined != uint64(i+1) || a.QuarantinedAt != h.index || !a.HasUncheckedPanic() {
+		if a := h.state.Consistency(); a.Quarantined != uint64(i+1) || a.QuarantinedAt != h.index || !a.HasUncheckedPanic() {
 			t.Errorf("the state says %+v", a)
 		}
 	}
@@ -79,17 +79,17 @@ func TestQuarantine_Store(t *testing.T) {
 	}
 }
 
-// markState proposes a mark and returns the Comparison after it.
-func markState(h *harness) Comparison {
+// markState proposes a mark and returns the Consistency after it.
+func markState(h *harness) Consistency {
 	h.t.Helper()
 	h.mustApply(Actor{}, &MarkState{})
-	return h.state.Comparison()
+	return h.state.Consistency()
 }
 
-// TestComparison_Diverged: if a record of one node differs, the next comparison
-// after the difference has had an effect finds it, and the node stops at that
-// entry.
-func TestComparison_Diverged(t *testing.T) {
+// TestConsistencyCheck_Diverged: if a record of one node differs, the next
+// consistency check after the difference has had an effect finds it, and the
+// node stops at that entry.
+func TestConsistencyCheck_Diverged(t *testing.T) {
 	set := func(k []byte, m proto.Message) func(*harness) {
 		return func(x *harness) {
 			v, err := proto.Marshal(m)
@@ -135,7 +135,7 @@ func TestComparison_Diverged(t *testing.T) {
 				h.applyEntry(send)
 			}
 			corruption(b)
-			// read all records from the store again, and with them the damaged
+			// read all records from the store again, and with them the corrupt
 			// one
 			b.state.cache.clear()
 			if x, y := markState(a), markState(b); name != "a counter" && name != "log time" && x != y {
@@ -145,7 +145,7 @@ func TestComparison_Diverged(t *testing.T) {
 				alice := Actor{1, 2}
 				h.applyEntry(send, h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(5), Text: "again"}),
 					h.newCommand(Actor{}, nil, &RegisterAccount{Name: "carol", PasswordHash: "h"}))
-				// refused on both
+				// rejected on both
 				h.applyEntry(h.newCommand(Actor{3, 4}, nil, &MarkRead{Room: 99, Seq: 1}))
 			}
 			x, y := markState(a), markState(b)
@@ -154,7 +154,7 @@ func TestComparison_Diverged(t *testing.T) {
 			}
 			verify := &VerifyState{Index: x.Mark, Hash: x.MarkHash}
 			a.mustApply(Actor{}, verify)
-			if got := a.state.Comparison(); got.Verified != x.Mark || got.Pending() {
+			if got := a.state.Consistency(); got.Verified != x.Mark || got.Pending() {
 				t.Errorf("verified is %+v", got)
 			}
 			data, err := EncodeEntry(b.nowMS, []*Command{b.newCommand(Actor{}, nil, verify)})
@@ -170,10 +170,10 @@ func TestComparison_Diverged(t *testing.T) {
 	}
 }
 
-// TestComparison: marks and verifications do not count as changes, so that an
-// idle cluster needs no further comparisons. A verification of an old mark is
-// refused.
-func TestComparison(t *testing.T) {
+// TestConsistencyCheck: marks and verifications do not count as changes, so that an
+// idle cluster needs no further consistency checks. A verification of an old
+// mark is rejected.
+func TestConsistencyCheck(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	h.checkRejected(Actor{}, nil, &VerifyState{}, chaterr.ErrInvalid)
@@ -182,17 +182,17 @@ func TestComparison(t *testing.T) {
 		t.Errorf("at the mark: %+v", first)
 	}
 	h.mustApply(Actor{}, &VerifyState{Index: first.Mark, Hash: first.MarkHash})
-	if a := h.state.Comparison(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
+	if a := h.state.Consistency(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
 		t.Errorf("verified: %+v", a)
 	}
 	h.mustApply(alice, &CreateRoom{Name: "room"})
-	h.apply(alice, nil, &CreateRoom{Name: "room"}) // refused
-	if a := h.newView().Comparison(); a.Changes != 1 || a != h.state.Comparison() {
+	h.apply(alice, nil, &CreateRoom{Name: "room"}) // rejected
+	if a := h.newView().Consistency(); a.Changes != 1 || a != h.state.Consistency() {
 		t.Errorf("after a change: %+v", a)
 	}
 	second := markState(h)
 	h.checkRejected(Actor{}, nil, &VerifyState{Index: first.Mark, Hash: first.MarkHash}, chaterr.ErrInvalid)
-	if a := h.state.Comparison(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
+	if a := h.state.Consistency(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
 		t.Errorf("after a late verification: %+v", a)
 	}
 }

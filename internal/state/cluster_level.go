@@ -54,7 +54,7 @@ func RequiredLevel(c *Command, cluster uint32) uint32 {
 	}
 	p, err := k.decodePayload(c)
 	if err != nil {
-		return level // applying the command refuses the payload
+		return level // applying the command rejects the payload
 	}
 	// Range fails only if the function returns an error.
 	_ = protorange.Range(p.ProtoReflect(), func(v protopath.Values) error {
@@ -86,7 +86,7 @@ func Supported(c *Command, maxLevel uint32) bool {
 	}
 	p, err := k.decodePayload(c)
 	if err != nil {
-		return true // applying the command refuses the payload
+		return true // applying the command rejects the payload
 	}
 	if raise, ok := p.(*RaiseLevel); ok && raise.Level > maxLevel {
 		return false
@@ -127,9 +127,10 @@ func containsUnknownFields(m protoreflect.Message) bool {
 // command of this kind. The command needs no session, and has no effect except
 // on the hash of the state.
 //
-// Only a node whose level a test has raised through internal/base/testknobs can apply
-// the command. AddTestCommand is not safe for concurrent use with the rest of
-// this package, so call it to initialize a package variable of the test.
+// Only a node whose level a test has raised through internal/base/testknobs can
+// apply the command. AddTestCommand is not safe for concurrent use with the
+// rest of this package, so call it to initialize a package variable of the
+// test.
 func AddTestCommand() *Command {
 	const kind fsmpb.Kind = 10000
 	commandKinds[kind] = newKind(func(*tx, *emptypb.Empty) *Result { return &Result{} },

@@ -50,7 +50,7 @@ type (
 	CleanAccount    = fsmpb.CleanAccount
 	CleanRevocation = fsmpb.CleanRevocation
 	CleanReactions  = fsmpb.CleanReactions
-	RecordRefusal   = fsmpb.RecordRefusal
+	RecordRejection = fsmpb.RecordRejection
 	UpdateAccount   = fsmpb.UpdateAccount
 	SetHostProfile  = fsmpb.SetHostProfile
 	BlockAccount    = fsmpb.BlockAccount
@@ -114,8 +114,8 @@ type (
 type Command = fsmpb.Command
 
 // Actor is the account and session that propose a command. The zero Actor is
-// for commands that need no session, and for the administration by the host
-// program.
+// for commands that need no session, and for the administration by the
+// application.
 type Actor struct{ Account, Session uint64 }
 
 // NewCommand encodes a payload, such as a [SendMessage], as a command of the
@@ -149,8 +149,8 @@ type commandKind struct {
 	// it to log in, to moderate or to delete something.
 	addsData bool
 
-	// scans is true if the command may read a long list, even if it is refused.
-	// See Cost.
+	// scans is true if the command may read a long list, even if it is
+	// rejected. See Cost.
 	scans bool
 
 	// level is the feature level that introduced the command. It is 0 for the
@@ -170,7 +170,7 @@ type commandKind struct {
 }
 
 // retryRule determines which commands are retries of an earlier command with
-// the same operation ID. Other commands with that ID are refused.
+// the same operation ID. Other commands with that ID are rejected.
 type retryRule uint8
 
 const (
@@ -304,14 +304,14 @@ func (k *commandKind) decodePayload(c *Command) (proto.Message, error) {
 }
 
 // AddsData reports whether a command needs disk space that is not freed soon.
-// Such commands are refused while the disks are nearly full. A command that
+// Such commands are rejected while the disks are nearly full. A command that
 // only removes or clears something adds no data, whatever its kind is.
 func AddsData(c *Command) bool {
 	k := commandKinds[c.Kind]
 	if k == nil || !k.addsData {
 		return false
 	}
-	p, _ := k.decodePayload(c) // the state refuses a malformed payload at once
+	p, _ := k.decodePayload(c) // the state rejects a malformed payload immediately
 	switch p := p.(type) {
 	case interface{ GetRemove() bool }:
 		return !p.GetRemove()
@@ -339,15 +339,15 @@ func NotifiesOthers(c *Command) bool {
 	return k != nil && k.notifies
 }
 
-// RateRoom returns a number that stands for the room of a command in rates, or
-// 0 if the command names no room. It is the ID of the room, or a hash of the
-// key or the user by which the command names the room.
+// RateRoom returns a number that stands for the room of a command in rate
+// limits, or 0 if the command names no room. It is the ID of the room, or a
+// hash of the key or the user by which the command names the room.
 func RateRoom(c *Command) uint64 {
 	k := commandKinds[c.Kind]
 	if k == nil {
 		return 0
 	}
-	p, _ := k.decodePayload(c) // the state refuses a malformed payload at once
+	p, _ := k.decodePayload(c) // the state rejects a malformed payload immediately
 	if send, ok := p.(*SendMessage); ok && send.GetRoom() == 0 {
 		return 1<<32 | uint64(crc32.ChecksumIEEE([]byte(send.GetName()+"\n"+send.GetRoomKey())))
 	}

@@ -22,8 +22,8 @@ func TestCommands_UnwantedContact(t *testing.T) {
 		shared    bool // alice is in the room, and has sent message 1
 		rejection proto.Message
 	}{
-		{"stranger, public room", PublicRoom, false, &UpdateAccount{RefuseNewContacts: new(true)}},
-		{"stranger, private room", PrivateRoom, false, &UpdateAccount{RefuseNewContacts: new(true)}},
+		{"stranger, public room", PublicRoom, false, &UpdateAccount{RejectNewContacts: new(true)}},
+		{"stranger, private room", PrivateRoom, false, &UpdateAccount{RejectNewContacts: new(true)}},
 		{"blocked, own room", PublicRoom, false, &BlockAccount{Name: "eve"}},
 		{"blocked, shared room", PublicRoom, true, &BlockAccount{Name: "eve"}},
 		{"blocked, direct room", DirectRoom, true, &BlockAccount{Name: "eve"}},
@@ -95,7 +95,7 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 		&OpenDirectRoom{Name: "alice"}, &SendMessage{Target: ToUser("alice"), Text: text}, &CreateRoom{Name: "alice"},
 		&SendMessage{Target: ToRoom(room), Text: text, MentionsEveryone: true}, &UpdateRoom{Room: room, Topic: &text},
 		&UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Level: NotifyAll}},
-		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRefusal{}, &RenewSession{},
+		&BlockAccount{Name: "alice"}, &UpdateAccount{DisplayName: &text}, &UpdateSession{Label: &text}, &RecordRejection{}, &RenewSession{},
 		&RevokeSession{Session: alice.Session}, &DeleteRoom{Room: room}, &LeaveRoom{Room: room}, &JoinRoom{Room: room},
 		&ArchiveRoom{Room: room}, &ReserveFile{Id: statetest.FileID(1)}, &ConfirmFile{Id: statetest.FileID(1), Sha256: tokenHash("")},
 		&ChangePassword{PasswordHash: text, PasswordVersion: 1}, &DeleteAccount{PasswordVersion: 2},

@@ -85,7 +85,7 @@ func TestDeterminism(t *testing.T) {
 }
 
 // TestBatch_NoTrace: a command that has changed records in memory and is then
-// refused, or panics, has no effect on them, no matter whether they come from
+// rejected, or panics, has no effect on them, no matter whether they come from
 // the store or from the same batch.
 func TestBatch_NoTrace(t *testing.T) {
 	for name, end := range map[string]func() *Result{
@@ -176,7 +176,7 @@ func TestBatch_Scan(t *testing.T) {
 }
 
 // TestBatch_Operations: a retry in the same batch gets the first result, and
-// another request with the same ID is refused. Operations that the batch
+// another request with the same ID is rejected. Operations that the batch
 // deletes are gone after it.
 func TestBatch_Operations(t *testing.T) {
 	want, got := newHarness(t), newHarness(t)

@@ -9,7 +9,7 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// Sink is the stored state of a sink of the host program.
+// Sink is the stored state of a sink of the application.
 type Sink = fsmpb.Sink
 
 // sinkTrimAge is the age of the oldest processed event at which all processed

@@ -50,7 +50,7 @@ func (h *harness) takeEvents(name string) []SinkEvent {
 	return events
 }
 
-// testIndex is the search index of a host program. Its keys are the room and
+// testIndex is the search index of an application. Its keys are the room and
 // the number of a message.
 type testIndex map[[2]uint64]indexedMessage
 

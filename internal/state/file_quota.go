@@ -14,7 +14,7 @@ import (
 // windows, so uploads and deletions in turn would otherwise fill the bucket.
 const dailyUploadFactor = 2
 
-// checkFileLimits returns a refusal if the actor may not reserve a file.
+// checkFileLimits returns a rejection if the actor may not reserve a file.
 func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
 	s, u, size := t.settings(), t.fileUsage(t.payer()), int64(f.SizeBytes)
 	a := t.activeAccount(t.payer())

@@ -321,7 +321,7 @@ func TestFile_Limits(t *testing.T) {
 
 	asHost := h.newCommand(alice, nil, reserve(100))
 	if asHost.Exempt = true; Err(h.applyEntry(asHost)[0]) != nil {
-		t.Error("the quota applies to the host program")
+		t.Error("the quota applies to the application")
 	}
 	h.nowMS += 2 * quotaPeriod.Milliseconds()
 	alice = h.login(alice.Account, 1)

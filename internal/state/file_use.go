@@ -12,7 +12,7 @@ import (
 // longer.
 
 // attachFiles replaces the attachments of the message seq of a room. It returns
-// a refusal if the sender may not use one of the stored files.
+// a rejection if the sender may not use one of the stored files.
 func (t *tx) attachFiles(room, seq uint64, m *fsmpb.Message, attachments []*Attachment) *Result {
 	files := filesOf(attachments)
 	use := fileUse{status: fileInMessage, account: m.Sender, requester: t.payerOfFiles(m, files), room: room, seq: seq}
@@ -48,7 +48,7 @@ func (t *tx) detachFiles(m *fsmpb.Message) {
 // trackFiles compares the profiles, room details and reports that a command has
 // written or removed with their earlier versions, and updates the records of
 // their files. So no command needs code for avatars or evidence. It returns a
-// refusal if a file cannot be an avatar.
+// rejection if a file cannot be an avatar.
 //
 // Messages call attachFiles and detachFiles instead, because they are written
 // without a read and are removed as ranges.
@@ -151,7 +151,7 @@ func isSmallImage(f *fsmpb.File) bool {
 		uint64(f.GetWidth())*uint64(f.GetHeight()) <= MaxAvatarSide*MaxAvatarSide
 }
 
-// useFile gives an upload its place. The file of another account is refused
+// useFile gives an upload its place. The file of another account is rejected
 // like one that does not exist, and so is one that a report keeps.
 func (t *tx) useFile(id string, use fileUse) (rejection *Result) {
 	f := t.file(id)

@@ -212,7 +212,7 @@ func (h *harness) newView() *View {
 	return v
 }
 
-// checkRejected checks that a command is refused with an error, changes no
+// checkRejected checks that a command is rejected with an error, changes no
 // record, and causes no event.
 func (h *harness) checkRejected(a Actor, op []byte, p proto.Message, want error) {
 	h.t.Helper()

@@ -11,9 +11,9 @@ import (
 )
 
 // The commands in this file ignore the roles and the rules of rooms. tx.run has
-// checked that they come from the host program.
+// checked that they come from the application.
 
-// Host stands for the host program where a View needs the account that reads
+// Host stands for the application where a View needs the account that reads
 // messages. It can read every room, and is never stored.
 const Host = math.MaxUint64
 
@@ -126,7 +126,7 @@ func (t *tx) postMessage(c *PostMessage) *Result {
 	return t.addMessage(&a, send)
 }
 
-// findOrCreateAnyThread is findOrCreateThread for the host program.
+// findOrCreateAnyThread is findOrCreateThread for the application.
 func (t *tx) findOrCreateAnyThread(room, seq uint64) (thread uint64, rejection *Result) {
 	root, rejection := t.openAnyMessage(room, seq)
 	if rejection != nil {
@@ -160,7 +160,7 @@ func (t *tx) appendPost(c *AppendPost) *Result {
 	return t.appendText(m, c.Append)
 }
 
-// openAnyMessage is openMessage for the host program. The result has the access
+// openAnyMessage is openMessage for the application. The result has the access
 // of the sender.
 func (t *tx) openAnyMessage(room, seq uint64) (*openedMessage, *Result) {
 	m := t.loadMessage(room, seq)

@@ -2,7 +2,7 @@ package state
 
 import "example.com/chat/internal/state/fsmpb"
 
-// setHostProfile stores the profile that the host program has supplied. Several
+// setHostProfile stores the profile that the application has supplied. Several
 // nodes can notice the same change, so a repetition causes no event.
 func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	a, profile := t.activeAccount(c.Account), t.profile(c.Account)
@@ -31,7 +31,7 @@ func applyHostProfile(p *fsmpb.Profile, displayName, avatarURI string) (changed 
 }
 
 // changesHostField reports whether a command would change a field that belongs
-// to the host program. A form sends its unchanged fields too, so an equal value
+// to the application. A form sends its unchanged fields too, so an equal value
 // is no change.
 func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
 	return p.DisplayNameFromHost && c.DisplayName != nil && *c.DisplayName != p.DisplayName ||

@@ -147,7 +147,7 @@ func (t *tx) inheritRequester(m *fsmpb.Message) {
 	}
 }
 
-// checkRequester returns a refusal if the command adds to the records of a
+// checkRequester returns a rejection if the command adds to the records of a
 // requester who is deleted, or already above the quota.
 //
 // The command that crosses the quota succeeds. Otherwise a user could stay just

@@ -207,7 +207,7 @@ func (im *importer) ensureAccount(user uint32) uint64 {
 		return im.accounts[user]
 	}
 	if im.accounts[user] = im.accountID(u.Name); im.accounts[user] == 0 {
-		// The name is valid and free, so there is no refusal.
+		// The name is valid and free, so there is no rejection.
 		im.accounts[user], _, _ = im.addAccount(newName{u.Name, u.Skeleton, true}, noPassword)
 		if u.DisplayName != "" {
 			im.put(key(keyProfile, im.accounts[user]), &fsmpb.Profile{DisplayName: u.DisplayName})

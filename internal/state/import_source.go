@@ -109,7 +109,7 @@ func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []str
 }
 
 // DoubtfulUsers returns the names of the accounts for which an import is
-// refused; see [ImportedUser].
+// rejected; see [ImportedUser].
 func (v *View) DoubtfulUsers(c *ImportMessages) ([]string, error) {
 	return v.doubtfulUsers(v.meta, c), v.err
 }

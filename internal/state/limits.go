@@ -36,7 +36,7 @@ const (
 	// MaxMessageType is the maximum size of the type of a message in bytes.
 	MaxMessageType = 64
 	// MaxActiveRooms is the maximum number of active rooms of an account. One
-	// more room archives another one. Direct rooms that strangers have opened
+	// more room archives another one. Direct rooms that other users have opened
 	// count separately, with the same limit, and so do large rooms.
 	MaxActiveRooms = 1000
 	// MaxArchiveMembers is the number of members up to which a room can be
@@ -120,8 +120,9 @@ const (
 	// DefaultQuota is the number of bytes that an account may store for each
 	// year of its age, unless Settings have another one.
 	DefaultQuota = 100 << 20
-	// PoolFactor is the number of accounts whose quota and rates a pool has.
-	// With 1, a single account could use up the limits of all its neighbors.
+	// PoolFactor is the number of accounts whose quota and rate limits a pool
+	// has. With 1, a single account could use up the limits of all its
+	// neighbors.
 	PoolFactor = 2
 	// DefaultMaxFileBytes is the size of the largest file, unless Settings have
 	// another one. MaxFileBytes is the highest such setting, which is the limit
@@ -166,7 +167,7 @@ const (
 	// have.
 	MinRetention = time.Minute
 	// OperationWindow is the time for which an operation ID is remembered, in
-	// log time. Older IDs are refused, so that no retry is carried out twice.
+	// log time. Older IDs are rejected, so that no retry is carried out twice.
 	OperationWindow = 24 * time.Hour
 	// OperationSkew is how far the timestamp of an operation ID may be ahead of
 	// log time.

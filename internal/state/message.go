@@ -116,7 +116,7 @@ func (t *tx) openTarget(c *SendMessage) (a access, rejection *Result) {
 	return t.actorAccess(room)
 }
 
-// checkSend returns a refusal if the actor may not send a message now. In a
+// checkSend returns a rejection if the actor may not send a message now. In a
 // room with slow mode, it stores the time of the message in the membership.
 func (t *tx) checkSend(a *access, c *SendMessage) *Result {
 	switch peer := directPeer(a.parent, t.account); {
@@ -128,8 +128,8 @@ func (t *tx) checkSend(a *access, c *SendMessage) *Result {
 		(c.Stream || len(c.Choices) > 0) && !t.mayStream():
 		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
-	// A bot of the host program answers all members, so the rate of one member
-	// would cost answers.
+	// A bot of the application answers all members, so the rate limit of one
+	// member would cost answers.
 	if interval, m := a.parent.Rules.GetSlowModeMs(), a.parentMember; interval > 0 && a.role < RoleModerator &&
 		!t.reader.account(t.account).GetHostBot() {
 		// The wait exceeds the interval only after ResetForNewCluster has set
@@ -235,7 +235,7 @@ func (t *tx) loadMessage(room, seq uint64) *openedMessage {
 	}
 }
 
-// openMessage returns a message of a room of the actor, or a refusal. The
+// openMessage returns a message of a room of the actor, or a rejection. The
 // message may be deleted.
 func (t *tx) openMessage(room, seq uint64) (*openedMessage, *Result) {
 	a, r := t.actorAccess(room)
@@ -381,7 +381,7 @@ func (t *tx) isTooLate(m *openedMessage, windowMS int64) bool {
 }
 
 // deleteEach deletes messages of a room. open returns one of them, or a
-// refusal.
+// rejection.
 func (t *tx) deleteEach(room uint64, seqs []uint64, open func(seq uint64) (*openedMessage, *Result)) *Result {
 	if len(seqs) == 0 || len(seqs) > MaxDelete {
 		return newRejection(fsmpb.Reason_REASON_INVALID)

@@ -43,8 +43,8 @@ func TestBan_FreesReactions(t *testing.T) {
 	r.checkReactions(r.room, 1, "+1 alice[+]")
 }
 
-// TestBan_ManyReactions: a ban removes the newest reactions at once, and the
-// leader removes the others, also in threads. Other rooms keep them.
+// TestBan_ManyReactions: a ban removes the newest reactions immediately, and
+// the leader removes the others, also in threads. Other rooms keep them.
 func TestBan_ManyReactions(t *testing.T) {
 	r := newTeam(t)
 	send := func(c *SendMessage) *Result {

@@ -19,7 +19,7 @@ const (
 )
 
 // mayStream reports whether the actor may stream messages and offer choices.
-// The host program cannot check appended text, so persons must not append, not
+// The application cannot check appended text, so persons must not append, not
 // even to a message that the host has posted in their name.
 func (t *tx) mayStream() bool { return t.byHost || kindOf(t.reader.account(t.account)) == Bot }
 

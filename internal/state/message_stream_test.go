@@ -91,7 +91,7 @@ func TestSendMessage_StreamAndChoices(t *testing.T) {
 	r.checkRejected(r.bot, nil, send(false, strings.Repeat("x", MaxChoice+1)), chaterr.ErrInvalid)
 	r.checkRejected(r.bot, nil, send(false, slices.Repeat([]string{"x"}, MaxChoices+1)...), chaterr.ErrInvalid)
 
-	// A person cannot continue what the host program has begun in their name.
+	// A person cannot continue what the application has begun in their name.
 	seq := r.mustApply(Actor{}, &PostMessage{Message: send(true), Sender: "ann"}).Seq
 	next := &AppendMessage{Room: r.room, Seq: seq, Offset: 1, Text: "y"}
 	r.checkRejected(r.ann, nil, next, chaterr.ErrNotAllowed)
@@ -157,7 +157,7 @@ func TestStream_End(t *testing.T) {
 	silent := newInterrupt(room, 1, 3)
 	for _, tt := range []struct {
 		name     string
-		commands []proto.Message // of the host program, except for StopMessage
+		commands []proto.Message // of the application, except for StopMessage
 		err      error           // of a further append
 		sent     string          // text, state and recipients of the one event for sinks
 	}{

@@ -113,7 +113,7 @@ func TestMarkRead(t *testing.T) {
 	}
 }
 
-// TestDeleteMessages_ByHost: a host program that acts as a former member can
+// TestDeleteMessages_ByHost: an application that acts as a former member can
 // delete its messages, and no others.
 func TestDeleteMessages_ByHost(t *testing.T) {
 	h := newHarness(t)

@@ -9,7 +9,7 @@ import (
 )
 
 // findOrCreateThread returns the thread of a message in a room of the actor, or
-// a refusal. The author of the message follows a new thread, unless it blocks
+// a rejection. The author of the message follows a new thread, unless it blocks
 // the actor. The caller must send a message to the thread, which announces the
 // thread.
 func (t *tx) findOrCreateThread(room, seq uint64) (thread uint64, rejection *Result) {
@@ -149,7 +149,7 @@ func (r *reader) followedThreads(account uint64) (threads []uint64) {
 }
 
 // threadOf returns the thread of a message, or 0 if it has none. It returns a
-// refusal if the account can read neither the message nor a thread of it. A
+// rejection if the account can read neither the message nor a thread of it. A
 // thread outlives its root, so threadOf finds it in the list of threads.
 func (r *reader) threadOf(account, room, seq uint64) (thread uint64, rejection *Result) {
 	a, rejection := r.access(account, room)

@@ -15,7 +15,7 @@ type Message struct {
 	Room             uint64
 	Seq              uint64
 	Sender           string // empty if the account is deleted, or with System
-	System           bool   // the host program has posted it without a sender
+	System           bool   // the application has posted it without a sender
 	Requester        string // on whose behalf it was sent, if readers may know that
 	Type             string
 	Text             string

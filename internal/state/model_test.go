@@ -94,7 +94,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	}
 	m.endRights()
 	m.done[string(operationID)] = r
-	if _, ok := payload.(*RecordRefusal); ok {
+	if _, ok := payload.(*RecordRejection); ok {
 		m.done[string(operationID)] = newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return r
@@ -152,7 +152,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
 		r.Account = actor.Account
 		return m.changeAccount(actor, payload, r)
-	case *RecordRefusal, *RenewSession, *ExpireGuest, *CleanRevocation, *ExpireOperations:
+	case *RecordRejection, *RenewSession, *ExpireGuest, *CleanRevocation, *ExpireOperations:
 		return 0
 	case *ExpireInvitations:
 		for _, room := range m.rooms {
@@ -376,7 +376,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if a.nameFromHost && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
-		a.displayName, a.rejectsContacts = *p.DisplayName, *p.RefuseNewContacts
+		a.displayName, a.rejectsContacts = *p.DisplayName, *p.RejectNewContacts
 	case *BlockAccount:
 		switch other := m.accountIDs[p.Name]; other {
 		case 0:

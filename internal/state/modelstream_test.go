@@ -63,7 +63,7 @@ func (m *modelMessage) append(p *AppendMessage, hasDeletedPayer bool) fsmpb.Reas
 	return 0
 }
 
-// anyMessage returns a message for the host program or the leader.
+// anyMessage returns a message for the application or the leader.
 func (m *model) anyMessage(id, seq uint64) (*modelMessage, fsmpb.Reason) {
 	switch room := m.rooms[id]; {
 	case room == nil || room.deleted || room.top().deleted:

@@ -221,7 +221,7 @@ func (s *recipientSearch) findForExpiry() {
 	}
 	last := firstSeq(rec) - 1
 	for _, account := range s.candidates(rec, e.effect.Mentions) {
-		// reader.access would refuse a thread whose last message has expired.
+		// reader.access would reject a thread whose last message has expired.
 		a := access{rec: rec, parentMember: s.member(account, cmp.Or(rec.Parent, e.Room))}
 		if a.member = a.parentMember; a.isThread() {
 			a.member = s.follower(account, e.Room)

@@ -30,16 +30,16 @@ type NewCluster struct {
 //
 // If a leader had a clock in the future, the log time is later than c.NowMS.
 // Unless c.KeepTime is set, c.NowMS then replaces the log time. In this case
-// all sessions end, and the IDs of earlier operations are refused, because the
+// all sessions end, and the IDs of earlier operations are rejected, because the
 // state has forgotten these operations.
 func (s *State) ResetForNewCluster(c NewCluster) error {
 	s.cache.clear()
 	b := s.db.NewBatch()
 	meta := proto.CloneOf(s.meta)
 	meta.ClusterId, meta.ResetTimeMs = c.ID, c.NowMS
-	// The host program may still have the IDs of lost rooms, which must not
-	// lead to the rooms of other people. The time grows faster than IDs do, so
-	// this also skips the IDs of an earlier cluster from the same backup.
+	// The application may still have the IDs of lost rooms, which must not lead
+	// to the rooms of other people. The time grows faster than IDs do, so this
+	// also skips the IDs of an earlier cluster from the same backup.
 	meta.LastId += uint64(max(c.NowMS, 0))
 	var obsolete []byte // kinds of records
 	wrongTime := !c.KeepTime && meta.TimeMs > c.NowMS+OperationSkew.Milliseconds()

@@ -11,8 +11,8 @@ import (
 
 // checkOperation deduplicates commands by their operation IDs. It returns nil
 // for a new operation. Otherwise it returns the result of the first attempt, or
-// a refusal. Operation IDs are checked only here: the result of a check before
-// the log could be wrong when the command is applied.
+// a rejection. Operation IDs are checked only here: the result of a check
+// before the log could be wrong when the command is applied.
 func (t *tx) checkOperation(c *Command) *Result {
 	if len(c.OperationId) != 16 {
 		return newRejection(fsmpb.Reason_REASON_INVALID)
@@ -125,7 +125,7 @@ func (d decodedCommand) appendIntent(b []byte) []byte {
 }
 
 // Intent returns the hash by which the state recognizes other attempts of the
-// operation in c. If the host program changes a request, the payloads of two
+// operation in c. If the application changes a request, the payloads of two
 // attempts can differ. The changed command then needs the hash of the original
 // command in its field Intent.
 func Intent(c *Command) []byte {
@@ -155,14 +155,14 @@ func (v *View) HasExpiredOperations(nowMS int64) (expired bool, err error) {
 	return expired, v.err
 }
 
-// recordRejection carries out RecordRefusal. Later attempts of the operation get
-// the result that storedResult returns.
-func (t *tx) recordRejection(*RecordRefusal) *Result { return &Result{} }
+// recordRejection carries out RecordRejection. Later attempts of the operation
+// get the result that storedResult returns.
+func (t *tx) recordRejection(*RecordRejection) *Result { return &Result{} }
 
 // storedResult returns the result that later attempts of an operation get. r is
 // the result of the command that was carried out.
 func storedResult(c *Command, r *Result) *Result {
-	if c.Kind == fsmpb.Kind_KIND_RECORD_REFUSAL {
+	if c.Kind == fsmpb.Kind_KIND_RECORD_REJECTION {
 		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
 	return r

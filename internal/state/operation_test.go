@@ -65,8 +65,9 @@ func TestOperation_Intent(t *testing.T) {
 	h.checkRejected(alice, op, &SendMessage{Target: ToUser("alice"), Text: "d***"}, chaterr.ErrOperationMismatch)
 }
 
-// TestRecordRejection: after a refusal was recorded, no attempt of the operation
-// succeeds. If one has succeeded before, the refusal gets its result.
+// TestRecordRejection: after a rejection was recorded, no attempt of the
+// operation succeeds. If one has succeeded before, the rejection gets its
+// result.
 func TestRecordRejection(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -74,7 +75,7 @@ func TestRecordRejection(t *testing.T) {
 		note := &SendMessage{Target: ToUser("alice"), Text: "note"}
 		attempt, sent := h.newCommand(alice, h.newULID(), note), h.newCommand(alice, h.newULID(), note)
 		rejectionOf := func(c *Command) *Command {
-			r := h.newCommand(alice, c.OperationId, &RecordRefusal{})
+			r := h.newCommand(alice, c.OperationId, &RecordRejection{})
 			r.Intent = Intent(c)
 			return r
 		}
@@ -93,7 +94,7 @@ func TestRecordRejection(t *testing.T) {
 			}
 		}
 		if results[4].Seq != results[3].Seq || results[3].Seq == 0 {
-			t.Errorf("the refusal of a sent message got %v, want the result %v", results[4], results[3])
+			t.Errorf("the rejection of a sent message got %v, want the result %v", results[4], results[3])
 		}
 	}
 }
@@ -126,8 +127,8 @@ func TestOperation_Secrets(t *testing.T) {
 	}
 }
 
-// TestOperation_Rejected: a command that was refused may be tried again with the
-// same operation ID.
+// TestOperation_Rejected: a command that was rejected may be tried again with
+// the same operation ID.
 func TestOperation_Rejected(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
@@ -139,8 +140,8 @@ func TestOperation_Rejected(t *testing.T) {
 	}
 }
 
-// TestOperation_Window: a retry gets the first result or a refusal at any later
-// time, and never sends a second message.
+// TestOperation_Window: a retry gets the first result or a rejection at any
+// later time, and never sends a second message.
 func TestOperation_Window(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

@@ -8,7 +8,7 @@ import (
 )
 
 // settleCharges adds the charges of a command that has succeeded to the usage
-// of the accounts. It returns a refusal if the command adds to the records of
+// of the accounts. It returns a rejection if the command adds to the records of
 // an actor who is then above the quota, or if checkRequester does. A command
 // that adds nothing is never rejected.
 func (t *tx) settleCharges(d decodedCommand) (rejection *Result) {

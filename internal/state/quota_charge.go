@@ -24,7 +24,7 @@ const (
 )
 
 // charge is the number of bytes that a record or a command adds to the usage of
-// an account. Account 0 is the host program, which has no usage.
+// an account. Account 0 is the application, which has no usage.
 type charge struct {
 	account uint64
 	bytes   int64

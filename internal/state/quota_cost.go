@@ -3,8 +3,8 @@ package state
 import "example.com/chat/internal/state/fsmpb"
 
 // Cost estimates the work that a command can cause, even if the command is
-// refused. The unit is the work to change one message. Cost does not read the
-// state. Only the rates of accounts and the queue before the log use the
+// rejected. The unit is the work to change one message. Cost does not read the
+// state. Only the rate limits of accounts and the queue before the log use the
 // estimate, so it can change without a new feature level.
 func Cost(c *Command) int {
 	k := commandKinds[c.Kind]
@@ -12,7 +12,7 @@ func Cost(c *Command) int {
 	case k == nil:
 		return 1
 	case k.hasSeqs:
-		p, _ := k.decodePayload(c) // the state refuses a malformed payload at once
+		p, _ := k.decodePayload(c) // the state rejects a malformed payload immediately
 		return max(1, len(p.(messageList).GetSeqs()))
 	case c.Kind == fsmpb.Kind_KIND_IMPORT_MESSAGES:
 		return MaxImportCost // it gets an entry of its own, and need not be decoded

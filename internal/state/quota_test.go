@@ -56,7 +56,7 @@ func (h *harness) setQuota(bytes int64) {
 }
 
 // TestQuota_Recount applies random commands with pools and with quotas that
-// refuse many of them. The counters must match the records, and must not depend
+// reject many of them. The counters must match the records, and must not depend
 // on batches.
 func TestQuota_Recount(t *testing.T) {
 	rejected := 0
@@ -88,12 +88,12 @@ func TestQuota_Recount(t *testing.T) {
 		got.checkUsage()
 	}
 	if rejected == 0 {
-		t.Error("no command was refused")
+		t.Error("no command was rejected")
 	}
 }
 
 // TestQuota_Commands: above the quota, each command that stores something is
-// refused, and all others work.
+// rejected, and all others work.
 func TestQuota_Commands(t *testing.T) {
 	h := newHarness(t)
 	eve, bob := h.addUser("eve"), h.addUser("bob")
@@ -146,7 +146,7 @@ func TestQuota_Commands(t *testing.T) {
 			t.Errorf("%T %[1]v: got %v", tt.payload, r)
 		}
 		if AddsData(h.newCommand(eve, nil, tt.payload)) {
-			t.Errorf("%T %[1]v is refused while the disks are low", tt.payload)
+			t.Errorf("%T %[1]v is rejected while the disks are low", tt.payload)
 		}
 	}
 	h.checkUsage()
@@ -227,7 +227,7 @@ func TestQuota_NoChargeForOthers(t *testing.T) {
 	}
 }
 
-// TestQuota_Exceptions: bots and the host program have no quota, unless their
+// TestQuota_Exceptions: bots and the application have no quota, unless their
 // account has its own.
 func TestQuota_Exceptions(t *testing.T) {
 	h := newHarness(t)
@@ -237,7 +237,7 @@ func TestQuota_Exceptions(t *testing.T) {
 	h.setQuota(1)
 	for _, tt := range []struct {
 		quota int64
-		want  [3]bool // whether alice, the host program as alice, and the bot can send
+		want  [3]bool // whether alice, the application as alice, and the bot can send
 	}{
 		{1, [3]bool{false, false, false}},
 		{1 << 20, [3]bool{true, true, true}},
@@ -286,7 +286,7 @@ func TestQuota_NewAccounts(t *testing.T) {
 }
 
 // TestQuota_PoolsDrain: accounts that fill their pool and never return do not
-// lock out their address for good. Deletions help at once, and a deleted
+// lock out their address for good. Deletions help immediately, and a deleted
 // account keeps no hash of its address.
 func TestQuota_PoolsDrain(t *testing.T) {
 	for _, kind := range []AccountKind{Person, Guest} {
@@ -327,7 +327,7 @@ func TestQuota_PoolsDrain(t *testing.T) {
 }
 
 // TestQuota_WayOut: at the quota, a retry gets its first result, and deleting
-// the shortest messages one by one makes room at once.
+// the shortest messages one by one makes room immediately.
 func TestQuota_WayOut(t *testing.T) {
 	h := newHarness(t)
 	eve := h.addUser("eve")

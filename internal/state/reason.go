@@ -76,9 +76,9 @@ func Err(r *Result) error {
 	if err, ok := reasonErrors[r.Reason]; ok {
 		return err
 	}
-	return fmt.Errorf("refused by a newer node for reason %d: %w", r.Reason, chaterr.ErrInvalid)
+	return fmt.Errorf("rejected by a newer node for reason %d: %w", r.Reason, chaterr.ErrInvalid)
 }
 
-// newRejection returns the result of a command that was refused and changes
+// newRejection returns the result of a command that was rejected and changes
 // nothing.
 func newRejection(r fsmpb.Reason) *Result { return &Result{Reason: r} }

@@ -20,7 +20,7 @@ const (
 	keyToken        = 't' // finds a session by its token
 	keyRoom         = 'r' // name, last message number, position of the last event
 	keyPublic       = 'p' // finds a public room by its name
-	keyRoomKey      = 'K' // finds a room of the host program by its key
+	keyRoomKey      = 'K' // finds a room of the application by its key
 	keyDirect       = 'd' // finds the direct room of two accounts
 	keyMember       = 'b' // where an account joined or left a room, and its read marker
 	keyRoster       = 'B' // finds the current members of a room
@@ -67,9 +67,9 @@ type recordKind struct {
 	value     proto.Message
 	valueSize int
 
-	// uncached records bypass the caches (record_cache.go, view_shared.go). Set it for
-	// records that commands seldom read. A scan by a command does not see
-	// uncached records of earlier commands in the same batch.
+	// uncached records bypass the caches (record_cache.go, view_shared.go). Set
+	// it for records that commands seldom read. A scan by a command does not
+	// see uncached records of earlier commands in the same batch.
 	uncached bool
 }
 

@@ -292,7 +292,7 @@ func (r *reader) decode(k, v []byte, m proto.Message) (ok bool) {
 	return true
 }
 
-// getValue is r.Get with an error instead of a panic, which damaged data may
+// getValue is r.Get with an error instead of a panic, which corrupt data may
 // cause.
 func getValue(r pebble.Reader, k []byte) (v []byte, c io.Closer, err error) {
 	defer recoverStorePanic(&err)

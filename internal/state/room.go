@@ -34,7 +34,7 @@ func (t *tx) openDirectRoom(c *OpenDirectRoom) *Result {
 }
 
 // findOrCreateDirectRoom returns the direct room of the actor and the account
-// with a name, or a refusal.
+// with a name, or a rejection.
 func (t *tx) findOrCreateDirectRoom(name string) (room uint64, rejection *Result) {
 	peer := t.accountID(name)
 	if peer == 0 {
@@ -245,7 +245,7 @@ type Room struct {
 	ID           uint64
 	Kind         RoomKind
 	Name         string // empty for a direct room
-	Key          string // empty unless the room belongs to the host program
+	Key          string // empty unless the room belongs to the application
 	DisplayName  string
 	Topic        string
 	AvatarURI    string
@@ -360,11 +360,11 @@ func (v *View) DirectRoom(account uint64, name string) (uint64, error) {
 	return v.readID(directKey(account, peer)), v.err
 }
 
-// RoomNames has the names by which the host program knows a room.
+// RoomNames has the names by which the application knows a room.
 type RoomNames struct {
 	ID   uint64
 	Name string // empty for a direct room
-	Key  string // empty unless the room belongs to the host program
+	Key  string // empty unless the room belongs to the application
 	Peer string // name of the other account in a direct room
 }
 

@@ -75,7 +75,7 @@ func (h *harness) finishRevocations() (steps int) {
 
 // TestInvitation_EndsWithRight: an invitation ends for good when its inviter
 // loses the right to invite, even if the right returns. That also holds while
-// the room has too many invitations to remove them at once.
+// the room has too many invitations to remove them in one command.
 func TestInvitation_EndsWithRight(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*team)

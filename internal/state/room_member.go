@@ -205,16 +205,16 @@ func (t *tx) actorMembership(room uint64) (*fsmpb.Room, *fsmpb.Member, *Result) 
 	return t.membership(t.account, room)
 }
 
-// membership returns a room and the membership of an account, or a refusal if
-// the account is not a member. A room that the account may not see is refused
+// membership returns a room and the membership of an account, or a rejection if
+// the account is not a member. A room that the account may not see is rejected
 // in the same way as a room that does not exist.
 func (r *reader) membership(account, room uint64) (*fsmpb.Room, *fsmpb.Member, *Result) {
 	rec, m := r.room(room), r.member(account, room)
 	return rec, m, checkMember(rec, m)
 }
 
-// checkMember returns a refusal if m, which may be nil, is not the record of a
-// current member of a room.
+// checkMember returns a rejection if m, which may be nil, is not the record of
+// a current member of a room.
 func checkMember(rec *fsmpb.Room, m *fsmpb.Member) *Result {
 	switch {
 	case !isVisible(rec, m):

@@ -210,7 +210,7 @@ const maxOwnerCandidates = 1000
 // nextOwner returns the account that becomes the owner when another account
 // leaves: the moderator who has been in the room longest, or else such a
 // member, if possible a person who may send messages. The age of the account
-// does not count, because a stranger with an old account could otherwise join
+// does not count, because an attacker with an old account could otherwise join
 // and take the room. nextOwner returns 0 if no member may inherit the room.
 func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
 	// A scan still returns the members that this command has removed.

@@ -112,7 +112,7 @@ func TestView_Rooms(t *testing.T) {
 	}
 }
 
-// TestJoinRoom_HiddenHistory: a stranger cannot read the hidden history of an
+// TestJoinRoom_HiddenHistory: a non-member cannot read the hidden history of an
 // empty room by becoming its owner.
 func TestJoinRoom_HiddenHistory(t *testing.T) {
 	h := newHarness(t)

@@ -1,5 +1,5 @@
 // Package state implements the replicated state of the chat: accounts,
-// sessions, rooms, messages and the results of recent operations. Host programs
+// sessions, rooms, messages and the results of recent operations. Applications
 // do not need this package, and its API can change in any version.
 //
 // All nodes must get the same state from the same log. So this package reads no

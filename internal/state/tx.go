@@ -17,7 +17,7 @@ type tx struct {
 	batch        *Batch
 	account      uint64 // the actor
 	session      uint64
-	byHost       bool // the host program acts as the actor
+	byHost       bool // the application acts as the actor
 	eventsBefore int  // number of events in the batch before the command
 	lastID       uint64
 	freeResults  []Result // memory for results, allocated once for each entry

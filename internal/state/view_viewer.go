@@ -6,8 +6,8 @@ import (
 )
 
 // Viewer decides what one account may know about other accounts. Anybody can
-// create an account and guess names, so strangers learn only what they need to
-// recognize a user. A Viewer is valid as long as its View.
+// create an account and guess names, so users who share no room learn only what
+// they need to recognize a user. A Viewer is valid as long as its View.
 type Viewer struct {
 	view    *View
 	account uint64
@@ -16,7 +16,7 @@ type Viewer struct {
 	knownRooms []uint64 // of the viewer; nil until HasMet needs them
 }
 
-// Viewer returns the Viewer for an account. isHost is true if the host program
+// Viewer returns the Viewer for an account. isHost is true if the application
 // acts as the account, and then nobody is a stranger.
 func (v *View) Viewer(account uint64, isHost bool) *Viewer {
 	return &Viewer{view: v, account: account, isHost: isHost}

@@ -21,10 +21,10 @@ type Finding struct {
 // examples/standalone/OPERATIONS.md, has the remedy for each code.
 type Code string
 
-// Findings about the majority of the voters.
+// Findings about the quorum.
 const (
-	// NoQuorum means that at most half of the voters answer. The cluster
-	// accepts no changes until a majority is back.
+	// NoQuorum means that at most half of the voters respond. The cluster
+	// accepts no changes until a quorum is back.
 	NoQuorum Code = "NO_QUORUM"
 	// NoFailureTolerated means that some voters are down or lag, so that the
 	// next failure stops all changes.
@@ -42,10 +42,10 @@ const (
 
 // Findings about single servers and their connections.
 const (
-	// DeadServer means that a server has not answered the leader for a minute,
-	// or that no server could reach it during a diagnosis.
+	// DeadServer means that a server has not responded to the leader for a
+	// minute, or that no server could reach it during a diagnosis.
 	DeadServer Code = "DEAD_SERVER"
-	// ServerLags means that a server answers, but does not keep up with the
+	// ServerLags means that a server responds, but does not keep up with the
 	// log. The server sends its clients to other nodes.
 	ServerLags Code = "SERVER_LAGS"
 	// CatchUpRepeats means that a server needs one snapshot after the other,
@@ -65,13 +65,13 @@ const (
 	// which it forms or joins a cluster.
 	WaitingForNodes Code = "WAITING_FOR_NODES"
 	// ChangeWaits means that the removal of a server waits for other servers,
-	// without which the removal would endanger the majority.
+	// without which the removal would endanger the quorum.
 	ChangeWaits Code = "CHANGE_WAITS"
 	// NodeRemoved means that an operator has removed this node from its
-	// cluster. The node refuses clients.
+	// cluster. The node rejects clients.
 	NodeRemoved Code = "NODE_REMOVED"
 	// DuplicateNodeID means that a node asks to join with the ID of a server
-	// that still runs. The cluster refuses the new node.
+	// that still runs. The cluster rejects the new node.
 	DuplicateNodeID Code = "DUPLICATE_NODE_ID"
 	// SplitBrain means that two clusters have the same name and secret, for
 	// example because a node has lost its data directory and has formed a
@@ -87,7 +87,7 @@ const (
 	// LevelHeld means that a server runs an older version, and keeps the
 	// cluster from using the features of the newer version.
 	LevelHeld Code = "LEVEL_HELD"
-	// SecretsDiffer means that nodes refuse each other, because they have
+	// SecretsDiffer means that nodes reject each other, because they have
 	// different cluster secrets.
 	SecretsDiffer Code = "SECRETS_DIFFER"
 	// OldSecretAccepted means that a node still accepts the previous cluster
@@ -104,7 +104,7 @@ const (
 // Findings about the machine of a node.
 const (
 	// LowDisk means that a node is short of free disk space. While most voters
-	// are, the cluster refuses new messages, first those of the largest
+	// are, the cluster rejects new messages, first those of the largest
 	// accounts.
 	LowDisk Code = "LOW_DISK"
 	// SlowDisk means that writes to the raft log take so long that they delay
@@ -132,7 +132,7 @@ const (
 	LogTimeAhead Code = "LOG_TIME_AHEAD"
 )
 
-// Findings about the replicated state. Each of them indicates a bug, damaged
+// Findings about the replicated state. Each of them indicates a bug, corrupt
 // hardware, or a node that was started with an old copy of its directory.
 const (
 	// StatesDiffer means that the states of the voters differ at the same log
@@ -151,7 +151,7 @@ const (
 // Messages do not depend on it.
 const (
 	// BucketFails means that the bucket returns errors to a node or does not
-	// answer, for example because of wrong credentials.
+	// respond, for example because of wrong credentials.
 	BucketFails Code = "BUCKET_FAILS"
 	// BucketDiffers means that a node does not see the bucket that its cluster
 	// uses, but another one, an old copy, or an empty directory. The node
@@ -166,7 +166,7 @@ const (
 	BackupBehind Code = "BACKUP_BEHIND"
 )
 
-// Findings about the sinks of the host program.
+// Findings about the sinks of the application.
 const (
 	// SinkFails means that a sink returns errors. Its events wait.
 	SinkFails Code = "SINK_FAILS"

@@ -21,7 +21,7 @@ import (
 
 // Options tell [Dial] how to reach a cluster. Addresses are required, and so is
 // ClusterSecret or PeerTLS. A node that has neither of the two accepts no other
-// programs: use chat.Node.Admin in its host program.
+// programs: use chat.Node.Admin in its application.
 type Options struct {
 	// Addresses are the addresses of some nodes, as in chat.Options.Advertise:
 	// host:port, or a URL such as http://n1:8080/chat/. One node that responds
@@ -55,9 +55,9 @@ type Options struct {
 }
 
 // Dial connects a program that is not a node to a cluster. It fails if no node
-// answers. The caller must close the client.
+// responds. The caller must close the client.
 //
-// The client stays with the cluster that has answered first, even if another
+// The client stays with the cluster that has responded first, even if another
 // cluster takes over its addresses. So dial again after a restore or a
 // recovery.
 func Dial(ctx context.Context, o Options) (*Client, error) {
@@ -115,8 +115,8 @@ func concernsNode(err error) bool {
 
 // getStatus asks nodes until one of them returns the status of the leader,
 // because the first node may be cut off from the others. Without such a node,
-// the first answer counts. The client remembers the ID and the addresses of the
-// cluster for its later calls.
+// the first response counts. The client remembers the ID and the addresses of
+// the cluster for its later calls.
 func (c remoteConn) getStatus(ctx context.Context, resp *adminpb.GetStatusResponse) error {
 	err := c.TryNodes(ctx, func(addr string) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, statusTimeout)

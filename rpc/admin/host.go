@@ -15,8 +15,8 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// Room describes a room of the host program for [Client.EnsureRoom]. Only Key
-// is required, and an empty field keeps what an existing room has.
+// Room describes a room of the application for [Client.EnsureRoom]. Only Key is
+// required, and an empty field keeps what an existing room has.
 type Room struct {
 	// Key identifies the room, such as "order:4711". It has 1 to 255 bytes of
 	// UTF-8 without control characters, and is compared byte for byte. Members
@@ -35,7 +35,7 @@ type Room struct {
 	ClearDisplayName, ClearData bool
 
 	// Rules replaces all rules. Here, the default of [client.Rules.Invite] is
-	// RoleNobody, so that only the host program adds members.
+	// RoleNobody, so that only the application adds members.
 	Rules *client.Rules
 
 	// Members has up to 100 users, who become members without an invitation.
@@ -49,14 +49,14 @@ type Room struct {
 }
 
 // EnsureRoom creates the private room with a key, or updates it and adds
-// members, in one step. It may be repeated at any time and on several nodes at
-// once: all calls return the same room, and a call that changes nothing causes
-// no event. The result lacks the fields that belong to a user.
+// members, in one step. It is idempotent, and may run on several nodes
+// concurrently: all calls return the same room, and a call that changes nothing
+// causes no event. The result lacks the fields that belong to a user.
 //
 // The room has no owner, and stays when its members leave. DeleteRoom deletes
 // it, and frees the key for a new room.
 //
-// Errors: [client.ErrNoSuchUser] names the unknown member. If the host program
+// Errors: [client.ErrNoSuchUser] names the unknown member. If the application
 // authenticates the users, a member needs no account yet.
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
@@ -94,9 +94,9 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 }
 
 // Post sends a message without a sender to any room or thread; see
-// [client.Message.System]. The rules of the room and the hooks of the host
-// program do not apply. A reply to a user counts towards that user's quota, and
-// is erased with that user, who can neither prevent nor delete it.
+// [client.Message.System]. The rules of the room and the hooks of the
+// application do not apply. A reply to a user counts towards that user's quota,
+// and is erased with that user, who can neither prevent nor delete it.
 // chat.OnBehalfOf does the same for any post, but the post then fails if the
 // user is above the quota or deleted.
 //
@@ -156,7 +156,7 @@ func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d 
 
 // Edit replaces the text, mentions, attachments and data of any message, for
 // example of a card whose order has a new status. The sender and the type stay.
-// Rules, the time limit for edits and the hooks of the host program do not
+// Rules, the time limit for edits and the hooks of the application do not
 // apply. After [client.ErrUnknownOutcome], call Edit again.
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] also for a deleted
@@ -192,7 +192,7 @@ func (c *Client) History(ctx context.Context, target client.Target, q client.Que
 // same user.
 //
 // Errors: [client.ErrNoSuchFile], [client.ErrBucketUnavailable],
-// [client.ErrFileDamaged].
+// [client.ErrFileCorrupt].
 func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 	hash := sha256.New()
 	for req := (&adminpb.ReadFileRequest{Uri: uri}); ; {
@@ -207,7 +207,7 @@ func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 			continue
 		}
 		if !bytes.Equal(hash.Sum(nil), resp.Attachment.GetSha256()) {
-			return describe("download", client.ErrFileDamaged)
+			return describe("download", client.ErrFileCorrupt)
 		}
 		return nil
 	}
@@ -218,9 +218,9 @@ func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 // accounts, notifies nobody, and leaves nothing unread. A room takes imports
 // until it receives a message in another way.
 //
-// The call can be repeated at any time, and adds nothing twice. Repeat it until
-// it succeeds before you import newer messages into the same room. A bad
-// message is no error of the call, so check the notes in the response.
+// The call is idempotent, and adds nothing twice. Repeat it until it succeeds
+// before you import newer messages into the same room. A bad message is no
+// error of the call, so check the notes in the response.
 // [adminpb.HostServiceClient] describes all rules.
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a room that no

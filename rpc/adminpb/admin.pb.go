@@ -221,11 +221,11 @@ func (x *ManagedReport) GetResolution() string {
 	return ""
 }
 
-// Sink is the progress of a function of the host program that receives all
+// Sink is the progress of a function of the application that receives all
 // events.
 type Sink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name that the host program has given the sink.
+	// The name that the application has given the sink.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The age of the oldest event that the sink has not processed. It can be a
 	// second too high.
@@ -634,7 +634,7 @@ type UpdateAccountRequest struct {
 	// End all sessions of the account. This revokes the tokens of a bot.
 	EndSessions bool `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
 	// A quota for this account in place of raftchat.v1.Settings.quota_bytes. It
-	// also applies to a bot, and to the calls that the host program makes as this
+	// also applies to a bot, and to the calls that the application makes as this
 	// user. 0 means no limit, and -1 removes the account's own quota.
 	QuotaBytes *int64 `protobuf:"varint,8,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`
 	// The same in place of raftchat.v1.Settings.file_quota_bytes.

@@ -47,13 +47,13 @@ const (
 // errors. Lists have pages as in raftchat.v1.
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
-// (PERMISSION_DENIED). The host program and programs with the credentials of
-// the nodes may call all methods without an account, so they can create the
-// first operator.
+// (PERMISSION_DENIED). The application and programs with the credentials of the
+// nodes may call all methods without an account, so they can create the first
+// operator.
 //
 // A person can make changes only within an hour after the login. Later changes
 // fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
-// again. This does not apply to bots, or to users whom the host program
+// again. This does not apply to bots, or to users whom the application
 // authenticates.
 //
 // Consistency: A user who has lost the rights of an operator must not read
@@ -64,7 +64,7 @@ const (
 // operator can read a room after joining it with SetRole, and can act as a user
 // after setting a password with UpdateAccount. Neither stays secret: the
 // members see the new member, the sessions of the user end, the sinks of the
-// host program receive an event, and the node writes each change to its audit
+// application receive an event, and the node writes each change to its audit
 // log. That log also has each call that reads the data of users.
 //
 // Passwords and tokens that an operator has created stay valid after the
@@ -84,11 +84,11 @@ type AdminServiceClient interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS), as for
-	//     raftchat.v1.AccountService.Register. If the host program authenticates
+	//     raftchat.v1.AccountService.Register. If the application authenticates
 	//     the users itself or has reserved the name, only an account with the
 	//     same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
-	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the application
 	//     authenticates the users itself or has reserved the name.
 	//   - TLS_REQUIRED for a password, as for
 	//     raftchat.v1.AccountService.Register.
@@ -128,7 +128,7 @@ type AdminServiceClient interface {
 	// Retry: possible, but each success creates a session.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
-	// raftchat.v1.AccountService.DeleteAccount. A user of the host program gets a
+	// raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
 	// new account with the user's next call. To lock such a user out, disable the
 	// account instead.
 	//
@@ -142,7 +142,7 @@ type AdminServiceClient interface {
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
 	// ReleaseName lets anybody take the name of a deleted account, which would
 	// otherwise stay taken for 30 days. The new account receives what users send
-	// to that name, so create it at once if the name is for a certain user.
+	// to that name, so create it immediately if the name is for a certain user.
 	// ReleaseName also frees the name of a deleted or renamed public room, and
 	// removes the hash by which imports recognize a deleted user.
 	//
@@ -214,7 +214,7 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	UpdateSettings(ctx context.Context, in *UpdateSettingsRequest, opts ...grpc.CallOption) (*UpdateSettingsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program.
+	// ListSinks returns the progress of the sinks of the application.
 	// ClusterService reports the errors of sinks as findings.
 	ListSinks(ctx context.Context, in *ListSinksRequest, opts ...grpc.CallOption) (*ListSinksResponse, error)
 }
@@ -406,13 +406,13 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 // errors. Lists have pages as in raftchat.v1.
 //
 // Callers: users whose accounts are operators. Other users get NOT_ALLOWED
-// (PERMISSION_DENIED). The host program and programs with the credentials of
-// the nodes may call all methods without an account, so they can create the
-// first operator.
+// (PERMISSION_DENIED). The application and programs with the credentials of the
+// nodes may call all methods without an account, so they can create the first
+// operator.
 //
 // A person can make changes only within an hour after the login. Later changes
 // fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
-// again. This does not apply to bots, or to users whom the host program
+// again. This does not apply to bots, or to users whom the application
 // authenticates.
 //
 // Consistency: A user who has lost the rights of an operator must not read
@@ -423,7 +423,7 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 // operator can read a room after joining it with SetRole, and can act as a user
 // after setting a password with UpdateAccount. Neither stays secret: the
 // members see the new member, the sessions of the user end, the sinks of the
-// host program receive an event, and the node writes each change to its audit
+// application receive an event, and the node writes each change to its audit
 // log. That log also has each call that reads the data of users.
 //
 // Passwords and tokens that an operator has created stay valid after the
@@ -443,11 +443,11 @@ type AdminServiceServer interface {
 	// Reasons:
 	//
 	//   - NAME_TAKEN (ALREADY_EXISTS), as for
-	//     raftchat.v1.AccountService.Register. If the host program authenticates
+	//     raftchat.v1.AccountService.Register. If the application authenticates
 	//     the users itself or has reserved the name, only an account with the
 	//     same name counts.
 	//   - INVALID (INVALID_ARGUMENT) for a bot with a password.
-	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the application
 	//     authenticates the users itself or has reserved the name.
 	//   - TLS_REQUIRED for a password, as for
 	//     raftchat.v1.AccountService.Register.
@@ -487,7 +487,7 @@ type AdminServiceServer interface {
 	// Retry: possible, but each success creates a session.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// DeleteAccount deletes an account, like
-	// raftchat.v1.AccountService.DeleteAccount. A user of the host program gets a
+	// raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
 	// new account with the user's next call. To lock such a user out, disable the
 	// account instead.
 	//
@@ -501,7 +501,7 @@ type AdminServiceServer interface {
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
 	// ReleaseName lets anybody take the name of a deleted account, which would
 	// otherwise stay taken for 30 days. The new account receives what users send
-	// to that name, so create it at once if the name is for a certain user.
+	// to that name, so create it immediately if the name is for a certain user.
 	// ReleaseName also frees the name of a deleted or renamed public room, and
 	// removes the hash by which imports recognize a deleted user.
 	//
@@ -573,7 +573,7 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error)
-	// ListSinks returns the progress of the sinks of the host program.
+	// ListSinks returns the progress of the sinks of the application.
 	// ClusterService reports the errors of sinks as findings.
 	ListSinks(context.Context, *ListSinksRequest) (*ListSinksResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()

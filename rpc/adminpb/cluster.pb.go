@@ -30,7 +30,7 @@ type ServerRole int32
 
 const (
 	ServerRole_SERVER_ROLE_UNSPECIFIED ServerRole = 0
-	// The server counts for the majority that commits a change.
+	// The server counts towards the quorum that commits a change.
 	ServerRole_SERVER_ROLE_VOTER ServerRole = 1
 	// The server replaces a voter that fails or is removed.
 	ServerRole_SERVER_ROLE_STANDBY ServerRole = 2
@@ -422,17 +422,18 @@ type Server struct {
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// Whether the server votes.
 	Role ServerRole `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.admin.v1.ServerRole" json:"role,omitempty"`
-	// Whether the server answers.
+	// Whether the server responds.
 	Alive bool `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	// Whether an operator has asked to remove the server.
 	Leaving bool `protobuf:"varint,5,opt,name=leaving,proto3" json:"leaving,omitempty"`
 	// The number of log entries that the server has not applied yet. Only the
 	// leader knows it.
 	Lag uint64 `protobuf:"varint,6,opt,name=lag,proto3" json:"lag,omitempty"`
-	// The time of the server's last answer. Unset if the node knows of no answer.
-	LastAnswerTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_answer_time,json=lastAnswerTime,proto3" json:"last_answer_time,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The time of the server's last response. Unset if the node knows of no
+	// response.
+	LastResponseTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_response_time,json=lastResponseTime,proto3" json:"last_response_time,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Server) Reset() {
@@ -507,9 +508,9 @@ func (x *Server) GetLag() uint64 {
 	return 0
 }
 
-func (x *Server) GetLastAnswerTime() *timestamppb.Timestamp {
+func (x *Server) GetLastResponseTime() *timestamppb.Timestamp {
 	if x != nil {
-		return x.LastAnswerTime
+		return x.LastResponseTime
 	}
 	return nil
 }
@@ -781,7 +782,7 @@ func (*DiagnoseRequest) Descriptor() ([]byte, []int) {
 type DiagnoseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The status of GetStatus, corrected by the examination. It has the findings
-	// of all servers. If no leader has answered, leader_id is empty and
+	// of all servers. If no leader has responded, leader_id is empty and
 	// failures_tolerated is -1.
 	Status        *ClusterStatus `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1118,15 +1119,15 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
 	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
-	"stateBytes\"\xed\x01\n" +
+	"stateBytes\"\xf1\x01\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x121\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x1d.raftchat.admin.v1.ServerRoleR\x04role\x12\x14\n" +
 	"\x05alive\x18\x04 \x01(\bR\x05alive\x12\x18\n" +
 	"\aleaving\x18\x05 \x01(\bR\aleaving\x12\x10\n" +
-	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12D\n" +
-	"\x10last_answer_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x0elastAnswerTime\"x\n" +
+	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12H\n" +
+	"\x12last_response_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x10lastResponseTime\"x\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1a\n" +
@@ -1219,7 +1220,7 @@ var file_raftchat_admin_v1_cluster_proto_depIdxs = []int32{
 	18, // 5: raftchat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
 	19, // 6: raftchat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
 	0,  // 7: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
-	19, // 8: raftchat.admin.v1.Server.last_answer_time:type_name -> google.protobuf.Timestamp
+	19, // 8: raftchat.admin.v1.Server.last_response_time:type_name -> google.protobuf.Timestamp
 	1,  // 9: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
 	2,  // 10: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
 	2,  // 11: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus

@@ -30,15 +30,15 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService shows and changes the servers of a cluster. Every node answers
+// ClusterService shows and changes the servers of a cluster. Every node serves
 // every method, and passes a call on to the leader where that is necessary. The
 // comment of raftchat.v1.AccountService describes sessions and errors.
 //
-// Callers: The host program, and programs with the credentials of the nodes,
-// may call all methods. Users whose accounts are operators may call GetStatus
-// and Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other
-// methods, so that a stolen password cannot take the cluster apart. All other
-// users get NOT_ALLOWED from every method.
+// Callers: The application, and programs with the credentials of the nodes, may
+// call all methods. Users whose accounts are operators may call GetStatus and
+// Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other methods, so
+// that a stolen password cannot take the cluster apart. All other users get
+// NOT_ALLOWED from every method.
 //
 // Consistency: GetStatus and Diagnose also work without a leader, because
 // operators need them most then. The other methods fail with NO_LEADER
@@ -46,21 +46,21 @@ const (
 type ClusterServiceClient interface {
 	// GetStatus returns the status of the leader. If the node reaches no leader,
 	// it returns its own status or, if it has not joined a cluster yet, the
-	// status of a member. It waits up to a second for each node that is silent.
+	// status of a member. It waits up to a second for each unresponsive node.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
 	// Diagnose examines the whole cluster. It collects the findings of every
 	// server, and lets every server connect to all other servers. This takes some
-	// seconds if a server does not answer.
+	// seconds if a server does not respond.
 	Diagnose(ctx context.Context, in *DiagnoseRequest, opts ...grpc.CallOption) (*DiagnoseResponse, error)
 	// RemoveServers marks servers for removal, and returns without waiting. The
 	// leader then removes one server after the other, also servers that do not
-	// answer. A new leader continues the removal.
+	// respond. A new leader continues the removal.
 	//
 	// Reasons, after which nothing has changed:
 	//
 	//   - NO_SUCH_SERVER (NOT_FOUND).
 	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
-	//     would not answer.
+	//     would not respond.
 	//
 	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
 	// complete.
@@ -79,7 +79,7 @@ type ClusterServiceClient interface {
 	//
 	//   - NO_SUCH_SERVER (NOT_FOUND).
 	//   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
-	//     answer.
+	//     respond.
 	//
 	// Retry: harmless with a node ID. Without a node ID, each success changes the
 	// leader.
@@ -148,15 +148,15 @@ func (c *clusterServiceClient) TransferLeadership(ctx context.Context, in *Trans
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService shows and changes the servers of a cluster. Every node answers
+// ClusterService shows and changes the servers of a cluster. Every node serves
 // every method, and passes a call on to the leader where that is necessary. The
 // comment of raftchat.v1.AccountService describes sessions and errors.
 //
-// Callers: The host program, and programs with the credentials of the nodes,
-// may call all methods. Users whose accounts are operators may call GetStatus
-// and Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other
-// methods, so that a stolen password cannot take the cluster apart. All other
-// users get NOT_ALLOWED from every method.
+// Callers: The application, and programs with the credentials of the nodes, may
+// call all methods. Users whose accounts are operators may call GetStatus and
+// Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other methods, so
+// that a stolen password cannot take the cluster apart. All other users get
+// NOT_ALLOWED from every method.
 //
 // Consistency: GetStatus and Diagnose also work without a leader, because
 // operators need them most then. The other methods fail with NO_LEADER
@@ -164,21 +164,21 @@ func (c *clusterServiceClient) TransferLeadership(ctx context.Context, in *Trans
 type ClusterServiceServer interface {
 	// GetStatus returns the status of the leader. If the node reaches no leader,
 	// it returns its own status or, if it has not joined a cluster yet, the
-	// status of a member. It waits up to a second for each node that is silent.
+	// status of a member. It waits up to a second for each unresponsive node.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	// Diagnose examines the whole cluster. It collects the findings of every
 	// server, and lets every server connect to all other servers. This takes some
-	// seconds if a server does not answer.
+	// seconds if a server does not respond.
 	Diagnose(context.Context, *DiagnoseRequest) (*DiagnoseResponse, error)
 	// RemoveServers marks servers for removal, and returns without waiting. The
 	// leader then removes one server after the other, also servers that do not
-	// answer. A new leader continues the removal.
+	// respond. A new leader continues the removal.
 	//
 	// Reasons, after which nothing has changed:
 	//
 	//   - NO_SUCH_SERVER (NOT_FOUND).
 	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
-	//     would not answer.
+	//     would not respond.
 	//
 	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
 	// complete.
@@ -197,7 +197,7 @@ type ClusterServiceServer interface {
 	//
 	//   - NO_SUCH_SERVER (NOT_FOUND).
 	//   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
-	//     answer.
+	//     respond.
 	//
 	// Retry: harmless with a node ID. Without a node ID, each success changes the
 	// leader.

@@ -33,7 +33,7 @@ const (
 	// The message is skipped because it has no content.
 	ImportNoteKind_IMPORT_NOTE_KIND_EMPTY ImportNoteKind = 2
 	// The message is skipped because of an error, so its content is missing.
-	ImportNoteKind_IMPORT_NOTE_KIND_REFUSED ImportNoteKind = 3
+	ImportNoteKind_IMPORT_NOTE_KIND_REJECTED ImportNoteKind = 3
 )
 
 // Enum value maps for ImportNoteKind.
@@ -42,13 +42,13 @@ var (
 		0: "IMPORT_NOTE_KIND_UNSPECIFIED",
 		1: "IMPORT_NOTE_KIND_CLEANED",
 		2: "IMPORT_NOTE_KIND_EMPTY",
-		3: "IMPORT_NOTE_KIND_REFUSED",
+		3: "IMPORT_NOTE_KIND_REJECTED",
 	}
 	ImportNoteKind_value = map[string]int32{
 		"IMPORT_NOTE_KIND_UNSPECIFIED": 0,
 		"IMPORT_NOTE_KIND_CLEANED":     1,
 		"IMPORT_NOTE_KIND_EMPTY":       2,
-		"IMPORT_NOTE_KIND_REFUSED":     3,
+		"IMPORT_NOTE_KIND_REJECTED":    3,
 	}
 )
 
@@ -91,7 +91,7 @@ type EnsureRoomRequest struct {
 	// data.
 	Data *string `protobuf:"bytes,4,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules if it is set. Here, the default of Rules.invite is
-	// NOBODY, so that only the host program adds members.
+	// NOBODY, so that only the application adds members.
 	Rules *chatpb.Rules `protobuf:"bytes,5,opt,name=rules,proto3" json:"rules,omitempty"`
 	// At most 100 users, who become members without an invitation. Banned users
 	// are skipped, and other members stay.
@@ -1308,8 +1308,8 @@ type ImportMessagesResponse struct {
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// Number of messages that the call has added, or would add.
 	Added int32 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`
-	// Number of messages whose IDs the room had already. After a repeated call,
-	// they include those that the first attempt has added.
+	// Number of messages whose IDs the room had already. After a retry, they
+	// include those that the first attempt has added.
 	Existing int32 `protobuf:"varint,3,opt,name=existing,proto3" json:"existing,omitempty"`
 	// Notes about the messages that were changed or skipped, in their order.
 	Notes         []*ImportNote `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
@@ -1543,12 +1543,12 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"ImportNote\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x125\n" +
 	"\x04kind\x18\x02 \x01(\x0e2!.raftchat.admin.v1.ImportNoteKindR\x04kind\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text*\x8a\x01\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text*\x8b\x01\n" +
 	"\x0eImportNoteKind\x12 \n" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
-	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1c\n" +
-	"\x18IMPORT_NOTE_KIND_REFUSED\x10\x032\xbd\x06\n" +
+	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xbd\x06\n" +
 	"\vHostService\x12Y\n" +
 	"\n" +
 	"EnsureRoom\x12$.raftchat.admin.v1.EnsureRoomRequest\x1a%.raftchat.admin.v1.EnsureRoomResponse\x12S\n" +

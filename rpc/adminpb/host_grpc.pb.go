@@ -34,11 +34,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// HostService lets the host program run conversations of its own, such as one
+// HostService lets the application run conversations of its own, such as one
 // for each order. The comment of raftchat.v1.AccountService describes retries
 // and errors.
 //
-// Callers: the host program, and programs with the credentials of the nodes.
+// Callers: the application, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users, who cannot notice
 // that. So they are not for the accounts of operators: the servers for users do
 // not have this service. The audit log records imports, and all calls from
@@ -47,9 +47,9 @@ const (
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
 //
-// Users: If the host program authenticates the users itself, a user whom
-// EnsureRoom or Post names gets an account, unless the host program says that
-// it has no such user.
+// Users: If the application authenticates the users itself, a user whom
+// EnsureRoom or Post names gets an account, unless the application says that it
+// has no such user.
 type HostServiceClient interface {
 	// EnsureRoom creates the private room with a key, or updates it and adds
 	// members, in one step. Concurrent calls with one key return the same room. A
@@ -76,7 +76,7 @@ type HostServiceClient interface {
 	// Retry: safe.
 	RemoveMembers(ctx context.Context, in *RemoveMembersRequest, opts ...grpc.CallOption) (*RemoveMembersResponse, error)
 	// Post sends a message to any room or thread. Rules, bans and the hooks of
-	// the host program do not apply. A sender does not become a member, but the
+	// the application do not apply. A sender does not become a member, but the
 	// export and the erasure of its account include the message.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
@@ -114,12 +114,12 @@ type HostServiceClient interface {
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
-	// the host program sends a message to it.
+	// the application sends a message to it.
 	//
 	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
-	// no rate. Subscribers receive room_changed with imported in place of the
-	// messages. Missing senders, reactors and members become accounts without a
-	// password. An existing account with the same name counts as that user.
+	// no rate limit. Subscribers receive room_changed with imported in place of
+	// the messages. Missing senders, reactors and members become accounts without
+	// a password. An existing account with the same name counts as that user.
 	//
 	// An import gives history only to those who could read it at its source. New
 	// rooms are private unless the request says public. A room that no import has
@@ -132,17 +132,17 @@ type HostServiceClient interface {
 	// made the account a member, or the application authenticates the users.
 	//
 	// The room remembers the ID of each message for as long as it has the
-	// message. So a call can be repeated at any time, and adds nothing twice.
-	// Wait for its success before the next call for the same room: a message
-	// cannot be inserted before a newer one.
+	// message. So a call is idempotent, and adds nothing twice. Wait for its
+	// success before the next call for the same room: a message cannot be
+	// inserted before a newer one.
 	//
 	// The cluster remembers for good which room the first call has created for a
-	// room_key or a room_name, and which accounts for members and
-	// direct_users. Later calls use that room, even if it has another name by
-	// then. If the room or one of the direct users was deleted, they create
-	// nothing, and refuse each message with a note. To import such messages
-	// again, choose another key or name, or create a room and use its room_id.
-	// AdminService.ReleaseName makes the cluster forget a deleted user.
+	// room_key or a room_name, and which accounts for members and direct_users.
+	// Later calls use that room, even if it has another name by then. If the room
+	// or one of the direct users was deleted, they create nothing, and reject
+	// each message with a note. To import such messages again, choose another key
+	// or name, or create a room and use its room_id. AdminService.ReleaseName
+	// makes the cluster forget a deleted user.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.
@@ -262,11 +262,11 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // All implementations must embed UnimplementedHostServiceServer
 // for forward compatibility.
 //
-// HostService lets the host program run conversations of its own, such as one
+// HostService lets the application run conversations of its own, such as one
 // for each order. The comment of raftchat.v1.AccountService describes retries
 // and errors.
 //
-// Callers: the host program, and programs with the credentials of the nodes.
+// Callers: the application, and programs with the credentials of the nodes.
 // These methods read messages and send in the name of users, who cannot notice
 // that. So they are not for the accounts of operators: the servers for users do
 // not have this service. The audit log records imports, and all calls from
@@ -275,9 +275,9 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
 //
-// Users: If the host program authenticates the users itself, a user whom
-// EnsureRoom or Post names gets an account, unless the host program says that
-// it has no such user.
+// Users: If the application authenticates the users itself, a user whom
+// EnsureRoom or Post names gets an account, unless the application says that it
+// has no such user.
 type HostServiceServer interface {
 	// EnsureRoom creates the private room with a key, or updates it and adds
 	// members, in one step. Concurrent calls with one key return the same room. A
@@ -304,7 +304,7 @@ type HostServiceServer interface {
 	// Retry: safe.
 	RemoveMembers(context.Context, *RemoveMembersRequest) (*RemoveMembersResponse, error)
 	// Post sends a message to any room or thread. Rules, bans and the hooks of
-	// the host program do not apply. A sender does not become a member, but the
+	// the application do not apply. A sender does not become a member, but the
 	// export and the erasure of its account include the message.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
@@ -342,12 +342,12 @@ type HostServiceServer interface {
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
 	// ImportMessages adds old messages to a room, with their senders, times,
 	// edits, reactions, replies and threads. A room takes imports until a user or
-	// the host program sends a message to it.
+	// the application sends a message to it.
 	//
 	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
-	// no rate. Subscribers receive room_changed with imported in place of the
-	// messages. Missing senders, reactors and members become accounts without a
-	// password. An existing account with the same name counts as that user.
+	// no rate limit. Subscribers receive room_changed with imported in place of
+	// the messages. Missing senders, reactors and members become accounts without
+	// a password. An existing account with the same name counts as that user.
 	//
 	// An import gives history only to those who could read it at its source. New
 	// rooms are private unless the request says public. A room that no import has
@@ -360,17 +360,17 @@ type HostServiceServer interface {
 	// made the account a member, or the application authenticates the users.
 	//
 	// The room remembers the ID of each message for as long as it has the
-	// message. So a call can be repeated at any time, and adds nothing twice.
-	// Wait for its success before the next call for the same room: a message
-	// cannot be inserted before a newer one.
+	// message. So a call is idempotent, and adds nothing twice. Wait for its
+	// success before the next call for the same room: a message cannot be
+	// inserted before a newer one.
 	//
 	// The cluster remembers for good which room the first call has created for a
-	// room_key or a room_name, and which accounts for members and
-	// direct_users. Later calls use that room, even if it has another name by
-	// then. If the room or one of the direct users was deleted, they create
-	// nothing, and refuse each message with a note. To import such messages
-	// again, choose another key or name, or create a room and use its room_id.
-	// AdminService.ReleaseName makes the cluster forget a deleted user.
+	// room_key or a room_name, and which accounts for members and direct_users.
+	// Later calls use that room, even if it has another name by then. If the room
+	// or one of the direct users was deleted, they create nothing, and reject
+	// each message with a note. To import such messages again, choose another key
+	// or name, or create a room and use its room_id. AdminService.ReleaseName
+	// makes the cluster forget a deleted user.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.

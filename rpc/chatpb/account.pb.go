@@ -26,10 +26,10 @@ const (
 type AccountKind int32
 
 const (
-	// The kind of a user of the host program who has no account yet. Treat it as
+	// The kind of a user of the application who has no account yet. Treat it as
 	// PERSON.
 	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
-	// A person who has registered, or a user of the host program.
+	// A person who has registered, or a user of the application.
 	AccountKind_ACCOUNT_KIND_PERSON AccountKind = 1
 	// A person who has not registered, see CreateGuest.
 	AccountKind_ACCOUNT_KIND_GUEST AccountKind = 2
@@ -86,8 +86,8 @@ type PresenceState int32
 const (
 	// The user does not exist, or the caller may not see the presence: the caller
 	// is a stranger (see Account), one of the two users has set
-	// Privacy.hide_presence, the user blocks the caller, or the host program
-	// refuses it.
+	// Privacy.hide_presence, the user blocks the caller, or the application
+	// rejects it.
 	PresenceState_PRESENCE_STATE_UNSPECIFIED PresenceState = 0
 	// The user has no stream.
 	PresenceState_PRESENCE_STATE_OFFLINE PresenceState = 1
@@ -145,13 +145,13 @@ func (PresenceState) EnumDescriptor() ([]byte, []int) {
 // Strangers see neither data nor login_time, nor the Presence of the user. A
 // stranger is a caller who shares no room with the user. An invitation does not
 // count. Anybody can open a direct room, so such a room counts only after the
-// user has opened it, or has read or sent a message in it. For the host
-// program's own clients (Node.Client in Go), nobody is a stranger.
+// user has opened it, or has read or sent a message in it. For the
+// application's own clients (Node.Client in Go), nobody is a stranger.
 type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Identifies the user; see AccountService.Register and name_is_id.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Not set for a user of the host program who has not used the chat yet.
+	// Not set for a user of the application who has not used the chat yet.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// The time of the last login. Not set before the first login, and if the
 	// caller may not see the presence of the user.
@@ -171,13 +171,13 @@ type Account struct {
 	// Whether the user may call raftchat.admin.v1. Only set for the caller's own
 	// account.
 	Operator bool `protobuf:"varint,9,opt,name=operator,proto3" json:"operator,omitempty"`
-	// Whether name is an ID from the host program: 1 to 255 bytes, which all
+	// Whether name is an ID from the application: 1 to 255 bytes, which all
 	// requests compare byte for byte. Do not show such a name. Show display_name,
 	// or a placeholder if that is empty. A mention of the user has display_name
 	// in the text, and name in Message.mentions.
 	NameIsId bool `protobuf:"varint,10,opt,name=name_is_id,json=nameIsId,proto3" json:"name_is_id,omitempty"`
-	// Whether the host program supplies display_name and avatar_uri. The user
-	// then cannot change the field.
+	// Whether the application supplies display_name and avatar_uri. The user then
+	// cannot change the field.
 	DisplayNameFromHost bool `protobuf:"varint,11,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
 	// See display_name_from_host.
 	AvatarFromHost bool `protobuf:"varint,12,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
@@ -310,7 +310,7 @@ type Privacy struct {
 	HideReadMarkers bool `protobuf:"varint,2,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
 	// Only users who already have a direct room with this user can send direct
 	// messages or invitations to this user.
-	RefuseNewContacts bool `protobuf:"varint,3,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
+	RejectNewContacts bool `protobuf:"varint,3,opt,name=reject_new_contacts,json=rejectNewContacts,proto3" json:"reject_new_contacts,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -359,9 +359,9 @@ func (x *Privacy) GetHideReadMarkers() bool {
 	return false
 }
 
-func (x *Privacy) GetRefuseNewContacts() bool {
+func (x *Privacy) GetRejectNewContacts() bool {
 	if x != nil {
-		return x.RefuseNewContacts
+		return x.RejectNewContacts
 	}
 	return false
 }
@@ -451,8 +451,8 @@ type RegisterRequest struct {
 	// clock of the cluster and up to five minutes ahead of it; see
 	// LoginResponse.server_time.
 	//
-	// A call that was refused can be corrected and sent again with the same ID,
-	// unless the host program has refused it. If the ID is empty, the cluster
+	// A call that was rejected can be corrected and sent again with the same ID,
+	// unless the application has rejected it. If the ID is empty, the cluster
 	// does not detect retries.
 	OperationId string `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// 1 to 64 bytes; see Register.
@@ -1353,7 +1353,7 @@ type ExportRecord_Account struct {
 }
 
 type ExportRecord_Session struct {
-	// A session of the user. Users whom the host program authenticates have no
+	// A session of the user. Users whom the application authenticates have no
 	// sessions.
 	Session *Session `protobuf:"bytes,2,opt,name=session,proto3,oneof"`
 }
@@ -1846,8 +1846,8 @@ type UpdateAccountRequest struct {
 	HidePresence *bool `protobuf:"varint,5,opt,name=hide_presence,json=hidePresence,proto3,oneof" json:"hide_presence,omitempty"`
 	// See Privacy.hide_read_markers.
 	HideReadMarkers *bool `protobuf:"varint,6,opt,name=hide_read_markers,json=hideReadMarkers,proto3,oneof" json:"hide_read_markers,omitempty"`
-	// See Privacy.refuse_new_contacts.
-	RefuseNewContacts *bool `protobuf:"varint,7,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3,oneof" json:"refuse_new_contacts,omitempty"`
+	// See Privacy.reject_new_contacts.
+	RejectNewContacts *bool `protobuf:"varint,7,opt,name=reject_new_contacts,json=rejectNewContacts,proto3,oneof" json:"reject_new_contacts,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1924,9 +1924,9 @@ func (x *UpdateAccountRequest) GetHideReadMarkers() bool {
 	return false
 }
 
-func (x *UpdateAccountRequest) GetRefuseNewContacts() bool {
-	if x != nil && x.RefuseNewContacts != nil {
-		return *x.RefuseNewContacts
+func (x *UpdateAccountRequest) GetRejectNewContacts() bool {
+	if x != nil && x.RejectNewContacts != nil {
+		return *x.RejectNewContacts
 	}
 	return false
 }
@@ -2243,8 +2243,9 @@ type UpdateSessionRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// A description of the device, such as "Firefox on Linux". At most 256 bytes.
 	Label *string `protobuf:"bytes,2,opt,name=label,proto3,oneof" json:"label,omitempty"`
-	// The address of the device for push notifications, in the form that the host
-	// program expects. It is deleted when the session ends. At most 2,048 bytes.
+	// The address of the device for push notifications, in the form that the
+	// application expects. It is deleted when the session ends. At most 2,048
+	// bytes.
 	PushToken     *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2529,7 +2530,7 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\aPrivacy\x12#\n" +
 	"\rhide_presence\x18\x01 \x01(\bR\fhidePresence\x12*\n" +
 	"\x11hide_read_markers\x18\x02 \x01(\bR\x0fhideReadMarkers\x12.\n" +
-	"\x13refuse_new_contacts\x18\x03 \x01(\bR\x11refuseNewContacts\"\x86\x01\n" +
+	"\x13reject_new_contacts\x18\x03 \x01(\bR\x11rejectNewContacts\"\x86\x01\n" +
 	"\aSession\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2625,13 +2626,13 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\tH\x02R\x04data\x88\x01\x01\x12(\n" +
 	"\rhide_presence\x18\x05 \x01(\bH\x03R\fhidePresence\x88\x01\x01\x12/\n" +
 	"\x11hide_read_markers\x18\x06 \x01(\bH\x04R\x0fhideReadMarkers\x88\x01\x01\x123\n" +
-	"\x13refuse_new_contacts\x18\a \x01(\bH\x05R\x11refuseNewContacts\x88\x01\x01B\x0f\n" +
+	"\x13reject_new_contacts\x18\a \x01(\bH\x05R\x11rejectNewContacts\x88\x01\x01B\x0f\n" +
 	"\r_display_nameB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_refuse_new_contacts\"G\n" +
+	"\x14_reject_new_contacts\"G\n" +
 	"\x15UpdateAccountResponse\x12.\n" +
 	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\"d\n" +
 	"\x13BlockAccountRequest\x12!\n" +

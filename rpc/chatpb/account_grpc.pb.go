@@ -44,7 +44,7 @@ const (
 // AccountService manages accounts and sessions.
 //
 // The rest of this comment applies to all services of raftchat.v1. Clients can
-// send each call to any node. The host program is the program that embeds the
+// send each call to any node. The application is the program that embeds the
 // nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
@@ -59,33 +59,33 @@ const (
 //
 // Users: Most methods are for users. A user is a caller who sends the token
 // from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
-// the host program authenticates by its own means.
+// the application authenticates by its own means.
 //
 // A session ends 90 days after its login, or after 30 to 31 days without a call
 // or an open stream, unless it belongs to a guest or a bot. It also ends
 // through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
 // when an operator ends it, and when the account has 32 newer sessions.
 //
-// If the host program authenticates with cookies, a login in one tab of a
+// If the application authenticates with cookies, a login in one tab of a
 // browser changes the caller of all other tabs. To notice that, a client sends
 // the percent-encoded name of the user that it expects in the optional metadata
 // "chat-user". A call as another user then fails with UNAUTHENTICATED.
 //
-// Changes: A method that changes data returns after a majority of the voting
-// nodes has the change on disk and the answering node has applied it. Give each
-// call a deadline, because a node that hangs never answers.
+// Changes: A method that changes data returns after a quorum has the change on
+// disk and the responding node has applied it. Give each call a deadline,
+// because a node that hangs never responds.
 //
-// Retries: "Retry: safe" means that the request has an operation_id. After any
-// error, the client can repeat the call with the same ID on any node for 24
-// hours. The change takes effect only once, and a repetition after a success
-// returns the same result, with rooms and messages in their current state. If
-// the call has ended the session of the caller, a repetition fails with
-// UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
-// be repeated.
+// Retries: "Retry: safe" means that the request has an operation_id, which is
+// an idempotency key. After any error, the client can retry the call with the
+// same ID on any node for 24 hours. The change takes effect only once, and a
+// retry after a success returns the same result, with rooms and messages in
+// their current state. If the call has ended the session of the caller, a retry
+// fails with UNAUTHENTICATED, except for ChangePassword. Calls that only read
+// are idempotent.
 //
 // Visibility: The caller may be unable to see the result of its own change, for
 // example because of a ban or a block. The room in the response then has only
-// its ID, and the message in the response is not set. The host program can also
+// its ID, and the message in the response is not set. The application can also
 // hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
 // a page can be short or empty although more pages follow.
 //
@@ -109,13 +109,13 @@ const (
 // URIs and custom data are stored unchanged, and a text can override the
 // direction. Clients must escape all strings for display.
 //
-// Rates: By default, an account can send 250 messages at once and then 50 per
-// second, with at most 256 KiB per second. Other changes that users see count
-// as messages. An account can create 100 rooms per day, including direct rooms.
-// A bot has the rates of messages in each room, and 40 times these rates in all
-// rooms together. The host program can set other rates.
+// Rate limits: By default, an account can send a burst of 250 messages and then
+// 50 per second, with at most 256 KiB per second. Other changes that users see
+// count as messages. An account can create 100 rooms per day, including direct
+// rooms. A bot has the rate limits of messages in each room, and 40 times these
+// rate limits in all rooms together. The application can set other rate limits.
 //
-// Consistency: By default, a call reads the state of the answering node, which
+// Consistency: By default, a call reads the state of the responding node, which
 // may lag behind the leader. Metadata selects the state that a call reads:
 //
 //   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
@@ -143,8 +143,8 @@ const (
 //   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
 //     Log in again.
 //   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
-//     caller does not allow the call, or the host program refuses it. The
-//     message of the status then has the explanation of the host program.
+//     caller does not allow the call, or the application rejects it. The
+//     message of the status then has the explanation of the application.
 //   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
 //     account of the caller. Disabling an account ends its sessions, so a
 //     caller with a token gets UNAUTHENTICATED instead.
@@ -178,7 +178,7 @@ const (
 //     store more than Settings.quota_bytes. Delete messages, or ask an operator
 //     for a higher quota.
 //   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
-//     full. The largest accounts are refused first. After an earlier attempt
+//     full. The largest accounts are rejected first. After an earlier attempt
 //     with an unknown outcome, the outcome remains unknown.
 //   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
 //     skipped it. Do not retry.
@@ -186,15 +186,15 @@ const (
 //     change may have been made.
 //   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
 //     HTTP method or Content-Type. The message says how to call it.
-//   - HOST_REFUSED (the code of the host program): an interceptor or another
-//     function of the host program has refused the call with a status of its
+//   - HOST_REJECTED (the code of the application): an interceptor or another
+//     function of the application has rejected the call with a status of its
 //     own. After an earlier attempt with an unknown outcome, the outcome
-//     remains unknown. The refusal of a gRPC stream interceptor lacks this
-//     reason. To find out whether such a refusal comes from the host program,
+//     remains unknown. The rejection of a gRPC stream interceptor lacks this
+//     reason. To find out whether such a rejection comes from the application,
 //     make a unary call.
 //
 // An error without such an ErrorInfo comes from gRPC or a proxy, or is a
-// temporary error of the host program. Its code says nothing about what the
+// temporary error of the application. Its code says nothing about what the
 // cluster did: the change may have been made. Retry with the same operation ID,
 // and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
 // caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
@@ -203,7 +203,7 @@ const (
 //
 // Connections: Behind a TCP load balancer, all nodes have one address. "Another
 // node" then means a new connection. Open a new connection if a call gets no
-// answer, or if calls have failed for a second.
+// response, or if calls have failed for a second.
 type AccountServiceClient interface {
 	// Register creates an account. It does not log in.
 	//
@@ -216,8 +216,8 @@ type AccountServiceClient interface {
 	//
 	// To keep users from imitating others, names that look alike count as one
 	// name: those with the same skeleton (UTS 39), such as user1 and userl, or
-	// alice in Latin and in Cyrillic letters. The IDs of the host program's users
-	// are never refused for this reason. Some names, such as admin, are INVALID.
+	// alice in Latin and in Cyrillic letters. The IDs of the application's users
+	// are never rejected for this reason. Some names, such as admin, are INVALID.
 	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
 	// Greek letters within a word.
 	//
@@ -229,9 +229,9 @@ type AccountServiceClient interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+	//   - NAME_TAKEN (ALREADY_EXISTS) also if the application has reserved the
 	//     name, or if its account was deleted in the last 30 days.
-	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
 	//     users itself.
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
 	//     comes from another machine.
@@ -286,12 +286,12 @@ type AccountServiceClient interface {
 	//
 	// A node that lags behind or is cut off from the others does not know of the
 	// logout yet. It still accepts reads and signals of these sessions, and
-	// answers from its old state. After an hour without a leader, such a node
+	// responds from its old state. After an hour without a leader, such a node
 	// accepts no session.
 	//
-	// All clients of a user of the host program share one session. Its end makes
+	// All clients of a user of the application share one session. Its end makes
 	// their streams and running changes fail with UNAVAILABLE. They try again,
-	// and the host program accepts or refuses each client.
+	// and the application accepts or rejects each client.
 	//
 	// Callers: users.
 	//
@@ -357,7 +357,7 @@ type AccountServiceClient interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	//
-	// Such a search needs a public directory, which only the host program can
+	// Such a search needs a public directory, which only the application can
 	// enable. Without a public directory, users find an account only by its exact
 	// name: the list has the account whose name equals the pattern, or is empty.
 	// Guests always find only exact names.
@@ -371,7 +371,8 @@ type AccountServiceClient interface {
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
 	// so clients should read the accounts again after some minutes. With
-	// GetSettingsResponse.host_starts_conversations, it also omits strangers.
+	// GetSettingsResponse.host_starts_conversations, it also omits users who
+	// share no room with the caller.
 	//
 	// Callers: users.
 	BatchGetAccounts(ctx context.Context, in *BatchGetAccountsRequest, opts ...grpc.CallOption) (*BatchGetAccountsResponse, error)
@@ -382,7 +383,7 @@ type AccountServiceClient interface {
 	BatchGetPresences(ctx context.Context, in *BatchGetPresencesRequest, opts ...grpc.CallOption) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// host program supplies.
+	// application supplies.
 	//
 	// Callers: users.
 	//
@@ -423,9 +424,9 @@ type AccountServiceClient interface {
 	//
 	// Callers: users.
 	//
-	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
-	// the caller. The host program then manages the sessions and their push
-	// tokens itself.
+	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
+	// caller. The application then manages the sessions and their push tokens
+	// itself.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.
@@ -613,7 +614,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // AccountService manages accounts and sessions.
 //
 // The rest of this comment applies to all services of raftchat.v1. Clients can
-// send each call to any node. The host program is the program that embeds the
+// send each call to any node. The application is the program that embeds the
 // nodes.
 //
 // First steps: A new client knows only the addresses in its configuration, so
@@ -628,33 +629,33 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // Users: Most methods are for users. A user is a caller who sends the token
 // from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
-// the host program authenticates by its own means.
+// the application authenticates by its own means.
 //
 // A session ends 90 days after its login, or after 30 to 31 days without a call
 // or an open stream, unless it belongs to a guest or a bot. It also ends
 // through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
 // when an operator ends it, and when the account has 32 newer sessions.
 //
-// If the host program authenticates with cookies, a login in one tab of a
+// If the application authenticates with cookies, a login in one tab of a
 // browser changes the caller of all other tabs. To notice that, a client sends
 // the percent-encoded name of the user that it expects in the optional metadata
 // "chat-user". A call as another user then fails with UNAUTHENTICATED.
 //
-// Changes: A method that changes data returns after a majority of the voting
-// nodes has the change on disk and the answering node has applied it. Give each
-// call a deadline, because a node that hangs never answers.
+// Changes: A method that changes data returns after a quorum has the change on
+// disk and the responding node has applied it. Give each call a deadline,
+// because a node that hangs never responds.
 //
-// Retries: "Retry: safe" means that the request has an operation_id. After any
-// error, the client can repeat the call with the same ID on any node for 24
-// hours. The change takes effect only once, and a repetition after a success
-// returns the same result, with rooms and messages in their current state. If
-// the call has ended the session of the caller, a repetition fails with
-// UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
-// be repeated.
+// Retries: "Retry: safe" means that the request has an operation_id, which is
+// an idempotency key. After any error, the client can retry the call with the
+// same ID on any node for 24 hours. The change takes effect only once, and a
+// retry after a success returns the same result, with rooms and messages in
+// their current state. If the call has ended the session of the caller, a retry
+// fails with UNAUTHENTICATED, except for ChangePassword. Calls that only read
+// are idempotent.
 //
 // Visibility: The caller may be unable to see the result of its own change, for
 // example because of a ban or a block. The room in the response then has only
-// its ID, and the message in the response is not set. The host program can also
+// its ID, and the message in the response is not set. The application can also
 // hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
 // a page can be short or empty although more pages follow.
 //
@@ -678,13 +679,13 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 // URIs and custom data are stored unchanged, and a text can override the
 // direction. Clients must escape all strings for display.
 //
-// Rates: By default, an account can send 250 messages at once and then 50 per
-// second, with at most 256 KiB per second. Other changes that users see count
-// as messages. An account can create 100 rooms per day, including direct rooms.
-// A bot has the rates of messages in each room, and 40 times these rates in all
-// rooms together. The host program can set other rates.
+// Rate limits: By default, an account can send a burst of 250 messages and then
+// 50 per second, with at most 256 KiB per second. Other changes that users see
+// count as messages. An account can create 100 rooms per day, including direct
+// rooms. A bot has the rate limits of messages in each room, and 40 times these
+// rate limits in all rooms together. The application can set other rate limits.
 //
-// Consistency: By default, a call reads the state of the answering node, which
+// Consistency: By default, a call reads the state of the responding node, which
 // may lag behind the leader. Metadata selects the state that a call reads:
 //
 //   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
@@ -712,8 +713,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
 //     Log in again.
 //   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
-//     caller does not allow the call, or the host program refuses it. The
-//     message of the status then has the explanation of the host program.
+//     caller does not allow the call, or the application rejects it. The
+//     message of the status then has the explanation of the application.
 //   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
 //     account of the caller. Disabling an account ends its sessions, so a
 //     caller with a token gets UNAUTHENTICATED instead.
@@ -747,7 +748,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     store more than Settings.quota_bytes. Delete messages, or ask an operator
 //     for a higher quota.
 //   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
-//     full. The largest accounts are refused first. After an earlier attempt
+//     full. The largest accounts are rejected first. After an earlier attempt
 //     with an unknown outcome, the outcome remains unknown.
 //   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
 //     skipped it. Do not retry.
@@ -755,15 +756,15 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //     change may have been made.
 //   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
 //     HTTP method or Content-Type. The message says how to call it.
-//   - HOST_REFUSED (the code of the host program): an interceptor or another
-//     function of the host program has refused the call with a status of its
+//   - HOST_REJECTED (the code of the application): an interceptor or another
+//     function of the application has rejected the call with a status of its
 //     own. After an earlier attempt with an unknown outcome, the outcome
-//     remains unknown. The refusal of a gRPC stream interceptor lacks this
-//     reason. To find out whether such a refusal comes from the host program,
+//     remains unknown. The rejection of a gRPC stream interceptor lacks this
+//     reason. To find out whether such a rejection comes from the application,
 //     make a unary call.
 //
 // An error without such an ErrorInfo comes from gRPC or a proxy, or is a
-// temporary error of the host program. Its code says nothing about what the
+// temporary error of the application. Its code says nothing about what the
 // cluster did: the change may have been made. Retry with the same operation ID,
 // and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
 // caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
@@ -772,7 +773,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // Connections: Behind a TCP load balancer, all nodes have one address. "Another
 // node" then means a new connection. Open a new connection if a call gets no
-// answer, or if calls have failed for a second.
+// response, or if calls have failed for a second.
 type AccountServiceServer interface {
 	// Register creates an account. It does not log in.
 	//
@@ -785,8 +786,8 @@ type AccountServiceServer interface {
 	//
 	// To keep users from imitating others, names that look alike count as one
 	// name: those with the same skeleton (UTS 39), such as user1 and userl, or
-	// alice in Latin and in Cyrillic letters. The IDs of the host program's users
-	// are never refused for this reason. Some names, such as admin, are INVALID.
+	// alice in Latin and in Cyrillic letters. The IDs of the application's users
+	// are never rejected for this reason. Some names, such as admin, are INVALID.
 	// So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
 	// Greek letters within a word.
 	//
@@ -798,9 +799,9 @@ type AccountServiceServer interface {
 	//
 	// Reasons:
 	//
-	//   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+	//   - NAME_TAKEN (ALREADY_EXISTS) also if the application has reserved the
 	//     name, or if its account was deleted in the last 30 days.
-	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+	//   - HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
 	//     users itself.
 	//   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
 	//     comes from another machine.
@@ -855,12 +856,12 @@ type AccountServiceServer interface {
 	//
 	// A node that lags behind or is cut off from the others does not know of the
 	// logout yet. It still accepts reads and signals of these sessions, and
-	// answers from its old state. After an hour without a leader, such a node
+	// responds from its old state. After an hour without a leader, such a node
 	// accepts no session.
 	//
-	// All clients of a user of the host program share one session. Its end makes
+	// All clients of a user of the application share one session. Its end makes
 	// their streams and running changes fail with UNAVAILABLE. They try again,
-	// and the host program accepts or refuses each client.
+	// and the application accepts or rejects each client.
 	//
 	// Callers: users.
 	//
@@ -926,7 +927,7 @@ type AccountServiceServer interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
 	// name.
 	//
-	// Such a search needs a public directory, which only the host program can
+	// Such a search needs a public directory, which only the application can
 	// enable. Without a public directory, users find an account only by its exact
 	// name: the list has the account whose name equals the pattern, or is empty.
 	// Guests always find only exact names.
@@ -940,7 +941,8 @@ type AccountServiceServer interface {
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
 	// so clients should read the accounts again after some minutes. With
-	// GetSettingsResponse.host_starts_conversations, it also omits strangers.
+	// GetSettingsResponse.host_starts_conversations, it also omits users who
+	// share no room with the caller.
 	//
 	// Callers: users.
 	BatchGetAccounts(context.Context, *BatchGetAccountsRequest) (*BatchGetAccountsResponse, error)
@@ -951,7 +953,7 @@ type AccountServiceServer interface {
 	BatchGetPresences(context.Context, *BatchGetPresencesRequest) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// host program supplies.
+	// application supplies.
 	//
 	// Callers: users.
 	//
@@ -992,9 +994,9 @@ type AccountServiceServer interface {
 	//
 	// Callers: users.
 	//
-	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
-	// the caller. The host program then manages the sessions and their push
-	// tokens itself.
+	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
+	// caller. The application then manages the sessions and their push tokens
+	// itself.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.

@@ -124,7 +124,7 @@ func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 
 type GetStatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node that has answered.
+	// The node that has responded.
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The role of that node.
 	Role Role `protobuf:"varint,2,opt,name=role,proto3,enum=raftchat.v1.Role" json:"role,omitempty"`
@@ -281,7 +281,7 @@ type GetSettingsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All settings, including the defaults.
 	Settings *Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Whether only the host program starts conversations. CreateRoom, invitations
+	// Whether only the application starts conversations. CreateRoom, invitations
 	// and calls for a direct room that does not exist then fail with NOT_ALLOWED.
 	// Users find only those with whom they share or have shared a room.
 	HostStartsConversations bool `protobuf:"varint,2,opt,name=host_starts_conversations,json=hostStartsConversations,proto3" json:"host_starts_conversations,omitempty"`
@@ -290,10 +290,10 @@ type GetSettingsResponse struct {
 	MaxTextBytes int32 `protobuf:"varint,3,opt,name=max_text_bytes,json=maxTextBytes,proto3" json:"max_text_bytes,omitempty"`
 	// See max_text_bytes.
 	MaxAttachments int32 `protobuf:"varint,4,opt,name=max_attachments,json=maxAttachments,proto3" json:"max_attachments,omitempty"`
-	// Whether the answering node has a bucket. Without one, uploads fail with
+	// Whether the responding node has a bucket. Without one, uploads fail with
 	// NO_BUCKET.
 	StoresFiles bool `protobuf:"varint,5,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
-	// Whether the host program authenticates the users. Register, Login and
+	// Whether the application authenticates the users. Register, Login and
 	// CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
 	HostAccounts  bool `protobuf:"varint,6,opt,name=host_accounts,json=hostAccounts,proto3" json:"host_accounts,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -389,7 +389,7 @@ type Settings struct {
 	// Whether CreateGuest creates accounts. Existing guests remain if it is
 	// turned off.
 	GuestsAllowed bool `protobuf:"varint,4,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
-	// Whether Register is refused, so that only operators create accounts with
+	// Whether Register is rejected, so that only operators create accounts with
 	// passwords.
 	RegistrationClosed bool `protobuf:"varint,5,opt,name=registration_closed,json=registrationClosed,proto3" json:"registration_closed,omitempty"`
 	// Whether the Rules.retention of a room can be longer than retention.
@@ -397,7 +397,7 @@ type Settings struct {
 	// The bytes that an account may store in its first year. Each further year
 	// adds the same amount. The default is 100 MiB, which is half a million
 	// messages of 100 bytes, and 0 means no limit. Operators can give an account
-	// a fixed quota instead. Without that, bots and the host program have no
+	// a fixed quota instead. Without that, bots and the application have no
 	// quota.
 	//
 	// Messages, reactions, rooms, memberships, profiles, reports, and the marks
@@ -406,16 +406,16 @@ type Settings struct {
 	// to 200 of a room or a membership. An operation ID counts with 96 bytes for
 	// up to two days. Nobody is charged for what another user does.
 	//
-	// All guests from one address together have twice the rates of one account,
-	// and can add twice this quota in two days. The same holds for the accounts
-	// from one address on their first day.
+	// All guests from one address together have twice the rate limits of one
+	// account, and can add twice this quota in two days. The same holds for the
+	// accounts from one address on their first day.
 	QuotaBytes int64 `protobuf:"varint,7,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
 	// The size of the largest file that can be uploaded. The default is 100 MiB.
 	MaxFileBytes int64 `protobuf:"varint,8,opt,name=max_file_bytes,json=maxFileBytes,proto3" json:"max_file_bytes,omitempty"`
 	// The bytes that the files of an account may have in its first year. Each
 	// further year adds the same amount. The default is 10 GiB, and 0 means no
 	// limit. Operators can give an account a fixed quota instead. Without that,
-	// bots and the host program have no quota.
+	// bots and the application have no quota.
 	//
 	// A file counts from the start of its upload until its message or avatar is
 	// gone, or for a day if it is never used. An account with a quota can also
@@ -538,7 +538,7 @@ type Server struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The host and port at which other nodes reach the server, or empty.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// Whether the server counts for the majority.
+	// Whether the server counts towards the quorum.
 	Voter bool `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
 	// Whether the server is up. The nodes learn this through gossip, so the value
 	// can be some seconds old.

@@ -29,14 +29,15 @@ const (
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceClient interface {
-	// GetStatus returns the state of the answering node. If the caller is a user,
-	// it also returns the servers of the cluster. A node answers even if it has
-	// no leader, is draining or has failed, and never waits for a newer state.
+	// GetStatus returns the state of the responding node. If the caller is a
+	// user, it also returns the servers of the cluster. A node responds even if
+	// it has no leader, is draining or has failed, and never waits for a newer
+	// state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
 	// GetSettings returns the settings that operators have chosen, as the
-	// answering node knows them.
+	// responding node knows them.
 	//
 	// Callers: everyone.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -76,14 +77,15 @@ func (c *clusterServiceClient) GetSettings(ctx context.Context, in *GetSettingsR
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceServer interface {
-	// GetStatus returns the state of the answering node. If the caller is a user,
-	// it also returns the servers of the cluster. A node answers even if it has
-	// no leader, is draining or has failed, and never waits for a newer state.
+	// GetStatus returns the state of the responding node. If the caller is a
+	// user, it also returns the servers of the cluster. A node responds even if
+	// it has no leader, is draining or has failed, and never waits for a newer
+	// state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	// GetSettings returns the settings that operators have chosen, as the
-	// answering node knows them.
+	// responding node knows them.
 	//
 	// Callers: everyone.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)

@@ -1113,7 +1113,7 @@ type Event_MessageAppended struct {
 }
 
 type Event_MessageReported struct {
-	// Only for sinks of the host program: a user has reported a message.
+	// Only for sinks of the application: a user has reported a message.
 	MessageReported *Report `protobuf:"bytes,30,opt,name=message_reported,json=messageReported,proto3,oneof"`
 }
 

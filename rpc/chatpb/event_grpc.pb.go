@@ -111,10 +111,10 @@ type EventServiceClient interface {
 	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
 	//     longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. If the host program authenticates the caller, only the host
-	//     program knows which client has logged out. So a logout ends all streams
-	//     of the user with the code UNAVAILABLE instead. Resume then, and the
-	//     host program accepts or refuses the new stream.
+	//     stream. If the application authenticates the caller, only the
+	//     application knows which client has logged out. So a logout ends all
+	//     streams of the user with the code UNAVAILABLE instead. Resume then, and
+	//     the application accepts or rejects the new stream.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -126,13 +126,13 @@ type EventServiceClient interface {
 	// in any order, and can put several outcomes into one frame. Each send has
 	// the same effect as MessageService.Send.
 	//
-	// The first frame of the node arrives at once and has max_in_flight, the
+	// The first frame of the node arrives immediately and has max_in_flight, the
 	// maximum number of sends that may wait for their outcomes. Further sends
-	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates that AccountService
-	// describes apply in addition, and are lower by default.
+	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rate limits that
+	// AccountService describes apply in addition, and are lower by default.
 	//
 	// If the stream ends, the sends without an outcome may have taken effect.
-	// Repeat these sends with the same operation IDs on any node. Sends that wait
+	// Retry these sends with the same operation IDs on any node. Sends that wait
 	// at the same time may be stored in any order.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The
@@ -145,7 +145,7 @@ type EventServiceClient interface {
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
+	//     stream. A user of the application gets UNAVAILABLE, as for Subscribe.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.
@@ -172,7 +172,7 @@ type EventServiceClient interface {
 	//   - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
 	//     retry.
 	//   - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
-	//     account at once, and then 10 per second.
+	//     account in a burst, and then 10 per second.
 	SendSignal(ctx context.Context, in *SendSignalRequest, opts ...grpc.CallOption) (*SendSignalResponse, error)
 }
 
@@ -313,10 +313,10 @@ type EventServiceServer interface {
 	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
 	//     longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. If the host program authenticates the caller, only the host
-	//     program knows which client has logged out. So a logout ends all streams
-	//     of the user with the code UNAVAILABLE instead. Resume then, and the
-	//     host program accepts or refuses the new stream.
+	//     stream. If the application authenticates the caller, only the
+	//     application knows which client has logged out. So a logout ends all
+	//     streams of the user with the code UNAVAILABLE instead. Resume then, and
+	//     the application accepts or rejects the new stream.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -328,13 +328,13 @@ type EventServiceServer interface {
 	// in any order, and can put several outcomes into one frame. Each send has
 	// the same effect as MessageService.Send.
 	//
-	// The first frame of the node arrives at once and has max_in_flight, the
+	// The first frame of the node arrives immediately and has max_in_flight, the
 	// maximum number of sends that may wait for their outcomes. Further sends
-	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates that AccountService
-	// describes apply in addition, and are lower by default.
+	// fail with OVERLOADED (RESOURCE_EXHAUSTED). The rate limits that
+	// AccountService describes apply in addition, and are lower by default.
 	//
 	// If the stream ends, the sends without an outcome may have taken effect.
-	// Repeat these sends with the same operation IDs on any node. Sends that wait
+	// Retry these sends with the same operation IDs on any node. Sends that wait
 	// at the same time may be stored in any order.
 	//
 	// Callers: users. The outcomes have the reasons of MessageService.Send. The
@@ -347,7 +347,7 @@ type EventServiceServer interface {
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
 	//     has not read any outcomes for a minute.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-	//     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
+	//     stream. A user of the application gets UNAVAILABLE, as for Subscribe.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.
@@ -374,7 +374,7 @@ type EventServiceServer interface {
 	//   - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
 	//     retry.
 	//   - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
-	//     account at once, and then 10 per second.
+	//     account in a burst, and then 10 per second.
 	SendSignal(context.Context, *SendSignalRequest) (*SendSignalResponse, error)
 	mustEmbedUnimplementedEventServiceServer()
 }

@@ -40,7 +40,7 @@ type UploadFileRequest struct {
 	// type begins with image/, audio/ or video/.
 	MediaType string `protobuf:"bytes,3,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
 	// The room for which the file is meant, or empty. With a room, the cluster
-	// and the host program can refuse the file before it is transferred.
+	// and the application can reject the file before it is transferred.
 	RoomId string `protobuf:"bytes,4,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// The next part of the content, at most 256 KiB.
 	Data          []byte `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`

@@ -33,7 +33,7 @@ const (
 	StreamState_STREAM_STATE_OPEN StreamState = 1
 	// A member has called StopMessage.
 	StreamState_STREAM_STATE_STOPPED StreamState = 2
-	// The writer has failed, or has been silent for a minute.
+	// The writer has failed, or has been idle for a minute.
 	StreamState_STREAM_STATE_INTERRUPTED StreamState = 3
 )
 
@@ -239,11 +239,11 @@ type Message struct {
 	ThreadReplies uint64 `protobuf:"varint,19,opt,name=thread_replies,json=threadReplies,proto3" json:"thread_replies,omitempty"`
 	// The time of the last message in the thread.
 	ThreadReplyTime *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=thread_reply_time,json=threadReplyTime,proto3" json:"thread_reply_time,omitempty"`
-	// How to show data, such as "order". Only the host program and its bots send
+	// How to show data, such as "order". Only the application and its bots send
 	// or edit a message with a type, so users cannot forge it. A client that does
 	// not know the type shows the text.
 	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
-	// Whether the host program has posted the message without a sender.
+	// Whether the application has posted the message without a sender.
 	System bool `protobuf:"varint,46,opt,name=system,proto3" json:"system,omitempty"`
 	// Whether the text is still growing, or why it has ended early.
 	StreamState StreamState `protobuf:"varint,47,opt,name=stream_state,json=streamState,proto3,enum=raftchat.v1.StreamState" json:"stream_state,omitempty"`
@@ -917,18 +917,18 @@ type SendRequest struct {
 	Data string `protobuf:"bytes,9,opt,name=data,proto3" json:"data,omitempty"`
 	// See Message.type. At most 64 ASCII characters without spaces. A message
 	// with a type needs a text. The call fails with NOT_ALLOWED unless the caller
-	// is a bot, or the host program acts as the caller.
+	// is a bot, or the application acts as the caller.
 	Type string `protobuf:"bytes,45,opt,name=type,proto3" json:"type,omitempty"`
 	// Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
 	// text may be empty. The call fails with NOT_ALLOWED unless the caller is a
-	// bot, or the host program acts as the caller. It fails with LIMIT if the
+	// bot, or the application acts as the caller. It fails with LIMIT if the
 	// sender has 1,000 open messages in this room or thread.
 	//
 	// The writer counts the bytes of the text, so the cluster stores this text
 	// exactly as it is. The text is not cleaned, and has the rules of
-	// AppendMessageRequest.text instead. The host program (Options.BeforeCommit
-	// in Go) sees it and can refuse the message, but cannot change the text. So
-	// the first append always has the size of this text as its offset.
+	// AppendMessageRequest.text instead. The application (Options.BeforeCommit in
+	// Go) sees it and can reject the message, but cannot change the text. So the
+	// first append always has the size of this text as its offset.
 	Stream bool `protobuf:"varint,46,opt,name=stream,proto3" json:"stream,omitempty"`
 	// See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
 	// that AccountService describes. Callers who can set stream can set them.

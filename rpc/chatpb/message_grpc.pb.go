@@ -46,7 +46,7 @@ const (
 type MessageServiceClient interface {
 	// Send adds a message to a room. If the target is a user, it adds the message
 	// to the direct room with that user, and creates the room if necessary. It
-	// returns after a majority of the voting nodes has the message on disk.
+	// returns after a quorum has the message on disk.
 	//
 	// Callers: members of the room with the role in Rules.send. If the target is
 	// a user, all users; but a guest cannot create a direct room.
@@ -75,7 +75,7 @@ type MessageServiceClient interface {
 	// interrupted. Sinks and notifications see the message once, at its end.
 	//
 	// Callers: the sender of the message, while the rules allow it to send. It
-	// must be a bot, unless the host program acts as the caller.
+	// must be a bot, unless the application acts as the caller.
 	//
 	// Reasons:
 	//
@@ -131,8 +131,8 @@ type MessageServiceClient interface {
 	BatchGetMessages(ctx context.Context, in *BatchGetMessagesRequest, opts ...grpc.CallOption) (*BatchGetMessagesResponse, error)
 	// SearchMessages finds the messages that meet all conditions of the request,
 	// in one room or in all rooms of the caller, with their threads. It reads the
-	// current messages, so it reflects edits at once. It omits deleted messages,
-	// and the messages that ListMessages omits.
+	// current messages, so it reflects edits immediately. It omits deleted
+	// messages, and the messages that ListMessages omits.
 	//
 	// The newest message is first. The replies in a thread are sorted at the
 	// place of their root message, or last if the root has expired. So these
@@ -251,7 +251,7 @@ type MessageServiceClient interface {
 	// Callers: users.
 	ListSavedMessages(ctx context.Context, in *ListSavedMessagesRequest, opts ...grpc.CallOption) (*ListSavedMessagesResponse, error)
 	// ReportMessage sends a complaint about a message to the operators and the
-	// host program, with a copy of the message and of the messages around it; see
+	// application, with a copy of the message and of the messages around it; see
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
@@ -466,7 +466,7 @@ func (c *messageServiceClient) MarkRead(ctx context.Context, in *MarkReadRequest
 type MessageServiceServer interface {
 	// Send adds a message to a room. If the target is a user, it adds the message
 	// to the direct room with that user, and creates the room if necessary. It
-	// returns after a majority of the voting nodes has the message on disk.
+	// returns after a quorum has the message on disk.
 	//
 	// Callers: members of the room with the role in Rules.send. If the target is
 	// a user, all users; but a guest cannot create a direct room.
@@ -495,7 +495,7 @@ type MessageServiceServer interface {
 	// interrupted. Sinks and notifications see the message once, at its end.
 	//
 	// Callers: the sender of the message, while the rules allow it to send. It
-	// must be a bot, unless the host program acts as the caller.
+	// must be a bot, unless the application acts as the caller.
 	//
 	// Reasons:
 	//
@@ -551,8 +551,8 @@ type MessageServiceServer interface {
 	BatchGetMessages(context.Context, *BatchGetMessagesRequest) (*BatchGetMessagesResponse, error)
 	// SearchMessages finds the messages that meet all conditions of the request,
 	// in one room or in all rooms of the caller, with their threads. It reads the
-	// current messages, so it reflects edits at once. It omits deleted messages,
-	// and the messages that ListMessages omits.
+	// current messages, so it reflects edits immediately. It omits deleted
+	// messages, and the messages that ListMessages omits.
 	//
 	// The newest message is first. The replies in a thread are sorted at the
 	// place of their root message, or last if the root has expired. So these
@@ -671,7 +671,7 @@ type MessageServiceServer interface {
 	// Callers: users.
 	ListSavedMessages(context.Context, *ListSavedMessagesRequest) (*ListSavedMessagesResponse, error)
 	// ReportMessage sends a complaint about a message to the operators and the
-	// host program, with a copy of the message and of the messages around it; see
+	// application, with a copy of the message and of the messages around it; see
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//

@@ -315,7 +315,7 @@ type Room struct {
 	// The settings of the caller. Not set or empty for the default settings. Not
 	// set in events.
 	NotificationSettings *NotificationSettings `protobuf:"bytes,20,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
-	// The key that the host program has given this private room, such as
+	// The key that the application has given this private room, such as
 	// "order:4711". Empty for the rooms of users, who cannot set it. A room with
 	// a key has no owner, stays when its members leave, and has the key as its
 	// name.
@@ -615,13 +615,13 @@ type Rules struct {
 	Update MemberRole `protobuf:"varint,3,opt,name=update,proto3,enum=raftchat.v1.MemberRole" json:"update,omitempty"`
 	// React to messages. The default is READER.
 	React MemberRole `protobuf:"varint,4,opt,name=react,proto3,enum=raftchat.v1.MemberRole" json:"react,omitempty"`
-	// Mention all members at once. The default is MODERATOR.
+	// Mention all members. The default is MODERATOR.
 	MentionEveryone MemberRole `protobuf:"varint,5,opt,name=mention_everyone,json=mentionEveryone,proto3,enum=raftchat.v1.MemberRole" json:"mention_everyone,omitempty"`
 	// Pin messages. The default is MODERATOR.
 	Pin MemberRole `protobuf:"varint,6,opt,name=pin,proto3,enum=raftchat.v1.MemberRole" json:"pin,omitempty"`
 	// The minimum time between two messages of a member below MODERATOR, in the
 	// room and its threads together. At most 6 hours. It does not apply to the
-	// bots of the host program.
+	// bots of the application.
 	SlowMode *durationpb.Duration `protobuf:"bytes,7,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`
 	// Members cannot read the messages that were sent before they last joined, or
 	// the threads of these messages.
@@ -636,8 +636,8 @@ type Rules struct {
 	// but takes effect only while Settings.longer_retention_allowed is set.
 	//
 	// The removal can be late by a minute, or by a sixtieth of the retention if
-	// that is longer. If millions of messages or threads expire at once, it takes
-	// some minutes more.
+	// that is longer. If millions of messages or threads expire together, it
+	// takes some minutes more.
 	Retention *durationpb.Duration `protobuf:"bytes,9,opt,name=retention,proto3" json:"retention,omitempty"`
 	// Send messages to the threads of the room. The default is the same role as
 	// for send.
@@ -2108,8 +2108,8 @@ type ListMembersRequest struct {
 	// for all members.
 	Role MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// Only users who match; see ListAccountsRequest. It needs no public
-	// directory. A pattern finds no user whose account the host program hides
-	// from the caller.
+	// directory. A pattern finds no user whose account the application hides from
+	// the caller.
 	Pattern       string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -170,7 +170,8 @@ type RoomServiceClient interface {
 	// kinds of rooms count separately, with 1,000 each:
 	//
 	//   - Direct rooms that other users have opened, until the user opens them or
-	//     sends a message. So strangers cannot displace the rooms of a user.
+	//     sends a message. So unknown senders cannot displace the rooms of a
+	//     user.
 	//   - Rooms with more than 100 members, which cannot be archived. If more
 	//     than 1,000 rooms of a user grow to this size, the cluster archives them
 	//     after all.
@@ -196,8 +197,8 @@ type RoomServiceClient interface {
 	//     MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited. It also
 	//     removes the user's reactions in the room and its threads: from 100
-	//     messages at once, and from the others about a minute later, unless the
-	//     ban has ended by then.
+	//     messages immediately, and from the others about a minute later, unless
+	//     the ban has ended by then.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -256,7 +257,7 @@ type RoomServiceClient interface {
 	// GetUnreadCount returns the number for a badge: the unread messages in the
 	// active rooms of the caller and in their followed threads. Only the messages
 	// that the NotificationSettings select count, so a muted room adds nothing,
-	// and a large room by default only its mentions. Rooms that the host program
+	// and a large room by default only its mentions. Rooms that the application
 	// hides from the caller do not count.
 	//
 	// Callers: users.
@@ -588,7 +589,8 @@ type RoomServiceServer interface {
 	// kinds of rooms count separately, with 1,000 each:
 	//
 	//   - Direct rooms that other users have opened, until the user opens them or
-	//     sends a message. So strangers cannot displace the rooms of a user.
+	//     sends a message. So unknown senders cannot displace the rooms of a
+	//     user.
 	//   - Rooms with more than 100 members, which cannot be archived. If more
 	//     than 1,000 rooms of a user grow to this size, the cluster archives them
 	//     after all.
@@ -614,8 +616,8 @@ type RoomServiceServer interface {
 	//     MODERATOR cannot withdraw an invitation.
 	//   - BANNED removes a user, who then cannot join or be invited. It also
 	//     removes the user's reactions in the room and its threads: from 100
-	//     messages at once, and from the others about a minute later, unless the
-	//     ban has ended by then.
+	//     messages immediately, and from the others about a minute later, unless
+	//     the ban has ended by then.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -674,7 +676,7 @@ type RoomServiceServer interface {
 	// GetUnreadCount returns the number for a badge: the unread messages in the
 	// active rooms of the caller and in their followed threads. Only the messages
 	// that the NotificationSettings select count, so a muted room adds nothing,
-	// and a large room by default only its mentions. Rooms that the host program
+	// and a large room by default only its mentions. Rooms that the application
 	// hides from the caller do not count.
 	//
 	// Callers: users.

@@ -35,26 +35,26 @@ const (
 // # Calls
 //
 // A call has the same effect, rules and reasons as over gRPC. Each call gets
-// exactly one answer with its ID, also after a cancellation. Calls run
-// concurrently, and their answers arrive in any order. At most 100 calls may
-// wait for their answers, and further calls fail with OVERLOADED
-// (RESOURCE_EXHAUSTED). Answers are not compressed, and a large answer delays
-// the messages behind it.
+// exactly one response with its ID, also after a cancellation. Calls run
+// concurrently, and their responses arrive in any order. At most 100 calls may
+// wait for their responses, and further calls fail with OVERLOADED
+// (RESOURCE_EXHAUSTED). Responses are not compressed, and a large response
+// delays the messages behind it.
 //
 // # The subscription
 //
 // A call of EventService.Subscribe yields messages with a frame and without an
-// ID. These frames include the signals and the heartbeats. The answer of the
+// ID. These frames include the signals and the heartbeats. The response of the
 // call is the failure that ends the subscription. A socket has one subscription
-// at a time, so a new subscription cancels the previous one. The answer of the
-// previous subscription arrives before the first frame of the new one.
+// at a time, so a new subscription cancels the previous one. The response of
+// the previous subscription arrives before the first frame of the new one.
 //
 // # Authentication
 //
 // The node authenticates each call on its own, with the current token of the
-// socket. A token that has expired or was revoked thus fails at once.
+// socket. A token that has expired or was revoked thus fails immediately.
 //
-// The middleware and the proxies of the host program see only the handshake.
+// The middleware and the proxies of the application see only the handshake.
 // This has three consequences:
 //
 //   - If the handshake identifies the user without a token, for example by a
@@ -65,9 +65,9 @@ const (
 //     makes its calls over HTTP, and opens a socket for each subscription.
 //   - A token cannot replace the header Authorization of the handshake, which a
 //     proxy may have checked. Such a call fails with HTTP_REQUIRED, too.
-//   - If only a middleware checks the tokens of the host program, valid tokens
-//     fail on a socket. So repeat a call or a subscription over HTTP if it
-//     fails with UNAUTHENTICATED, and stay with HTTP if it succeeds there.
+//   - If only a middleware checks the tokens of the application, valid tokens
+//     fail on a socket. So retry a call or a subscription over HTTP if it fails
+//     with UNAUTHENTICATED, and stay with HTTP if it succeeds there.
 //
 // # Closing
 //
@@ -80,20 +80,20 @@ const (
 //   - 1002, 1003, 1007: a message violates RFC 6455, is text, or is no valid
 //     SocketRequest.
 //   - 1008: the client has sent too many frames that start no call, such as
-//     pings, fragments and refused calls. It may send 500 such frames at once,
-//     and then 100 per second.
+//     pings, fragments and rejected calls. It may send a burst of 500 such
+//     frames, and then 100 per second.
 //   - 1009: a message has more than 256 KiB.
 //
-// Before the codes 1000 and 1001, the node answers all calls that it has
-// started. A call without an answer thus has had no effect. After any other end
-// of a socket, its outcome is unknown: repeat it with the same operation ID.
+// Before the codes 1000 and 1001, the node responds to all calls that it has
+// started. A call without a response thus has had no effect. After any other
+// end of a socket, its outcome is unknown: retry it with the same operation ID.
 //
 // The node also drops a socket if a message takes more than 30 seconds to
-// arrive or to be read. It answers pings, but sends none.
+// arrive or to be read. It responds to pings, but sends none.
 type SocketRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the call, which the client chooses. It is not 0, and differs from
-	// the IDs of all calls that have no answer yet.
+	// the IDs of all calls that have no response yet.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// A method of raftchat.v1, such as "/raftchat.v1.MessageService/Send". Other
 	// methods and EventService.Connect fail with UNIMPLEMENTED.
@@ -120,7 +120,7 @@ type SocketRequest struct {
 	// limit.
 	TimeoutMs uint32 `protobuf:"varint,8,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	// Cancels the call with this ID instead of starting one. The node ignores the
-	// other fields, and the whole message if the call has its answer already.
+	// other fields, and the whole message if the call has its response already.
 	Cancel        bool `protobuf:"varint,9,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -224,7 +224,7 @@ func (x *SocketRequest) GetCancel() bool {
 // skip it.
 type SocketResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The ID of the call that this message answers, or 0 for a frame.
+	// The ID of the call that this message responds to, or 0 for a frame.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Types that are valid to be assigned to Kind:
 	//
@@ -332,8 +332,8 @@ type SocketResponse_Failure struct {
 }
 
 type SocketResponse_Frame struct {
-	// A frame of the oldest subscription that has no answer yet. It has no ID,
-	// so that the node can send the same bytes on all its sockets.
+	// A frame of the oldest subscription that has no response yet. It has no
+	// ID, so that the node can send the same bytes on all its sockets.
 	Frame *SubscribeResponse `protobuf:"bytes,4,opt,name=frame,proto3,oneof"`
 }
 

@@ -32,7 +32,7 @@ func TestCluster_RealTime(t *testing.T) {
 	testFailovers(t)
 }
 
-// TestCluster_PowerLoss kills all nodes at once. After the restart, they must
+// TestCluster_PowerLoss kills all nodes together. After the restart, they must
 // have all acknowledged messages.
 func TestCluster_PowerLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -21,15 +21,15 @@ import (
 // to stop.
 const gracefulStopTimeout = time.Minute
 
-// TestHost checks that chat works with the gRPC server and the options of a
-// host program. Describe that setup with [WithServer], [WithOptions],
-// [WithLogin] and [WithClient]. Call TestHost from a test of the host program,
+// TestHost checks that chat works with the gRPC server and the options of an
+// application. Describe that setup with [WithServer], [WithOptions],
+// [WithLogin] and [WithClient]. Call TestHost from a test of the application,
 // inside or outside [testing/synctest.Test]. It takes some seconds.
 //
 // TestHost checks that
 //
-//   - three nodes in one process form a cluster through the servers of the host
-//     program,
+//   - three nodes in one process form a cluster through the servers of the
+//     application,
 //   - a caller without credentials cannot list rooms,
 //   - users on different nodes receive each other's messages, once and in
 //     order, while the leader is killed and restarted,
@@ -104,7 +104,7 @@ func checkMessaging(c *Cluster) {
 		}
 		subscriptions = append(subscriptions, sub)
 	}
-	// The host program may forbid its users to create rooms.
+	// The application may forbid its users to create rooms.
 	room, err := c.Leader().Admin().EnsureRoom(c.t.Context(), admin.Room{Key: "chattest", Members: members})
 	if err != nil {
 		c.t.Fatalf("chattest: create a room: %v", err)

@@ -37,7 +37,7 @@ func TestHost_Interceptors(t *testing.T) {
 	})
 }
 
-// The interceptors of a host program may refuse all calls without credentials,
+// The interceptors of an application may reject all calls without credentials,
 // except those that return credentials. Clients must still connect, and
 // discover all nodes once they have credentials.
 func TestHost_RejectsAnonymous(t *testing.T) {
@@ -114,7 +114,7 @@ func (f *failingTB) Error(args ...any)                 { f.failures += fmt.Sprin
 func (f *failingTB) Fatal(args ...any)                 { f.Error(args...); panic(f) }
 func (f *failingTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); panic(f) }
 
-// TestHost must report each of these mistakes of a host program, in words that
+// TestHost must report each of these mistakes of an application, in words that
 // name the cause.
 func TestHost_ReportsMistakes(t *testing.T) {
 	heavy.Only(t)

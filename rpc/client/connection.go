@@ -18,12 +18,12 @@ const (
 
 	// maxFailureGap is the time after which a failure no longer belongs to the
 	// previous failures, if the connection has served a call in between. It is
-	// longer than the pause between two attempts of a call.
+	// longer than the backoff between two attempts of a call.
 	maxFailureGap = 3 * time.Second
 
 	// While the cluster is overloaded or has no leader, calls fail on all
 	// connections, and new connections would only burden the nodes with
-	// handshakes. So an endpoint gets replaceBurst replacements at once, and
+	// handshakes. So an endpoint gets replaceBurst replacements in a burst, and
 	// then one in each replaceInterval.
 	replaceBurst    = 8
 	replaceInterval = 10 * time.Second
@@ -163,7 +163,7 @@ func (l *endpointList) closeIfUnusedLocked(conn *connection) {
 // gRPC shows only complete messages. So timeouts wait while isReceiving is
 // true.
 func (c *connection) isReceiving() bool {
-	return time.Since(time.Unix(0, c.lastProgress.Load())) < answerTimeout
+	return time.Since(time.Unix(0, c.lastProgress.Load())) < responseTimeout
 }
 
 func (c *connection) recordProgress() { c.lastProgress.Store(time.Now().UnixNano()) }

@@ -16,7 +16,7 @@ const (
 	discoveryInterval = 10 * time.Minute
 
 	// minDiscoveryBackoff is the time between two requests after a node has
-	// failed. While no node is ready, the pause doubles up to
+	// failed. While no node is ready, the backoff doubles up to
 	// maxDiscoveryBackoff.
 	minDiscoveryBackoff = time.Second
 	maxDiscoveryBackoff = time.Minute
@@ -28,7 +28,8 @@ const (
 // otherwise about every discoveryInterval. Calls do not wait for it.
 func (c *Client) discoverNodes() {
 	for c.ctx.Err() == nil {
-		// The interval is random, so that clients do not all ask at once.
+		// The interval is random, so that clients do not all ask at the same
+		// time.
 		timer := time.NewTimer(discoveryInterval/2 + rand.N(discoveryInterval))
 		select {
 		case <-c.endpoints.failed:
@@ -36,9 +37,9 @@ func (c *Client) discoverNodes() {
 		case <-c.ctx.Done():
 		}
 		timer.Stop()
-		// The first request is sent at once, because a node that is shutting
-		// down knows its successors and cannot be asked later. It uses only
-		// open connections, because the calls that have failed connect to
+		// The first request is sent immediately, because a node that is
+		// shutting down knows its successors and cannot be asked later. It uses
+		// only open connections, because the calls that have failed connect to
 		// another node anyway. The next request can use that connection.
 		pause := minDiscoveryBackoff
 		for !c.requestNodes(pause > minDiscoveryBackoff) && sleepContext(c.ctx, pause) {
@@ -49,17 +50,17 @@ func (c *Client) discoverNodes() {
 }
 
 // requestNodes asks one node after another for the nodes of the cluster, until
-// a ready node has answered. It returns false if the request should be repeated
-// later, because no node is ready and none has refused the request.
+// a ready node has responded. It returns false if the request should be retried
+// later, because no node is ready and none has rejected the request.
 func (c *Client) requestNodes(mayConnect bool) bool {
-	wasRejected := false // for example by an interceptor of the host program
+	wasRejected := false // for example by an interceptor of the application
 	for tried := map[*endpoint]bool{}; c.ctx.Err() == nil; {
 		conn := c.endpoints.pickUntried(tried, mayConnect)
 		if conn == nil {
 			break
 		}
 		result := callNode(c.ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus,
-			&chatpb.GetStatusRequest{}, answerTimeout)
+			&chatpb.GetStatusRequest{}, responseTimeout)
 		c.endpoints.release(conn)
 		if result.err != nil {
 			wasRejected = wasRejected || classifyError(result.err) == rejected || isAccessDenied(result.err)

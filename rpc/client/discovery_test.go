@@ -33,11 +33,11 @@ type replaceableCluster struct {
 
 type replaceableNode struct {
 	*fakeNode
-	left     error    // the node refuses calls with it; nil for a member
+	left     error    // the node rejects calls with it; nil for a member
 	lastList []string // servers at the time when the node left
 }
 
-// state returns the servers that a node knows, and the reason why it refuses
+// state returns the servers that a node knows, and the reason why it rejects
 // calls.
 func (c *replaceableCluster) state(n *replaceableNode) (addrs []string, left error) {
 	c.mu.Lock()
@@ -98,7 +98,7 @@ func (c *replaceableCluster) addNode() *replaceableNode {
 	return n
 }
 
-// removeNode removes member i. The node then refuses calls with err.
+// removeNode removes member i. The node then rejects calls with err.
 func (c *replaceableCluster) removeNode(i int, err error) *replaceableNode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +122,7 @@ func TestDiscovery_AllNodesReplaced(t *testing.T) {
 	removed := func(c *replaceableCluster, i int) { c.removeNode(i, chaterr.ErrNodeRemoved) }
 	shutDown := func(c *replaceableCluster, i int) {
 		n := c.removeNode(i, chaterr.ErrDraining)
-		time.AfterFunc(10*time.Millisecond, n.kill) // until then, it still answers
+		time.AfterFunc(10*time.Millisecond, n.kill) // until then, it still responds
 	}
 	killed := func(c *replaceableCluster, i int) { c.removeNode(i, chaterr.ErrClosed).kill() }
 	cutOff := func(c *replaceableCluster, i int) { c.net.Cut("client", c.removeNode(i, chaterr.ErrClosed).addr) }
@@ -138,7 +138,7 @@ func TestDiscovery_AllNodesReplaced(t *testing.T) {
 		"shut down":       {shutDown, false, 0},
 		"shut down, last": {shutDown, true, steadyRetryDelay},
 		"killed":          {killed, false, 0},
-		"cut off":         {cutOff, false, answerTimeout},
+		"cut off":         {cutOff, false, responseTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -205,8 +205,8 @@ func TestDiscovery_IdleClient(t *testing.T) {
 }
 
 // While no node serves a subscription, the client requests the nodes at a
-// limited rate, and only from one node at a time. Close does not wait for an
-// answer.
+// limited rate, and only from one node at a time. Close does not wait for a
+// response.
 func TestDiscovery_LimitedRate(t *testing.T) {
 	ready, notReady := newStatus(true, "n1:1", "n2:1", "n3:1"), newStatus(false, "n1:1", "n2:1", "n3:1")
 	for name, tt := range map[string]struct {

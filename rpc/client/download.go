@@ -41,10 +41,10 @@ type Download struct {
 // A download may take any time. If its node fails, or nothing arrives for 10
 // seconds, the download continues on another node at the same position. If ctx
 // has no deadline, the download gives up when its attempts have got no further
-// for 30 seconds, or about a minute if the nodes are silent.
+// for 30 seconds, or about a minute if the nodes are unresponsive.
 //
 // Errors, also of [Download.Read]: [ErrNoSuchFile], [ErrNoBucket],
-// [ErrBucketUnavailable], [ErrFileDamaged].
+// [ErrBucketUnavailable], [ErrFileCorrupt].
 func (c *Client) Download(ctx context.Context, uri string) (*Download, error) {
 	d := &Download{transfer: transfer{client: c}, started: make(chan struct{}), done: make(chan struct{})}
 	d.content, d.output = io.Pipe()
@@ -98,7 +98,7 @@ func (d *Download) run(ctx context.Context, uri string) {
 		}
 	})
 	if err == nil && !bytes.Equal(d.hash.Sum(nil), d.wantHash) {
-		err = fmt.Errorf("%w: the content of %s does not have the SHA-256 of its upload", chaterr.ErrFileDamaged, uri)
+		err = fmt.Errorf("%w: the content of %s does not have the SHA-256 of its upload", chaterr.ErrFileCorrupt, uri)
 	}
 	if err == nil {
 		_ = d.output.Close() // never fails, and later errors do not replace io.EOF

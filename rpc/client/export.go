@@ -29,7 +29,7 @@ func (c *Client) Export(ctx context.Context, w io.Writer) error {
 // ExportZip writes a ZIP archive to w. It has the output of [Client.Export] as
 // account.jsonl, and the avatar and the files of this user's messages as
 // files/ID-NAME, where chat-file:ID is the URI in the records. missing.txt
-// lists files that are damaged, or were deleted meanwhile.
+// lists files that are corrupt, or were deleted meanwhile.
 //
 // If ExportZip returns an error, the archive is incomplete.
 //
@@ -48,7 +48,7 @@ func (c *Client) ExportZip(ctx context.Context, w io.Writer) error {
 	var missing []byte
 	for _, uri := range slices.Compact(uris) {
 		err := c.exportFile(ctx, archive, uri)
-		if errors.Is(err, ErrNoSuchFile) || errors.Is(err, ErrFileDamaged) || errors.Is(err, ErrNoBucket) {
+		if errors.Is(err, ErrNoSuchFile) || errors.Is(err, ErrFileCorrupt) || errors.Is(err, ErrNoBucket) {
 			missing = fmt.Appendf(missing, "%s: %v\n", uri, err)
 		} else if err != nil {
 			return fmt.Errorf("export %s: %w", uri, err)

@@ -21,11 +21,11 @@ import (
 // Errors of uploads and downloads.
 var (
 	// ErrNoBucket means that the cluster stores no files. Ask the authors of
-	// the host program to set chat.Options.Bucket.
+	// the application to set chat.Options.Bucket.
 	ErrNoBucket = chaterr.ErrNoBucket
 
 	// ErrBucketUnavailable means that the storage for files fails or does not
-	// answer. Messages still work. Retry later.
+	// respond. Messages still work. Retry later.
 	ErrBucketUnavailable = chaterr.ErrBucketUnavailable
 
 	// ErrFileTooLarge means that the file is larger than the cluster allows,
@@ -37,9 +37,9 @@ var (
 	// again, or upload the file again.
 	ErrNoSuchFile = chaterr.ErrNoSuchFile
 
-	// ErrFileDamaged means that the content of a download differs from that of
+	// ErrFileCorrupt means that the content of a download differs from that of
 	// the upload. Discard what has arrived, and tell an operator.
-	ErrFileDamaged = chaterr.ErrFileDamaged
+	ErrFileCorrupt = chaterr.ErrFileCorrupt
 
 	// ErrTransferStalled means that the content of an upload has reached the
 	// node too slowly. Retry with a faster source or network.
@@ -98,7 +98,7 @@ const storedFilePrefix = "chat-file:"
 // SafeName returns a name under which a program can save the file. The sender
 // has chosen Name, and could choose "../.profile". The result is never empty,
 // has at most 200 bytes, and has no path, no dot or dash at its beginning, and
-// no character that a file system refuses or that changes what a terminal
+// no character that a file system rejects or that changes what a terminal
 // shows. A file with this name may exist, so create it with [os.O_EXCL].
 func (a Attachment) SafeName() string {
 	name := strings.Map(func(r rune) rune {

@@ -178,7 +178,7 @@ func TestDownload_Corrupt(t *testing.T) {
 			c.file = append(slices.Clone(c.file[:len(c.file)-1]), 0)
 			return wireError(chaterr.ErrDraining)
 		})
-		if _, err := downloadAll(t.Context(), c.newClient(bad, good)); !errors.Is(err, ErrFileDamaged) {
+		if _, err := downloadAll(t.Context(), c.newClient(bad, good)); !errors.Is(err, ErrFileCorrupt) {
 			t.Errorf("got %v", err)
 		}
 	})

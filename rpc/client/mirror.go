@@ -172,7 +172,7 @@ func (m *Mirror) Next(ctx context.Context) (Event, error) {
 			if classifyError(err) == rejected || errors.Is(err, chaterr.ErrClosed) {
 				return Event{}, err
 			}
-			continue // no node has answered
+			continue // no node has responded
 		}
 		select {
 		case <-m.events.queue.ready:
@@ -400,9 +400,9 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 }
 
 // isRoomLost reports whether a read has failed because the user has lost the
-// room. The Authorizer of the host program may say so with any final status.
+// room. The Authorizer of the application may say so with any final status.
 func isRoomLost(err error) bool {
-	if grpcerr.Reason(err) == grpcerr.HostRefused {
+	if grpcerr.Reason(err) == grpcerr.HostRejected {
 		return status.Code(err) != codes.Unauthenticated // which is about the user, not the room
 	}
 	return errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) ||

@@ -29,7 +29,7 @@ var credentialMethods = []string{
 }
 
 // plaintextGuard keeps passwords and tokens off a connection without TLS that
-// leaves this machine. A node refuses such a password too, but only after
+// leaves this machine. A node rejects such a password too, but only after
 // others could read it.
 //
 // Only an open connection shows where a name leads. The guard therefore poses
@@ -86,7 +86,7 @@ func (g *plaintextGuard) GetRequestMetadata(ctx context.Context, _ ...string) (m
 	err := fmt.Errorf("%w: %s is another machine, so nothing was sent; dial with WithTLS",
 		chaterr.ErrTLSRequired, g.addr)
 	if g.isOptional {
-		err = fmt.Errorf("%w: %v", chaterr.ErrNoLeader, err) //nolint:errorlint // It must not count as a refusal.
+		err = fmt.Errorf("%w: %v", chaterr.ErrNoLeader, err) //nolint:errorlint // It must not count as a rejection.
 	}
 	// gRPC would replace the code FAILED_PRECONDITION, and drop the reason with
 	// it (gRFC A54).

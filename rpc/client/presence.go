@@ -117,7 +117,8 @@ func (s *Subscription) WatchPresence(users ...string) error {
 
 // SetAway replaces [SubscribeOptions.Away]. Like [Subscription.WatchPresence],
 // it does not wait, and resumes the subscription on a new stream. Other users
-// see the change to [Away] after 2 seconds, and the change to [Online] at once.
+// see the change to [Away] after 2 seconds, and the change to [Online]
+// immediately.
 func (s *Subscription) SetAway(away bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -74,7 +74,7 @@ func TestProxy_ErrorsWithoutReason(t *testing.T) {
 	}
 }
 
-// A caller whose credentials a proxy refuses learns that soon, with the status
+// A caller whose credentials a proxy rejects learns that soon, with the status
 // of the proxy.
 func TestProxy_DeniesAccess(t *testing.T) {
 	runWithStreamAndUnary(t, func(t *testing.T, c *fakeCluster) {

@@ -19,14 +19,14 @@ const (
 	tokenTimeout = 10 * time.Second
 
 	// minTokenBackoff is the time between two calls of the token function, so
-	// that refused calls cannot flood the issuer of the tokens. While the
-	// function fails, the pause doubles up to maxTokenBackoff.
+	// that rejected calls cannot flood the issuer of the tokens. While the
+	// function fails, the backoff doubles up to maxTokenBackoff.
 	minTokenBackoff = time.Second
 	maxTokenBackoff = 8 * time.Second
 
 	// freshTokenTime is how long a token counts as new for the call that has
-	// waited for it. The refusal of a new token is final. A later refusal may
-	// mean that this token has expired too, for example during an outage.
+	// waited for it. The rejection of a new token is final. A later rejection
+	// may mean that this token has expired too, for example during an outage.
 	freshTokenTime = 5 * time.Second
 )
 
@@ -34,19 +34,19 @@ const (
 // client no longer uses the function.
 var errLoggedOut = fmt.Errorf("%w: there is no new token; log in again", chaterr.ErrUnauthenticated)
 
-// WithTokenFunc makes the client get its tokens from f. Use it if the host
-// program manages the users and its tokens expire. A token consists of
+// WithTokenFunc makes the client get its tokens from f. Use it if the
+// application manages the users and its tokens expire. A token consists of
 // printable ASCII, and all tokens must belong to the same user.
 //
 // [Dial] calls f for the first token, unless [WithToken] supplies it. When a
-// node, an interceptor or a proxy answers UNAUTHENTICATED, the client calls f
-// again, once for all waiting calls and at most once a second. f must then
-// return a new token, and not the refused one from a cache. Calls,
-// subscriptions and mirrors continue with it, and fail only if it is refused,
-// too. A running subscription also outlasts that, unless a node has refused it.
-// After [Client.Logout] or a login, the client no longer calls f.
+// node, an interceptor or a proxy responds with UNAUTHENTICATED, the client
+// calls f again, once for all waiting calls and at most once a second. f must
+// then return a new token, and not the rejected one from a cache. Calls,
+// subscriptions and mirrors continue with it, and fail only if it is rejected,
+// too. A running subscription also outlasts that, unless a node has rejected
+// it. After [Client.Logout] or a login, the client no longer calls f.
 //
-// If the user is no longer logged in to the host program, f returns "" and no
+// If the user is no longer logged in to the application, f returns "" and no
 // error. Calls and subscriptions then end with [ErrUnauthenticated].
 //
 // The context of f ends after 10 seconds. If f fails or has not returned by
@@ -74,15 +74,15 @@ func needsNewToken(token *sessionToken, err error, start, renewTime time.Time) b
 	return token.renewable && rejectsToken(err) && start.Sub(renewTime) > freshTokenTime
 }
 
-// rejectsToken reports whether a node, the host program or a proxy has refused
+// rejectsToken reports whether a node, the application or a proxy has rejected
 // the token of a call, and not, for example, a password in the request.
 func rejectsToken(err error) bool {
 	reason := grpcerr.Reason(err)
 	return errors.Is(err, chaterr.ErrUnauthenticated) ||
-		status.Code(err) == codes.Unauthenticated && (reason == "" || reason == grpcerr.HostRefused)
+		status.Code(err) == codes.Unauthenticated && (reason == "" || reason == grpcerr.HostRejected)
 }
 
-// renewToken waits until the client has a successor for a refused token, and
+// renewToken waits until the client has a successor for a rejected token, and
 // returns the time at which the token function has supplied it. If the client
 // has a successor already, that token may be old too, and the time is zero.
 func (c *Client) renewToken(ctx context.Context, rejected *sessionToken) (time.Time, error) {
@@ -100,12 +100,12 @@ func (c *Client) renewToken(ctx context.Context, rejected *sessionToken) (time.T
 		if c.ctx.Err() != nil {
 			return time.Time{}, chaterr.ErrClosed
 		}
-		return time.Time{}, newTokenError(fmt.Errorf("no answer yet: %w", context.Cause(ctx)))
+		return time.Time{}, newTokenError(fmt.Errorf("no response yet: %w", context.Cause(ctx)))
 	}
 }
 
 // startRenewal returns the renewal in progress, or starts one. It returns nil
-// and no error if the refused token has a successor already.
+// and no error if the rejected token has a successor already.
 func (c *Client) startRenewal(rejected *sessionToken) (*renewal, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,8 +125,8 @@ func (c *Client) startRenewal(rejected *sessionToken) (*renewal, error) {
 	return c.renewal, nil
 }
 
-// runRenewal waits for the pause after the previous renewal, which may be nil,
-// calls the token function, and gives the result to the client.
+// runRenewal waits for the backoff after the previous renewal, which may be
+// nil, calls the token function, and gives the result to the client.
 func (c *Client) runRenewal(r, previous *renewal) {
 	if previous != nil {
 		sleepContext(c.ctx, previous.pause-time.Since(previous.end))
@@ -163,7 +163,7 @@ func (c *Client) callTokenFunc() (string, error) {
 	select {
 	case err = <-result:
 	case <-ctx.Done():
-		err = fmt.Errorf("no answer within %v", tokenTimeout)
+		err = fmt.Errorf("no response within %v", tokenTimeout)
 	}
 	switch {
 	case c.ctx.Err() != nil:
@@ -183,8 +183,8 @@ func newTokenError(cause error) error {
 	return fmt.Errorf("%w: %w; try again when the function works", chaterr.ErrNoToken, cause)
 }
 
-// checkToken refuses a token that cannot be sent. gRPC would refuse it with an
-// error that looks like the error of a proxy, and the client would repeat each
+// checkToken rejects a token that cannot be sent. gRPC would reject it with an
+// error that looks like the error of a proxy, and the client would retry each
 // call in vain.
 func checkToken(token string) error {
 	if strings.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' }) {

@@ -44,7 +44,7 @@ func (i *issuer) accepts(ctx context.Context) bool {
 	return err == nil && n >= i.oldest.Load()
 }
 
-// startIssuer returns a client with a token function. Its node refuses old
+// startIssuer returns a client with a token function. Its node rejects old
 // tokens with refusal. Each stream has the next message, and ends within a
 // second after its token has expired.
 func startIssuer(t *testing.T, c *fakeCluster, rejection error) (*issuer, *Client) {
@@ -88,13 +88,13 @@ func sendHello(ctx context.Context, cl *Client) error {
 
 var tokenRejections = map[string]error{
 	"node":        wireError(chaterr.ErrUnauthenticated),
-	"host":        grpcerr.NameHostRefusal(status.Error(codes.Unauthenticated, "expired")),
+	"host":        grpcerr.NameHostRejection(status.Error(codes.Unauthenticated, "expired")),
 	"interceptor": status.Error(codes.Unauthenticated, "expired"),
 }
 
 // All calls and subscriptions share one call of the function, whoever has
-// refused the token. The refusal of the new token is final for a call, and for
-// a subscription if the refusal has a reason.
+// rejected the token. The rejection of the new token is final for a call, and
+// for a subscription if the rejection has a reason.
 func TestTokenFunc_Shared(t *testing.T) {
 	for name, rejection := range tokenRejections {
 		t.Run(name, func(t *testing.T) {
@@ -182,7 +182,7 @@ func TestTokenFunc_Fails(t *testing.T) {
 	}
 }
 
-// A logout ends the subscriptions, whether it is that of the host program or
+// A logout ends the subscriptions, whether it is that of the application or
 // that of the client.
 func TestTokenFunc_LoggedOut(t *testing.T) {
 	for _, byHost := range []bool{true, false} {
@@ -206,7 +206,7 @@ func TestTokenFunc_LoggedOut(t *testing.T) {
 	}
 }
 
-// A host program with stateless tokens still accepts a token after Logout.
+// An application with stateless tokens still accepts a token after Logout.
 func TestLogout_EndsSubscriptions(t *testing.T) {
 	for name, option := range map[string]Option{
 		"token":    WithToken("jwt"),

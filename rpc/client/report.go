@@ -6,10 +6,10 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// Report sends a complaint about a message to the operators and the host
-// program, with a copy of the message and of the messages around it. Any member
-// of the room may report a message, and the sender is not informed. reason has
-// at most 1,024 bytes.
+// Report sends a complaint about a message to the operators and the
+// application, with a copy of the message and of the messages around it. Any
+// member of the room may report a message, and the sender is not informed.
+// reason has at most 1,024 bytes.
 //
 // Errors: [ErrNoSuchRoom], [ErrNotMember], [ErrNoSuchMessage] also for a
 // deleted message, [ErrLimit] after 20 reports on one day (UTC).

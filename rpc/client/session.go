@@ -43,7 +43,7 @@ type SessionUpdate struct {
 	Label *string
 
 	// PushToken is the address of the device for push notifications, in the
-	// form that the host program expects. It has at most 2,048 bytes. The
+	// form that the application expects. It has at most 2,048 bytes. The
 	// cluster deletes it when the session ends.
 	PushToken *string
 }

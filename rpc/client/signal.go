@@ -33,7 +33,7 @@ type Signal struct {
 //
 // name is [Typing] or a name that the program chooses, with 1 to 32 of the
 // characters a-z, 0-9, ".", "_" and "-". data has at most 1,024 bytes. A user
-// can send 50 signals at once, and then 10 per second.
+// can send a burst of 50 signals, and then 10 per second.
 //
 // Signals are not stored. If a node fails, a signal may be lost or arrive
 // twice. Nobody receives a signal for a direct room or a thread that does not

@@ -20,8 +20,8 @@ const (
 	// [Client.Stop].
 	StreamStopped
 
-	// StreamInterrupted means that the writer has failed, or has been silent
-	// for a minute.
+	// StreamInterrupted means that the writer has failed, or has been idle for
+	// a minute.
 	StreamInterrupted
 )
 
@@ -35,7 +35,7 @@ func (s StreamState) String() string {
 
 // Stream returns a writer for a message that readers see while its text grows,
 // such as the answer of a language model. The caller must close the writer.
-// Only the host program and bots can stream.
+// Only the application and bots can stream.
 //
 // The first write sends the draft, with the written text after [Draft.Text].
 // If the text stays empty, nothing is sent. [Draft.Choices] appear when the

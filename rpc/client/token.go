@@ -11,7 +11,7 @@ import (
 // sessionToken is the token of one session.
 //
 // ChangePassword replaces the session, and so does a second login to the same
-// account. A node then refuses the calls and streams with the old token,
+// account. A node then rejects the calls and streams with the old token,
 // perhaps before the new token has arrived. These calls and streams wait for
 // the new token, and continue with it.
 type sessionToken struct {
@@ -25,7 +25,7 @@ type sessionToken struct {
 	settled   chan struct{} // closed when replacing returns to 0
 }
 
-// login lasts until this client logs out. The host program may accept a token
+// login lasts until this client logs out. The application may accept a token
 // even after that, so no node would end the subscriptions for good. The client
 // therefore ends them itself.
 type login struct {
@@ -72,9 +72,9 @@ func (c *Client) replaceToken(call func() string) {
 	}
 }
 
-// waitForSuccessor returns the token with which to repeat a call that has
-// failed with err and the token old. It returns nil if err has another cause
-// than the replacement of the session, or if ctx ends.
+// waitForSuccessor returns the token with which to retry a call that has failed
+// with err and the token old. It returns nil if err has another cause than the
+// replacement of the session, or if ctx ends.
 func (c *Client) waitForSuccessor(ctx context.Context, old *sessionToken, err error) *sessionToken {
 	if !errors.Is(err, chaterr.ErrUnauthenticated) {
 		return nil

@@ -25,11 +25,11 @@ const (
 
 	// maxHeadBytes is how much the client keeps of a reader that cannot seek,
 	// so that it can start again. It is more than the client sends before it
-	// learns that a node has refused the upload, for example for an old token.
+	// learns that a node has rejected the upload, for example for an old token.
 	maxHeadBytes = 4 << 20
 
 	// After the last frame, up to maxBufferedBytes are still on their way, and
-	// the client cannot see them move. So the answer gets the additional time
+	// the client cannot see them move. So the response gets the additional time
 	// that they need on a link with slowBytesPerSecond.
 	maxBufferedBytes   = 2 << 20
 	slowBytesPerSecond = 32 << 10
@@ -51,7 +51,7 @@ type UploadOptions struct {
 	Size int64
 
 	// RoomID is the room for which the file is meant. With it, the cluster and
-	// the host program can refuse the file before it is transferred.
+	// the application can reject the file before it is transferred.
 	RoomID string
 
 	// OnProgress is called after each 64 KiB that the client has sent, by the
@@ -75,10 +75,10 @@ type UploadOptions struct {
 // seconds, the upload starts again on another node. That needs a reader that
 // can seek, such as a file, unless the failure occurs in the first 4 MiB. If
 // ctx has no deadline, Upload gives up when its attempts have got no further
-// for 30 seconds, or a few minutes if the nodes are silent. ctx cannot
+// for 30 seconds, or a few minutes if the nodes are unresponsive. ctx cannot
 // interrupt a call of r.Read.
 //
-// After an error, repeat the upload: an unused file does no harm.
+// After an error, retry the upload: an unused file does no harm.
 //
 // Errors: [ErrNoBucket], [ErrBucketUnavailable], [ErrFileTooLarge],
 // [ErrQuotaExceeded], [ErrTransferStalled], [ErrInvalid] for a wrong Size,

@@ -34,7 +34,7 @@ const (
 	// maxUnsentBytes is the size of the unsent text at which Write waits.
 	maxUnsentBytes = 64 << 10
 
-	// streamTimeout is how long a MessageWriter repeats a call. After this
+	// streamTimeout is how long a MessageWriter retries a call. After this
 	// time, the cluster interrupts the message anyway.
 	streamTimeout = time.Minute
 
@@ -350,7 +350,7 @@ func (m *streamedMessage) send(ctx context.Context, req *chatpb.AppendMessageReq
 	return err
 }
 
-// repeatCall repeats a call until the cluster has served or refused it, for at
+// repeatCall retries a call until the cluster has served or rejected it, for at
 // most streamTimeout. The caller of Write cannot do that, and package admin
 // gives up after some seconds.
 func repeatCall(ctx context.Context, call func(context.Context) error) error {

@@ -1,7 +1,7 @@
 // Package slackhook accepts incoming webhooks in the format of Slack
 // (https://api.slack.com/messaging/webhooks), so that monitoring and CI tools
-// can send to a room without a change. The command in the directory serve runs
-// it beside any cluster. A host program mounts it with a client of its own:
+// can send to a room without a change. The program examples/slackhook runs it
+// beside any cluster. An application mounts it with a client of its own:
 //
 //	alerts, err := node.Client(ctx, "alerts") // a member of the room
 //	hook := slackhook.Hook{Name: "ops", Token: token, To: client.ToKey("ops")}
@@ -20,8 +20,9 @@
 // deleted or expire. The hooks of one account share these limits, and erasing
 // the account deletes their messages.
 //
-// The format has no ID for a request. If a tool repeats a request whose answer
-// was lost or had the status 503, the message can therefore appear twice.
+// The format has no ID for a request. If a tool retries a request whose
+// response was lost or had the status 503, the message can therefore appear
+// twice.
 package slackhook
 
 import (
@@ -85,7 +86,7 @@ type route struct {
 }
 
 // NewHandler returns a handler that sends each request as a message of the user
-// of c. It answers as Slack does: "ok" after the message is committed, and
+// of c. It responds as Slack does: "ok" after the message is committed, and
 // otherwise a status with a word such as "invalid_payload". It logs the reason
 // if a request with a valid token fails; logger may be nil. NewHandler fails if
 // a token is invalid or is used twice.
@@ -142,7 +143,7 @@ func (h *handler) send(ctx context.Context, hook route, body io.Reader) error {
 	return err
 }
 
-// answerFor returns the answer to a request that has failed. Tools repeat a
+// answerFor returns the response to a request that has failed. Tools retry a
 // request after a status of 500 or more.
 func answerFor(err error) (status int, word string) {
 	is := func(target error) bool { return errors.Is(err, target) }

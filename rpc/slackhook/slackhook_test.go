@@ -177,7 +177,8 @@ func TestHandler_Limits(t *testing.T) {
 	}
 }
 
-// TestHandler_SlowBodies expects that a hook reads only a few bodies at once.
+// TestHandler_SlowBodies expects that a hook reads only a few bodies
+// concurrently.
 func TestHandler_SlowBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)

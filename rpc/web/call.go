@@ -21,7 +21,7 @@ import (
 // minCompressedSize is the size in bytes from which messages are compressed.
 const minCompressedSize = 1 << 10
 
-func newHandlerOptions(turns codingTurns) connect.HandlerOption {
+func newHandlerOptions(turns codingQueue) connect.HandlerOption {
 	return connect.WithHandlerOptions(
 		connect.WithCodec(newProtoCodec(turns)), connect.WithCodec(newJSONCodec("json", turns)),
 		connect.WithCodec(newJSONCodec("json; charset=utf-8", turns)), turns.withGzip(),
@@ -115,8 +115,8 @@ func (t *transportStream) SendHeader(md metadata.MD) error { return addMetadata(
 func (t *transportStream) SetTrailer(md metadata.MD) error { return addMetadata(t.trailer, md) }
 
 // CloseConnection makes the client open a new connection for its next call.
-// Package rpc calls it before the response begins. For HTTP/2, net/http turns
-// the header into a GOAWAY frame.
+// Package handler calls it before the response begins. For HTTP/2, net/http
+// turns the header into a GOAWAY frame.
 func (t *transportStream) CloseConnection() { t.connection.header.Set("Connection", "close") }
 
 // Interrupt ends the writes of the response.

@@ -44,19 +44,19 @@ type codec struct {
 	format    httpcall.Format
 	marshal   func([]byte, proto.Message) ([]byte, error)
 	unmarshal func([]byte, proto.Message) error
-	turns     codingTurns
+	turns     codingQueue
 }
 
 var _ connect.Codec = codec{}
 
 // newProtoCodec returns the binary format. It ignores unknown fields, so that a
 // newer client can call an older node.
-func newProtoCodec(turns codingTurns) codec {
+func newProtoCodec(turns codingQueue) codec {
 	return codec{"proto", httpcall.Binary, proto.MarshalOptions{}.MarshalAppend, proto.Unmarshal, turns}
 }
 
 // newJSONCodec returns a format that omits unset fields.
-func newJSONCodec(name string, turns codingTurns) codec {
+func newJSONCodec(name string, turns codingQueue) codec {
 	return codec{name, httpcall.JSON, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
 }
 

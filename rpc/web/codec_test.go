@@ -13,25 +13,25 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// TestCodingTurns: only the work for large messages waits for a turn.
-func TestCodingTurns(t *testing.T) {
-	works := map[string]func(codingTurns, string) error{
-		"decode": func(turns codingTurns, text string) error {
+// TestCodingQueue: only the work for large messages waits in the fair queue.
+func TestCodingQueue(t *testing.T) {
+	works := map[string]func(codingQueue, string) error{
+		"decode": func(turns codingQueue, text string) error {
 			m := message{data: []byte(`{"text":"` + text + `"}`), codec: newJSONCodec("json", turns)}
 			return m.decode(context.Background(), &chatpb.SendRequest{})
 		},
-		"encode": func(turns codingTurns, text string) error {
+		"encode": func(turns codingQueue, text string) error {
 			_, err := newJSONCodec("json", turns).Marshal(&message{value: &chatpb.Message{Text: text}})
 			return err
 		},
-		"compress": func(turns codingTurns, text string) error {
+		"compress": func(turns codingQueue, text string) error {
 			_, err := compressor{gzip.NewWriter(io.Discard), turns}.Write([]byte(text))
 			return err
 		},
 	}
 	for name, work := range works {
 		synctest.Test(t, func(t *testing.T) {
-			turns, end := newCodingTurns(), time.Now().Add(time.Second)
+			turns, end := newCodingQueue(), time.Now().Add(time.Second)
 			for range runtime.GOMAXPROCS(0) {
 				//nolint:errcheck // The call only occupies a turn.
 				go turns.do(context.Background(), maxSmallSize+1, func() error {

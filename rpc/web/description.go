@@ -15,7 +15,7 @@ import (
 var description []byte
 
 // serveDescription serves the OpenAPI document, with the path under which the
-// host program serves this handler.
+// application serves this handler.
 func serveDescription(w http.ResponseWriter, r *http.Request) {
 	uri, _, _ := strings.Cut(r.RequestURI, "?")
 	basePath := cmp.Or(strings.TrimSuffix(uri, "/openapi.yaml"), "/")

@@ -41,11 +41,12 @@ func (s *serviceMux) downloadHandler(path string, m grpc.StreamDesc, service any
 		}
 		w.Header().Set("Content-Security-Policy", filePolicy)
 		w.Header().Set("Referrer-Policy", "no-referrer")
-		// A download takes minutes, and package rpc ends one without progress.
+		// A download takes minutes, and package handler ends one without
+		// progress.
 		d.connection.write.clear()
 		var err error
 		if _, _, isSigned := d.SignedURL(); isSigned {
-			// An interceptor would miss the credentials of the host program. It
+			// An interceptor would miss the credentials of the application. It
 			// has seen the call that has returned the URL.
 			w.Header().Set("Cross-Origin-Resource-Policy", "cross-origin")
 			err = m.Handler(service, stream)
@@ -77,7 +78,7 @@ func (d *downloadCall) SignedURL() (uri, token string, ok bool) {
 	return d.uri, query.Get("token"), query.Has("token")
 }
 
-// SelectRange lets [http.ServeContent] answer the request as if its method were
+// SelectRange lets [http.ServeContent] serve the request as if its method were
 // HEAD. That yields the status and the header for all conditions and ranges,
 // and a seek to the first byte.
 func (d *downloadCall) SelectRange(file *chatpb.Attachment) (offset, length int64) {

@@ -20,7 +20,7 @@ import (
 )
 
 // The times after which an EventSource connects again: after a stream has
-// ended, and after a node has refused it for now.
+// ended, and after a node has rejected it for now.
 const (
 	resumeDelay = 500 * time.Millisecond
 	retryDelay  = 3 * time.Second

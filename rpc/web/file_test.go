@@ -134,8 +134,8 @@ func (h *fileHost) sign(path string, user []string) string {
 	return signed.Urls[0].Url
 }
 
-// expect checks that each node answers a download with a content, or with the
-// reason of an error.
+// expect checks that each node responds to a download with a content, or with
+// the reason of an error.
 func (h *fileHost) expect(want, path string, header ...string) {
 	h.t.Helper()
 	for _, n := range h.nodes {
@@ -242,7 +242,7 @@ func TestFiles_Headers(t *testing.T) {
 	})
 }
 
-// TestUpload_Rejected: each refusal arrives before the body is sent.
+// TestUpload_Rejected: each rejection arrives before the body is sent.
 func TestUpload_Rejected(t *testing.T) {
 	forEachVersion(t, func(t *testing.T, version int) {
 		h := startFileHost(t, version, testOptions{
@@ -410,11 +410,11 @@ func TestDownload_Corrupt(t *testing.T) {
 				_ = res.Body.Close() // it has failed
 			}
 		}
-		h.expect("FILE_DAMAGED", path, append(alice, "Range", "bytes=0-9")...)
+		h.expect("FILE_CORRUPT", path, append(alice, "Range", "bytes=0-9")...)
 		if err := h.bucket.Delete(t.Context(), path); err != nil {
 			t.Fatal(err)
 		}
-		h.expect("FILE_DAMAGED", path, alice...)
+		h.expect("FILE_CORRUPT", path, alice...)
 		if logged := h.errors.TakeAll(); len(logged) != 1 {
 			t.Errorf("logged %v, want one line", logged)
 		}
@@ -477,7 +477,7 @@ func TestFileURL(t *testing.T) {
 type cookieKey struct{}
 
 // TestFileURL_Host: URLs work although the interceptor, the Authenticator and
-// the Authorizer of the host program need its credentials. An Authorizer that
+// the Authorizer of the application need its credentials. An Authorizer that
 // does not need them is asked about each download.
 func TestFileURL_Host(t *testing.T) {
 	for _, needsValue := range []bool{false, true} {
@@ -518,7 +518,7 @@ func TestFileURL_Host(t *testing.T) {
 			url := h.sign(path, bob)
 			h.expect(content, url)
 			h.expect(content, path, bob...)
-			h.expect("HOST_REFUSED", path)
+			h.expect("HOST_REJECTED", path)
 
 			rejects.Store(true)
 			h.expect("NOT_ALLOWED", path, bob...)

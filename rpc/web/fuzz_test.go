@@ -125,7 +125,7 @@ func FuzzReadProtocol(f *testing.F) {
 }
 
 // echoService has the unary method /echo/Unary and the stream /echo/Stream.
-// Both decode their request as package rpc does, and return it.
+// Both decode their request as package handler does, and return it.
 type echoService struct{}
 
 func (echoService) RegisterClients(r grpc.ServiceRegistrar) {
@@ -184,8 +184,8 @@ func callEcho(ctx context.Context, via bodyReplacer, isStream bool, options ...c
 
 // FuzzHandler sends a body in each protocol and format, with and without the
 // frame of a message around it. The method receives exactly what the body says.
-// If the frame is intact, a refusal reaches the client as INVALID, after which
-// the client tries no other node.
+// If the frame is intact, a rejection reaches the client as INVALID, after
+// which the client tries no other node.
 func FuzzHandler(f *testing.F) {
 	for _, s := range []string{
 		`{"text":"hello","target":{"user":"bob"}}`, `{"txet":1}`, "{\xff", "\x1a\x02hi", "\x1a\x01\xff", "",

@@ -55,7 +55,7 @@ type Options struct {
 // New returns the handler for all routes of a node. Its paths have no prefix;
 // see [Mount].
 func New(o Options) http.Handler {
-	turns := newCodingTurns()
+	turns := newCodingQueue()
 	s := &serviceMux{
 		options:        o,
 		slowCalls:      guard.NewSlowCalls(),
@@ -89,7 +89,7 @@ type serviceMux struct {
 	options        Options
 	mux            http.ServeMux
 	slowCalls      guard.SlowCalls
-	turns          codingTurns
+	turns          codingQueue
 	handlerOptions connect.HandlerOption
 	socketMethods  map[string]*socketMethod // by path
 	socketService  httpcall.SocketService   // nil without the method Subscribe
@@ -215,7 +215,7 @@ func writeError(w http.ResponseWriter, status int, format string, args ...any) {
 	if status == http.StatusForbidden {
 		code, reason = connect.CodePermissionDenied, "NOT_ALLOWED"
 	}
-	// Without a reason, clients would blame a proxy and repeat the call.
+	// Without a reason, clients would blame a proxy and retry the call.
 	info := &errdetails.ErrorInfo{Reason: reason, Domain: grpcerr.Domain}
 	// Marshal cannot fail for these strings.
 	value, _ := proto.Marshal(info)

@@ -29,7 +29,7 @@ import (
 
 const password = "correct horse"
 
-// testOptions are the options of a host program.
+// testOptions are the options of an application.
 type testOptions struct {
 	nodes      int                 // 1 if it is 0
 	chat       func(*chat.Options) // changes the options of a node; may be nil
@@ -41,7 +41,7 @@ type testOptions struct {
 	tls *tls.Config
 }
 
-// testHost is a cluster of host programs on a simulated network. Each of them
+// testHost is a cluster of applications on a simulated network. Each of them
 // serves gRPC and HTTP on one port, as with Split, and HTTP on another port,
 // which also accepts HTTP/2 without TLS.
 type testHost struct {

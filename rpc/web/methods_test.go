@@ -138,7 +138,7 @@ func requests(room string) []proto.Message {
 		&chatpb.ListAccountsRequest{Pattern: "bob"},
 		&chatpb.GetStatusRequest{},
 		&chatpb.GetSettingsRequest{},
-		&chatpb.CreateGuestRequest{}, // is refused, because each guest would have another name
+		&chatpb.CreateGuestRequest{}, // is rejected, because each guest would have another name
 		&chatpb.OpenDirectRoomRequest{OperationId: id(), Name: "bob"},
 		&chatpb.CreateRoomRequest{OperationId: id(), Name: "kitchen"},
 		&chatpb.GetRoomRequest{RoomId: room},
@@ -292,8 +292,8 @@ func (r *registrar) RegisterService(d *grpc.ServiceDesc, _ any) {
 	}
 }
 
-// TestHandler_ClientAddress: the rates of a client behind a proxy are those of
-// the address that the proxy has seen.
+// TestHandler_ClientAddress: the rate limits of a client behind a proxy are
+// those of the address that the proxy has seen.
 func TestHandler_ClientAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{chat: func(o *chat.Options) {
@@ -315,7 +315,7 @@ func TestHandler_ClientAddress(t *testing.T) {
 	})
 }
 
-// TestHandler_Mistakes makes calls that the handler refuses. The errors must
+// TestHandler_Mistakes makes calls that the handler rejects. The errors must
 // say what to do instead. The services for other nodes do not exist.
 func TestHandler_Mistakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

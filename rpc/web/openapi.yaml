@@ -8,7 +8,7 @@ info:
         curl -H 'Content-Type: application/json' -H "Authorization: Bearer $TOKEN" \
           -d '{"target":{"user":"bob"},"text":"hello"}' http://localhost:8080/chat/raftchat.v1.MessageService/Send
 
-    Users: Login returns the token for the header Authorization of other calls. If the host program authenticates the
+    Users: Login returns the token for the header Authorization of other calls. If the application authenticates the
     users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
 
     Files: PUT or POST /files?name=NAME&room_id=ID stores the body as a file, and returns an Attachment. It needs
@@ -34,7 +34,7 @@ tags:
       AccountService manages accounts and sessions.
 
       The rest of this comment applies to all services of raftchat.v1. Clients can
-      send each call to any node. The host program is the program that embeds the
+      send each call to any node. The application is the program that embeds the
       nodes.
 
       First steps: A new client knows only the addresses in its configuration, so
@@ -49,33 +49,33 @@ tags:
 
       Users: Most methods are for users. A user is a caller who sends the token
       from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
-      the host program authenticates by its own means.
+      the application authenticates by its own means.
 
       A session ends 90 days after its login, or after 30 to 31 days without a call
       or an open stream, unless it belongs to a guest or a bot. It also ends
       through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
       when an operator ends it, and when the account has 32 newer sessions.
 
-      If the host program authenticates with cookies, a login in one tab of a
+      If the application authenticates with cookies, a login in one tab of a
       browser changes the caller of all other tabs. To notice that, a client sends
       the percent-encoded name of the user that it expects in the optional metadata
       "chat-user". A call as another user then fails with UNAUTHENTICATED.
 
-      Changes: A method that changes data returns after a majority of the voting
-      nodes has the change on disk and the answering node has applied it. Give each
-      call a deadline, because a node that hangs never answers.
+      Changes: A method that changes data returns after a quorum has the change on
+      disk and the responding node has applied it. Give each call a deadline,
+      because a node that hangs never responds.
 
-      Retries: "Retry: safe" means that the request has an operation_id. After any
-      error, the client can repeat the call with the same ID on any node for 24
-      hours. The change takes effect only once, and a repetition after a success
-      returns the same result, with rooms and messages in their current state. If
-      the call has ended the session of the caller, a repetition fails with
-      UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
-      be repeated.
+      Retries: "Retry: safe" means that the request has an operation_id, which is
+      an idempotency key. After any error, the client can retry the call with the
+      same ID on any node for 24 hours. The change takes effect only once, and a
+      retry after a success returns the same result, with rooms and messages in
+      their current state. If the call has ended the session of the caller, a retry
+      fails with UNAUTHENTICATED, except for ChangePassword. Calls that only read
+      are idempotent.
 
       Visibility: The caller may be unable to see the result of its own change, for
       example because of a ban or a block. The room in the response then has only
-      its ID, and the message in the response is not set. The host program can also
+      its ID, and the message in the response is not set. The application can also
       hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
       a page can be short or empty although more pages follow.
 
@@ -99,13 +99,13 @@ tags:
       URIs and custom data are stored unchanged, and a text can override the
       direction. Clients must escape all strings for display.
 
-      Rates: By default, an account can send 250 messages at once and then 50 per
-      second, with at most 256 KiB per second. Other changes that users see count
-      as messages. An account can create 100 rooms per day, including direct rooms.
-      A bot has the rates of messages in each room, and 40 times these rates in all
-      rooms together. The host program can set other rates.
+      Rate limits: By default, an account can send a burst of 250 messages and then
+      50 per second, with at most 256 KiB per second. Other changes that users see
+      count as messages. An account can create 100 rooms per day, including direct
+      rooms. A bot has the rate limits of messages in each room, and 40 times these
+      rate limits in all rooms together. The application can set other rate limits.
 
-      Consistency: By default, a call reads the state of the answering node, which
+      Consistency: By default, a call reads the state of the responding node, which
       may lag behind the leader. Metadata selects the state that a call reads:
 
         - "chat-index: N" makes a call linearizable if the node lacks log entry N.
@@ -133,8 +133,8 @@ tags:
         - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
           Log in again.
         - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
-          caller does not allow the call, or the host program refuses it. The
-          message of the status then has the explanation of the host program.
+          caller does not allow the call, or the application rejects it. The
+          message of the status then has the explanation of the application.
         - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
           account of the caller. Disabling an account ends its sessions, so a
           caller with a token gets UNAUTHENTICATED instead.
@@ -168,7 +168,7 @@ tags:
           store more than Settings.quota_bytes. Delete messages, or ask an operator
           for a higher quota.
         - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
-          full. The largest accounts are refused first. After an earlier attempt
+          full. The largest accounts are rejected first. After an earlier attempt
           with an unknown outcome, the outcome remains unknown.
         - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
           skipped it. Do not retry.
@@ -176,15 +176,15 @@ tags:
           change may have been made.
         - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
           HTTP method or Content-Type. The message says how to call it.
-        - HOST_REFUSED (the code of the host program): an interceptor or another
-          function of the host program has refused the call with a status of its
+        - HOST_REJECTED (the code of the application): an interceptor or another
+          function of the application has rejected the call with a status of its
           own. After an earlier attempt with an unknown outcome, the outcome
-          remains unknown. The refusal of a gRPC stream interceptor lacks this
-          reason. To find out whether such a refusal comes from the host program,
+          remains unknown. The rejection of a gRPC stream interceptor lacks this
+          reason. To find out whether such a rejection comes from the application,
           make a unary call.
 
       An error without such an ErrorInfo comes from gRPC or a proxy, or is a
-      temporary error of the host program. Its code says nothing about what the
+      temporary error of the application. Its code says nothing about what the
       cluster did: the change may have been made. Retry with the same operation ID,
       and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
       caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
@@ -193,7 +193,7 @@ tags:
 
       Connections: Behind a TCP load balancer, all nodes have one address. "Another
       node" then means a new connection. Open a new connection if a call gets no
-      answer, or if calls have failed for a second.
+      response, or if calls have failed for a second.
   - name: MessageService
     description: |-
       MessageService sends and reads messages. AccountService documents the rules
@@ -230,7 +230,7 @@ tags:
       one avatar. A second use fails with INVALID, so upload the file again.
       Retries and edits keep the files of their message. An avatar must be a PNG,
       JPEG, GIF or WebP image of at most 5 MiB and 1,024 by 1,024 pixels. When the
-      host program posts or imports a message, the uploader must be its sender.
+      application posts or imports a message, the uploader must be its sender.
 
       Access: A user may download a file if the user may read the message, has sent
       it, or may see the avatar. Before its use, only the uploader may. The access
@@ -249,7 +249,7 @@ tags:
       The body is the content of the file, and not a form. Content-Length is
       required, and Content-Type is the media type. The parameters are optional.
       The response is the Attachment as JSON. With "Expect: 100-continue", a
-      refusal arrives before the body is sent. A page of another origin needs PUT
+      rejection arrives before the body is sent. A page of another origin needs PUT
       or the header Authorization.
 
       	GET or HEAD /files/ID
@@ -263,8 +263,8 @@ tags:
       The following reasons are possible for all methods of this service:
 
         - NO_BUCKET (FAILED_PRECONDITION): the cluster stores no files, because the
-          host program has not set Options.Bucket.
-        - BUCKET_UNAVAILABLE (UNAVAILABLE): the bucket fails or does not answer.
+          application has not set Options.Bucket.
+        - BUCKET_UNAVAILABLE (UNAVAILABLE): the bucket fails or does not respond.
           Retry later. All other services continue to work.
 consumes:
   - application/json
@@ -284,8 +284,8 @@ paths:
 
         To keep users from imitating others, names that look alike count as one
         name: those with the same skeleton (UTS 39), such as user1 and userl, or
-        alice in Latin and in Cyrillic letters. The IDs of the host program's users
-        are never refused for this reason. Some names, such as admin, are INVALID.
+        alice in Latin and in Cyrillic letters. The IDs of the application's users
+        are never rejected for this reason. Some names, such as admin, are INVALID.
         So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
         Greek letters within a word.
 
@@ -297,9 +297,9 @@ paths:
 
         Reasons:
 
-          - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+          - NAME_TAKEN (ALREADY_EXISTS) also if the application has reserved the
             name, or if its account was deleted in the last 30 days.
-          - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+          - HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
             users itself.
           - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
             comes from another machine.
@@ -416,12 +416,12 @@ paths:
       description: |-
         A node that lags behind or is cut off from the others does not know of the
         logout yet. It still accepts reads and signals of these sessions, and
-        answers from its old state. After an hour without a leader, such a node
+        responds from its old state. After an hour without a leader, such a node
         accepts no session.
 
-        All clients of a user of the host program share one session. Its end makes
+        All clients of a user of the application share one session. Its end makes
         their streams and running changes fail with UNAVAILABLE. They try again,
-        and the host program accepts or refuses each client.
+        and the application accepts or rejects each client.
 
         Callers: users.
 
@@ -567,7 +567,7 @@ paths:
         ListAccounts lists the accounts whose names match a pattern, sorted by
         name.
       description: |-
-        Such a search needs a public directory, which only the host program can
+        Such a search needs a public directory, which only the application can
         enable. Without a public directory, users find an account only by its exact
         name: the list has the account whose name equals the pattern, or is empty.
         Guests always find only exact names.
@@ -619,7 +619,8 @@ paths:
         BatchGetAccounts returns accounts by their exact names, and omits names
         that have no account. Other users receive no event when a profile changes,
         so clients should read the accounts again after some minutes. With
-        GetSettingsResponse.host_starts_conversations, it also omits strangers.
+        GetSettingsResponse.host_starts_conversations, it also omits users who
+        share no room with the caller.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetAccounts
       responses:
@@ -668,7 +669,7 @@ paths:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
         the request. It fails with NOT_ALLOWED if it would change a field that the
-        host program supplies.
+        application supplies.
       description: |-
         Callers: users.
 
@@ -771,9 +772,9 @@ paths:
       description: |-
         Callers: users.
 
-        Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
-        the caller. The host program then manages the sessions and their push
-        tokens itself.
+        Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
+        caller. The application then manages the sessions and their push tokens
+        itself.
       operationId: AccountService_ListSessions
       responses:
         "200":
@@ -829,7 +830,7 @@ paths:
       summary: |-
         Send adds a message to a room. If the target is a user, it adds the message
         to the direct room with that user, and creates the room if necessary. It
-        returns after a majority of the voting nodes has the message on disk.
+        returns after a quorum has the message on disk.
       description: |-
         Callers: members of the room with the role in Rules.send. If the target is
         a user, all users; but a guest cannot create a direct room.
@@ -878,7 +879,7 @@ paths:
         interrupted. Sinks and notifications see the message once, at its end.
 
         Callers: the sender of the message, while the rules allow it to send. It
-        must be a bot, unless the host program acts as the caller.
+        must be a bot, unless the application acts as the caller.
 
         Reasons:
 
@@ -1014,8 +1015,8 @@ paths:
       summary: |-
         SearchMessages finds the messages that meet all conditions of the request,
         in one room or in all rooms of the caller, with their threads. It reads the
-        current messages, so it reflects edits at once. It omits deleted messages,
-        and the messages that ListMessages omits.
+        current messages, so it reflects edits immediately. It omits deleted
+        messages, and the messages that ListMessages omits.
       description: |-
         The newest message is first. The replies in a thread are sorted at the
         place of their root message, or last if the root has expired. So these
@@ -1294,7 +1295,7 @@ paths:
     post:
       summary: |-
         ReportMessage sends a complaint about a message to the operators and the
-        host program, with a copy of the message and of the messages around it; see
+        application, with a copy of the message and of the messages around it; see
         Report. The sender is not informed. The caller can also report a message
         after hiding it, or after blocking its sender.
       description: |-
@@ -1656,7 +1657,8 @@ paths:
         kinds of rooms count separately, with 1,000 each:
 
           - Direct rooms that other users have opened, until the user opens them or
-            sends a message. So strangers cannot displace the rooms of a user.
+            sends a message. So unknown senders cannot displace the rooms of a
+            user.
           - Rooms with more than 100 members, which cannot be archived. If more
             than 1,000 rooms of a user grow to this size, the cluster archives them
             after all.
@@ -1701,8 +1703,8 @@ paths:
             MODERATOR cannot withdraw an invitation.
           - BANNED removes a user, who then cannot join or be invited. It also
             removes the user's reactions in the room and its threads: from 100
-            messages at once, and from the others about a minute later, unless the
-            ban has ended by then.
+            messages immediately, and from the others about a minute later, unless
+            the ban has ended by then.
           - READER, MEMBER and MODERATOR change the permissions of a member. A
             READER who leaves and joins again is still a READER. Only moderators
             can invite such a user, who then joins as a MEMBER.
@@ -1801,7 +1803,7 @@ paths:
         GetUnreadCount returns the number for a badge: the unread messages in the
         active rooms of the caller and in their followed threads. Only the messages
         that the NotificationSettings select count, so a muted room adds nothing,
-        and a large room by default only its mentions. Rooms that the host program
+        and a large room by default only its mentions. Rooms that the application
         hides from the caller do not count.
       description: 'Callers: users.'
       operationId: RoomService_GetUnreadCount
@@ -1936,9 +1938,10 @@ paths:
   /raftchat.v1.ClusterService/GetStatus:
     post:
       summary: |-
-        GetStatus returns the state of the answering node. If the caller is a user,
-        it also returns the servers of the cluster. A node answers even if it has
-        no leader, is draining or has failed, and never waits for a newer state.
+        GetStatus returns the state of the responding node. If the caller is a
+        user, it also returns the servers of the cluster. A node responds even if
+        it has no leader, is draining or has failed, and never waits for a newer
+        state.
       description: 'Callers: everyone. See AccountService for the definition of users.'
       operationId: ClusterService_GetStatus
       responses:
@@ -1963,7 +1966,7 @@ paths:
     post:
       summary: |-
         GetSettings returns the settings that operators have chosen, as the
-        answering node knows them.
+        responding node knows them.
       description: 'Callers: everyone.'
       operationId: ClusterService_GetSettings
       responses:
@@ -2005,7 +2008,7 @@ paths:
           - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
             retry.
           - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
-            account at once, and then 10 per second.
+            account in a burst, and then 10 per second.
       operationId: EventService_SendSignal
       responses:
         "200":
@@ -2036,9 +2039,9 @@ paths:
         the caller ends, and when the caller loses the access to the file. It
         cannot be used for anything else.
 
-        The request of an <img> lacks the credentials of the host program. So the
-        host program identifies the caller during this call, and not when the URL
-        is used. If the host program ends a login, it should also call Logout.
+        The request of an <img> lacks the credentials of the application. So the
+        application identifies the caller during this call, and not when the URL is
+        used. If the application ends a login, it should also call Logout.
 
         Callers: users.
       operationId: FileService_BatchGetFileURLs
@@ -2069,7 +2072,7 @@ definitions:
       createTime:
         type: string
         format: date-time
-        description: Not set for a user of the host program who has not used the chat
+        description: Not set for a user of the application who has not used the chat
           yet.
       loginTime:
         type: string
@@ -2104,15 +2107,15 @@ definitions:
       nameIsId:
         type: boolean
         description: |-
-          Whether name is an ID from the host program: 1 to 255 bytes, which all
+          Whether name is an ID from the application: 1 to 255 bytes, which all
           requests compare byte for byte. Do not show such a name. Show display_name,
           or a placeholder if that is empty. A mention of the user has display_name
           in the text, and name in Message.mentions.
       displayNameFromHost:
         type: boolean
         description: |-
-          Whether the host program supplies display_name and avatar_uri. The user
-          then cannot change the field.
+          Whether the application supplies display_name and avatar_uri. The user then
+          cannot change the field.
       avatarFromHost:
         type: boolean
         description: See display_name_from_host.
@@ -2122,8 +2125,8 @@ definitions:
       Strangers see neither data nor login_time, nor the Presence of the user. A
       stranger is a caller who shares no room with the user. An invitation does not
       count. Anybody can open a direct room, so such a room counts only after the
-      user has opened it, or has read or sent a message in it. For the host
-      program's own clients (Node.Client in Go), nobody is a stranger.
+      user has opened it, or has read or sent a message in it. For the
+      application's own clients (Node.Client in Go), nobody is a stranger.
   AccountKind:
     type: string
     enum:
@@ -2135,9 +2138,9 @@ definitions:
     description: |-
       AccountKind says who is behind an account.
 
-       - ACCOUNT_KIND_UNSPECIFIED: The kind of a user of the host program who has no account yet. Treat it as
+       - ACCOUNT_KIND_UNSPECIFIED: The kind of a user of the application who has no account yet. Treat it as
       PERSON.
-       - ACCOUNT_KIND_PERSON: A person who has registered, or a user of the host program.
+       - ACCOUNT_KIND_PERSON: A person who has registered, or a user of the application.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
        - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
   AppendMessageRequest:
@@ -2469,7 +2472,7 @@ definitions:
       session:
         $ref: '#/definitions/Session'
         description: |-
-          A session of the user. Users whom the host program authenticates have no
+          A session of the user. Users whom the application authenticates have no
           sessions.
       room:
         $ref: '#/definitions/Room'
@@ -2583,7 +2586,7 @@ definitions:
       hostStartsConversations:
         type: boolean
         description: |-
-          Whether only the host program starts conversations. CreateRoom, invitations
+          Whether only the application starts conversations. CreateRoom, invitations
           and calls for a direct room that does not exist then fail with NOT_ALLOWED.
           Users find only those with whom they share or have shared a room.
       maxTextBytes:
@@ -2599,12 +2602,12 @@ definitions:
       storesFiles:
         type: boolean
         description: |-
-          Whether the answering node has a bucket. Without one, uploads fail with
+          Whether the responding node has a bucket. Without one, uploads fail with
           NO_BUCKET.
       hostAccounts:
         type: boolean
         description: |-
-          Whether the host program authenticates the users. Register, Login and
+          Whether the application authenticates the users. Register, Login and
           CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
   GetStatusRequest:
     type: object
@@ -2613,7 +2616,7 @@ definitions:
     properties:
       nodeId:
         type: string
-        description: The node that has answered.
+        description: The node that has responded.
       role:
         $ref: '#/definitions/Role'
         description: The role of that node.
@@ -2771,8 +2774,8 @@ definitions:
         type: string
         description: |-
           Only users who match; see ListAccountsRequest. It needs no public
-          directory. A pattern finds no user whose account the host program hides
-          from the caller.
+          directory. A pattern finds no user whose account the application hides from
+          the caller.
   ListMembersResponse:
     type: object
     properties:
@@ -3149,12 +3152,12 @@ definitions:
       type:
         type: string
         description: |-
-          How to show data, such as "order". Only the host program and its bots send
+          How to show data, such as "order". Only the application and its bots send
           or edit a message with a type, so users cannot forge it. A client that does
           not know the type shows the text.
       system:
         type: boolean
-        description: Whether the host program has posted the message without a sender.
+        description: Whether the application has posted the message without a sender.
       streamState:
         $ref: '#/definitions/StreamState'
         description: Whether the text is still growing, or why it has ended early.
@@ -3321,8 +3324,8 @@ definitions:
 
        - PRESENCE_STATE_UNSPECIFIED: The user does not exist, or the caller may not see the presence: the caller
       is a stranger (see Account), one of the two users has set
-      Privacy.hide_presence, the user blocks the caller, or the host program
-      refuses it.
+      Privacy.hide_presence, the user blocks the caller, or the application
+      rejects it.
        - PRESENCE_STATE_OFFLINE: The user has no stream.
        - PRESENCE_STATE_AWAY: All streams of the user have SubscribeRequest.away.
        - PRESENCE_STATE_ONLINE: The user has a stream without SubscribeRequest.away.
@@ -3339,7 +3342,7 @@ definitions:
         description: |-
           Other users do not see how far this user has read. In return, this user
           does not see the read markers of others.
-      refuseNewContacts:
+      rejectNewContacts:
         type: boolean
         description: |-
           Only users who already have a direct room with this user can send direct
@@ -3421,8 +3424,8 @@ definitions:
           clock of the cluster and up to five minutes ahead of it; see
           LoginResponse.server_time.
 
-          A call that was refused can be corrected and sent again with the same ID,
-          unless the host program has refused it. If the ID is empty, the cluster
+          A call that was rejected can be corrected and sent again with the same ID,
+          unless the application has rejected it. If the ID is empty, the cluster
           does not detect retries.
       name:
         type: string
@@ -3587,7 +3590,7 @@ definitions:
       key:
         type: string
         description: |-
-          The key that the host program has given this private room, such as
+          The key that the application has given this private room, such as
           "order:4711". Empty for the rooms of users, who cannot set it. A room with
           a key has no owner, stays when its members leave, and has the key as its
           name.
@@ -3652,7 +3655,7 @@ definitions:
         description: React to messages. The default is READER.
       mentionEveryone:
         $ref: '#/definitions/MemberRole'
-        description: Mention all members at once. The default is MODERATOR.
+        description: Mention all members. The default is MODERATOR.
       pin:
         $ref: '#/definitions/MemberRole'
         description: Pin messages. The default is MODERATOR.
@@ -3661,7 +3664,7 @@ definitions:
         description: |-
           The minimum time between two messages of a member below MODERATOR, in the
           room and its threads together. At most 6 hours. It does not apply to the
-          bots of the host program.
+          bots of the application.
       hideHistory:
         type: boolean
         description: |-
@@ -3680,8 +3683,8 @@ definitions:
           but takes effect only while Settings.longer_retention_allowed is set.
 
           The removal can be late by a minute, or by a sixtieth of the retention if
-          that is longer. If millions of messages or threads expire at once, it takes
-          some minutes more.
+          that is longer. If millions of messages or threads expire together, it
+          takes some minutes more.
       threadReply:
         $ref: '#/definitions/MemberRole'
         description: |-
@@ -3861,20 +3864,20 @@ definitions:
         description: |-
           See Message.type. At most 64 ASCII characters without spaces. A message
           with a type needs a text. The call fails with NOT_ALLOWED unless the caller
-          is a bot, or the host program acts as the caller.
+          is a bot, or the application acts as the caller.
       stream:
         type: boolean
         description: |-
           Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
           text may be empty. The call fails with NOT_ALLOWED unless the caller is a
-          bot, or the host program acts as the caller. It fails with LIMIT if the
+          bot, or the application acts as the caller. It fails with LIMIT if the
           sender has 1,000 open messages in this room or thread.
 
           The writer counts the bytes of the text, so the cluster stores this text
           exactly as it is. The text is not cleaned, and has the rules of
-          AppendMessageRequest.text instead. The host program (Options.BeforeCommit
-          in Go) sees it and can refuse the message, but cannot change the text. So
-          the first append always has the size of this text as its offset.
+          AppendMessageRequest.text instead. The application (Options.BeforeCommit in
+          Go) sees it and can reject the message, but cannot change the text. So the
+          first append always has the size of this text as its offset.
       choices:
         type: array
         items:
@@ -3918,7 +3921,7 @@ definitions:
         description: The host and port at which other nodes reach the server, or empty.
       voter:
         type: boolean
-        description: Whether the server counts for the majority.
+        description: Whether the server counts towards the quorum.
       alive:
         type: boolean
         description: |-
@@ -3992,7 +3995,7 @@ definitions:
       registrationClosed:
         type: boolean
         description: |-
-          Whether Register is refused, so that only operators create accounts with
+          Whether Register is rejected, so that only operators create accounts with
           passwords.
       longerRetentionAllowed:
         type: boolean
@@ -4004,7 +4007,7 @@ definitions:
           The bytes that an account may store in its first year. Each further year
           adds the same amount. The default is 100 MiB, which is half a million
           messages of 100 bytes, and 0 means no limit. Operators can give an account
-          a fixed quota instead. Without that, bots and the host program have no
+          a fixed quota instead. Without that, bots and the application have no
           quota.
 
           Messages, reactions, rooms, memberships, profiles, reports, and the marks
@@ -4013,9 +4016,9 @@ definitions:
           to 200 of a room or a membership. An operation ID counts with 96 bytes for
           up to two days. Nobody is charged for what another user does.
 
-          All guests from one address together have twice the rates of one account,
-          and can add twice this quota in two days. The same holds for the accounts
-          from one address on their first day.
+          All guests from one address together have twice the rate limits of one
+          account, and can add twice this quota in two days. The same holds for the
+          accounts from one address on their first day.
       maxFileBytes:
         type: string
         format: int64
@@ -4028,7 +4031,7 @@ definitions:
           The bytes that the files of an account may have in its first year. Each
           further year adds the same amount. The default is 10 GiB, and 0 means no
           limit. Operators can give an account a fixed quota instead. Without that,
-          bots and the host program have no quota.
+          bots and the application have no quota.
 
           A file counts from the start of its upload until its message or avatar is
           gone, or for a day if it is never used. An account with a quota can also
@@ -4071,7 +4074,7 @@ definitions:
        - STREAM_STATE_UNSPECIFIED: An ordinary message, or one that its writer has finished.
        - STREAM_STATE_OPEN: The writer can still append text.
        - STREAM_STATE_STOPPED: A member has called StopMessage.
-       - STREAM_STATE_INTERRUPTED: The writer has failed, or has been silent for a minute.
+       - STREAM_STATE_INTERRUPTED: The writer has failed, or has been idle for a minute.
   Target:
     type: object
     properties:
@@ -4130,9 +4133,9 @@ definitions:
       hideReadMarkers:
         type: boolean
         description: See Privacy.hide_read_markers.
-      refuseNewContacts:
+      rejectNewContacts:
         type: boolean
-        description: See Privacy.refuse_new_contacts.
+        description: See Privacy.reject_new_contacts.
     description: |-
       UpdateAccountRequest has new values for the fields of Account and Privacy. A
       field that is not set does not change, and an empty string deletes the value.
@@ -4248,8 +4251,9 @@ definitions:
       pushToken:
         type: string
         description: |-
-          The address of the device for push notifications, in the form that the host
-          program expects. It is deleted when the session ends. At most 2,048 bytes.
+          The address of the device for push notifications, in the form that the
+          application expects. It is deleted when the session ends. At most 2,048
+          bytes.
     description: |-
       UpdateSessionRequest has new values for the session of the caller. A field
       that is not set does not change, and an empty string deletes the value.

@@ -14,12 +14,12 @@ const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Detai
 // These are media types of HTML forms.
 const encodedForm, multipartForm = "application/x-www-form-urlencoded", "multipart/form-data"
 
-// checkOrigin refuses calls by pages of other origins, unless allow returns
+// checkOrigin rejects calls by pages of other origins, unless allow returns
 // true for the origin.
 //
-// Even pages of allowed origins cannot make calls with the cookies of a user.
-// A browser first asks for permission with OPTIONS, and the answer has no
-// Access-Control-Allow-Credentials. checkOrigin refuses the calls for which a
+// Even pages of allowed origins cannot make calls with the cookies of a user. A
+// browser first asks for permission with OPTIONS, and the response has no
+// Access-Control-Allow-Credentials. checkOrigin rejects the calls for which a
 // browser does not ask.
 func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

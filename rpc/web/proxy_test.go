@@ -53,8 +53,8 @@ func TestHandler_ClosesConnWhenStalled(t *testing.T) {
 	}
 }
 
-// TestHandler_NamesRejections: clients repeat a call after an error without a
-// reason. So the refusals of the host program have one, and its failures none.
+// TestHandler_NamesRejections: clients retry a call after an error without a
+// reason. So the rejections of the application have one, and its failures none.
 func TestHandler_NamesRejections(t *testing.T) {
 	for code, named := range map[codes.Code]bool{codes.PermissionDenied: true, codes.NotFound: true, codes.Unavailable: false, codes.Internal: false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -68,7 +68,7 @@ func TestHandler_NamesRejections(t *testing.T) {
 			_, unary := h.post("RoomService/ListRooms", "{}")
 			stream := readAll(t, h.do(h.newHTTPClient(1), "GET", h.url("events"), nil).Body)
 			for _, body := range []string{unary, stream} {
-				if strings.Contains(body, "HOST_REFUSED") != named || !strings.Contains(body, "says the host") {
+				if strings.Contains(body, "HOST_REJECTED") != named || !strings.Contains(body, "says the host") {
 					t.Errorf("%v: got %s", code, body)
 				}
 			}

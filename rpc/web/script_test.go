@@ -23,7 +23,7 @@ var tokenTime = flag.Duration("token-time", 0, "makes TestScript also talk for s
 
 // TestScript runs client.js in Node.js, with tokens that expire: over HTTP,
 // over HTTP without the functions that React Native lacks, and over a
-// WebSocket. The node refuses old tokens under /chat, and a middleware under
+// WebSocket. The node rejects old tokens under /chat, and a middleware under
 // /guarded. Only a middleware reads the tokens under /trusted, and under
 // /cookie each request has a user. Without Node.js the test is skipped, and
 // fails if CHAT_BROWSER=required.

@@ -46,8 +46,8 @@ type Port struct {
 	Logger *zap.Logger
 }
 
-// Serve serves gRPC and HTTP on l, with all limits of package guard. It returns
-// nil when ctx ends, or the error of l, and closes l.
+// Serve serves gRPC and HTTP on l, with the limits of package connlimit. It
+// returns nil when ctx ends, or the error of l, and closes l.
 func Serve(ctx context.Context, l net.Listener, p Port) (err error) {
 	if c := p.TLS; c != nil && len(c.Certificates) == 0 && c.GetCertificate == nil && c.GetConfigForClient == nil {
 		return errors.Join(errors.New("TLS has no certificate: set Certificates or GetCertificate"), l.Close())

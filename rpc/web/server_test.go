@@ -80,8 +80,8 @@ func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, ver
 }
 
 // TestServer_FreesClosedConns: the memory guard cannot free the memory of a
-// connection that is closed already. A stranger could therefore exhaust the
-// memory if a timer kept such connections.
+// connection that is closed already. An unauthenticated client could therefore
+// exhaust the memory if a timer kept such connections.
 func TestServer_FreesClosedConns(t *testing.T) {
 	for name, newServer := range map[string]func(http.Handler) *http.Server{
 		"NewServer":               web.NewServer,

@@ -7,14 +7,14 @@ import (
 	"example.com/chat"
 )
 
-// sessions are the sessions of the host program: the users by the values of
+// sessions are the sessions of the application: the users by the values of
 // their cookies.
 var sessions = map[string]string{"cookie-of-alice": "alice", "cookie-of-bob": "bob"}
 
 type userKey struct{} // context key of the user of a request
 
-// withSession is the middleware with which the host program identifies its
-// users on all routes.
+// withSession is the middleware with which the application identifies its users
+// on all routes.
 func withSession(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie("session"); err == nil {
@@ -24,7 +24,7 @@ func withSession(next http.Handler) http.Handler {
 	})
 }
 
-// sessionUser tells the node who makes a call. It refuses callers without a
+// sessionUser tells the node who makes a call. It rejects callers without a
 // name.
 func sessionUser(ctx context.Context) (chat.Identity, error) {
 	user, _ := ctx.Value(userKey{}).(string)

@@ -26,8 +26,8 @@ const (
 	socketPath     = "/socket"
 	socketProtocol = "raftchat.v1"
 
-	// maxSocketCalls is the number of calls that may wait for their answers on
-	// one socket, as on a connection of HTTP/2.
+	// maxSocketCalls is the number of calls that may wait for their responses
+	// on one socket, as on a connection of HTTP/2.
 	maxSocketCalls = 100
 
 	// maxHandshakeHeaders limits the header lines of a handshake, because each
@@ -39,12 +39,12 @@ const (
 	authenticationTimeout = 10 * time.Second
 )
 
-// These are the errors with which a socket itself refuses a call.
+// These are the errors with which a socket itself rejects a call.
 var (
 	errHTTPRequired = grpcerr.FromReason(codes.FailedPrecondition, "HTTP_REQUIRED",
 		"the handshake of this socket has credentials, such as a cookie, "+
 			"that the node cannot check again; make this call over HTTP", 0)
-	errTooManyCalls = grpcerr.ToStatus(fmt.Errorf("%w: %d calls of this socket have no answer yet",
+	errTooManyCalls = grpcerr.ToStatus(fmt.Errorf("%w: %d calls of this socket have no response yet",
 		chaterr.ErrOverloaded, maxSocketCalls))
 	errNoSocketMethod = grpcerr.FromReason(codes.Unimplemented, "UNIMPLEMENTED",
 		"a socket has the methods of raftchat.v1, such as /raftchat.v1.MessageService/Send, "+
@@ -79,12 +79,12 @@ type socket struct {
 
 	mu           sync.Mutex // guards the fields below
 	calls        map[uint32]*socketCall
-	subscription *socketCall // the newest one, until it has its answer
+	subscription *socketCall // the newest one, until it has its response
 	idleTimer    *time.Timer
 	idleTime     time.Time // when a socket without a subscription is idle
 
 	// closing says how the socket closes as soon as all calls have their
-	// answers. Until then, new calls fail with refusal, if that is not nil.
+	// responses. Until then, new calls fail with refusal, if that is not nil.
 	closing   *closeError
 	rejection error
 }
@@ -110,8 +110,8 @@ func rejectSocket(w http.ResponseWriter, _ *http.Request) {
 
 // serveSocket completes the handshake of a socket.
 //
-// If possible, it returns at once, so that net/http frees its buffers and its
-// large stack. But the values of a middleware are valid only until then: a
+// If possible, it returns immediately, so that net/http frees its buffers and
+// its large stack. But the values of a middleware are valid only until then: a
 // router may reuse them for the request of another user. A middleware may also
 // end the context of a user at a logout. So a request with such values or with
 // a user lasts as long as its socket and its calls, like GET /events.
@@ -153,7 +153,7 @@ func (s *serviceMux) serveSocket(w http.ResponseWriter, r *http.Request) {
 var plainContext = regexp.MustCompile(
 	`^context\.Background(\.WithValue\(net/http context value [^()]*\))*(\.WithCancel)*$`)
 
-// mayHaveHostValues reports whether the host program may have added a value to
+// mayHaveHostValues reports whether the application may have added a value to
 // the context of a request. Only the description of a context lists its values.
 // If Go changes that description, the result is true, which only costs memory.
 func mayHaveHostValues(ctx context.Context) bool {
@@ -176,10 +176,10 @@ func handshakeMetadata(r *http.Request) metadata.MD {
 	return toMetadata(header)
 }
 
-// identifiesUser reports whether the host program names a user for a call that
+// identifiesUser reports whether the application names a user for a call that
 // has no token, or does not rule that out. An interceptor may prepare the user
 // for the Authenticator, so the question looks like GetOwnAccount. Only
-// UNAUTHENTICATED means no, because any other refusal may concern just this
+// UNAUTHENTICATED means no, because any other rejection may concern just this
 // method or this moment.
 func (c *socket) identifiesUser(ctx context.Context) bool {
 	const method = chatpb.AccountService_GetOwnAccount_FullMethodName
@@ -213,7 +213,7 @@ func (c *socket) serve() {
 	}
 }
 
-// start makes the socket close when it is idle, or when the node refuses calls.
+// start makes the socket close when it is idle, or when the node rejects calls.
 // The caller must call stop after the connection has ended.
 func (c *socket) start() (stop func()) {
 	serving, release := c.mux.socketService.OpenSocket(c.ctx)
@@ -258,7 +258,7 @@ func (c *socket) cancelCallsLocked() {
 	}
 }
 
-// handleRequest starts, cancels or refuses a call. It returns an error if the
+// handleRequest starts, cancels or rejects a call. It returns an error if the
 // socket must end.
 func (c *socket) handleRequest(data []byte) error {
 	r, err := decodeSocketRequest(data)
@@ -327,9 +327,9 @@ func (c *socket) startCall(r *chatpb.SocketRequest, size int) error {
 	return nil
 }
 
-// writeAnswer writes the answer of a call. The call counts until its answer is
-// the next message, so that a client that does not read cannot start more
-// calls, and a client that has the answer can.
+// writeAnswer writes the response of a call. The call counts until its response
+// is the next message, so that a client that does not read cannot start more
+// calls, and a client that has the response can.
 func (c *socket) writeAnswer(call *socketCall, data []byte) {
 	// After an error, serve ends the socket.
 	_ = c.conn.write(data, func() {
@@ -347,7 +347,7 @@ func (c *socket) writeAnswer(call *socketCall, data []byte) {
 }
 
 // closeIfIdle closes the socket if no user needs it. Running calls do not keep
-// it open, because a stranger could always have one running.
+// it open, because an unauthenticated client could always have one running.
 func (c *socket) closeIfIdle() {
 	c.mu.Lock()
 	left := time.Until(c.idleTime)
@@ -368,7 +368,7 @@ func (c *socket) closeIfIdle() {
 }
 
 // closeAfterCalls closes the socket as soon as all its calls have their
-// answers. Until then, new calls fail with refusal, unless that is nil.
+// responses. Until then, new calls fail with refusal, unless that is nil.
 func (c *socket) closeAfterCalls(closing *closeError, rejection error) {
 	c.mu.Lock()
 	c.closing = closing

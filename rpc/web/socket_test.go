@@ -89,8 +89,8 @@ func (s testSocket) receive() *chatpb.SocketResponse {
 	return r
 }
 
-// answer skips frames, and returns the next answer, which must have an ID. The
-// result is "OK", a reason, or else a code.
+// answer skips frames, and returns the next response, which must have an ID.
+// The result is "OK", a reason, or else a code.
 func (s testSocket) answer(id uint32) string {
 	s.t.Helper()
 	r := s.receive()
@@ -106,7 +106,7 @@ func (s testSocket) answer(id uint32) string {
 	return r.GetFailure().Reason
 }
 
-// checkCall makes a call that only reads, and checks its answer.
+// checkCall makes a call that only reads, and checks its response.
 func (s testSocket) checkCall(fields *chatpb.SocketRequest, want string) {
 	s.t.Helper()
 	if got := s.answer(s.start("AccountService/GetOwnAccount", &chatpb.GetOwnAccountRequest{}, fields)); got != want {
@@ -253,8 +253,8 @@ func blockingHost(t *testing.T, o testOptions) (h *testHost, unblock func()) {
 	return startHost(t, o), unblock
 }
 
-// Each call has one answer: after its deadline, its cancellation, a refusal or
-// a panic, and before the node closes the socket.
+// Each call has one response: after its deadline, its cancellation, a rejection
+// or a panic, and before the node closes the socket.
 func TestSocket_Calls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		panics := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
@@ -271,7 +271,7 @@ func TestSocket_Calls(t *testing.T) {
 		s.checkCall(withToken("slow2"), "OK")
 		s.checkCall(&chatpb.SocketRequest{User: "bob"}, "UNAUTHENTICATED")
 		s.checkCall(&chatpb.SocketRequest{Consistency: "never"}, "INVALID")
-		s.checkCall(&chatpb.SocketRequest{Index: 4711}, "HOST_REFUSED")
+		s.checkCall(&chatpb.SocketRequest{Index: 4711}, "HOST_REJECTED")
 		s.checkCall(&chatpb.SocketRequest{Method: "/raftchat.v1.ClusterService/GetSettings"}, "Internal")
 		for _, method := range []string{"/raftchat.v1.EventService/Connect", "/raftchat.admin.v1.AdminService/GetSettings", "Send"} {
 			s.checkCall(&chatpb.SocketRequest{Method: method}, "UNIMPLEMENTED")
@@ -532,7 +532,7 @@ func TestSocket_FreesMemory(t *testing.T) {
 				next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), marker{}, m)))
 			})
 		}})
-		for range connCount { // more streams than a session may have at once
+		for range connCount { // more streams than a session may have concurrently
 			s := h.openSocket()
 			s.subscribe(withToken("alice"))
 			s.start("ClusterService/GetStatus", &chatpb.GetStatusRequest{}, withToken("slow"))

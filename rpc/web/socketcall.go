@@ -78,8 +78,9 @@ type socketCall struct {
 	cancel  context.CancelFunc
 	index   atomic.Uint64 // of the response header
 
-	// answered ends when the answer is written. A client can end ctx and still
-	// leave the answer unread, so the limits of package guard use answered.
+	// answered ends when the response is written. A client can end ctx and
+	// still leave the response unread, so the limits of package guard use
+	// answered.
 	answered     context.Context
 	markAnswered context.CancelFunc
 
@@ -138,7 +139,8 @@ func (c *socket) callMetadata(r *chatpb.SocketRequest) metadata.MD {
 	return md
 }
 
-// run runs the method, and answers the call unless the method has detached it.
+// run runs the method, and responds to the call unless the method has detached
+// it.
 func (c *socketCall) run() {
 	var answer []byte
 	defer func() {
@@ -172,7 +174,8 @@ func (c *socketCall) runUnary() (answer []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// The change has happened, so a canceled call must still get its turn.
+	// The change has happened, so a canceled call must still pass the fair
+	// queue.
 	err = mux.turns.do(context.WithoutCancel(c.ctx), proto.Size(out.(proto.Message)), func() error {
 		answer, err = encodeSocketResponse(c.id, responseField, out.(proto.Message), c.index.Load())
 		return err
@@ -180,8 +183,8 @@ func (c *socketCall) runUnary() (answer []byte, err error) {
 	return answer, err
 }
 
-// errStreamEnded answers a subscription that an interceptor has ended without
-// an error.
+// errStreamEnded is the response to a subscription that an interceptor has
+// ended without an error.
 var errStreamEnded = status.Error(codes.Unavailable, "the stream has ended; subscribe with the last cursor")
 
 func (c *socketCall) runSubscription() error {
@@ -230,7 +233,7 @@ func (c *socketCall) finish(answer []byte) {
 }
 
 // logPanic handles the panic of an interceptor as net/http does for a request.
-// The process belongs to the host program, and must not crash.
+// The process belongs to the application, and must not crash.
 func (c *socketCall) logPanic(p any) error {
 	logger := log.Default()
 	if server, ok := c.ctx.Value(http.ServerContextKey).(*http.Server); ok && server.ErrorLog != nil {
@@ -244,7 +247,7 @@ func (c *socketCall) Method() string                  { return c.method.path }
 func (c *socketCall) SendHeader(md metadata.MD) error { return c.SetHeader(md) }
 func (c *socketCall) SetTrailer(metadata.MD) error    { return nil }
 
-// SetHeader keeps only the index, because an answer has no other metadata.
+// SetHeader keeps only the index, because a response has no other metadata.
 func (c *socketCall) SetHeader(md metadata.MD) error {
 	if values := md["chat-index"]; len(values) > 0 {
 		index, _ := strconv.ParseUint(values[0], 10, 64) // 0 means none

@@ -42,7 +42,7 @@ func (e *closeError) Error() string { return e.text }
 
 var (
 	// errClosedByClient has no code, because the code 1000 would promise that
-	// the calls without an answer have had no effect.
+	// the calls without a response have had no effect.
 	errClosedByClient = &closeError{0, "closed by the client"}
 
 	errIdle      = &closeError{ws.StatusNormalClosure, "no subscription and no authenticated call"}
@@ -74,8 +74,8 @@ type socketConn struct {
 	isClosed     bool      // the close frame is written
 }
 
-// upgrade answers the handshake of a socket. It returns nil if the handshake
-// fails; the client then has an HTTP error.
+// upgrade responds to the handshake of a socket. It returns nil if the
+// handshake fails; the client then has an HTTP error.
 func upgrade(w http.ResponseWriter, r *http.Request, slowCalls guard.SlowCalls) *socketConn {
 	w, r = adapt(w, r)
 	conn, buffers, _, err := ws.HTTPUpgrader{
@@ -87,7 +87,7 @@ func upgrade(w http.ResponseWriter, r *http.Request, slowCalls guard.SlowCalls) 
 		return nil
 	}
 	c := &socketConn{conn: conn, from: address(r.RemoteAddr), slowCalls: slowCalls, writeSlot: make(chan struct{}, 1)}
-	// A client must wait for the answer before it sends a frame.
+	// A client must wait for the response before it sends a frame.
 	if err != nil || buffers.Reader.Buffered() > 0 {
 		c.drop()
 		return nil
@@ -96,8 +96,8 @@ func upgrade(w http.ResponseWriter, r *http.Request, slowCalls guard.SlowCalls) 
 	return c
 }
 
-// read returns the next message, and answers pings in the meantime. The error
-// is a *closeError if the client should learn why the socket ends.
+// read returns the next message, and responds to pings in the meantime. The
+// error is a *closeError if the client should learn why the socket ends.
 func (c *socketConn) read() ([]byte, error) {
 	for {
 		// An idle socket waits here, where its stack is small.
@@ -272,7 +272,7 @@ func (c *socketConn) close(reason *closeError) {
 	c.isClosed = true
 }
 
-// drop ends the connection at once. It does not close the TLS layer, which
+// drop ends the connection immediately. It does not close the TLS layer, which
 // would wait for a client that does not read.
 func (c *socketConn) drop() {
 	if timer := c.closeTimer.Load(); timer != nil {

@@ -20,7 +20,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// checkRejected starts a subscription, and checks the reason of its refusal.
+// checkRejected starts a subscription, and checks the reason of its rejection.
 func (s testSocket) checkRejected(fields *chatpb.SocketRequest, want string) {
 	s.t.Helper()
 	s.start("EventService/Subscribe", &chatpb.SubscribeRequest{}, fields)
@@ -30,7 +30,8 @@ func (s testSocket) checkRejected(fields *chatpb.SocketRequest, want string) {
 }
 
 // Routers such as gin reuse the object of a request when its handler has
-// returned. A stranger's socket must not find the next user in that object.
+// returned. An unauthenticated socket must not find the next user in that
+// object.
 func TestSocket_ReusedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var handlers atomic.Int32
@@ -80,7 +81,7 @@ func TestSocket_ReusedValues(t *testing.T) {
 	})
 }
 
-// The host program is behind a proxy that ends TLS and checks tokens, and its
+// The application is behind a proxy that ends TLS and checks tokens, and its
 // interceptor forbids one method.
 func TestSocket_Handshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ const (
 	// it, because that server may not be running yet.
 	passTimeout = 10 * time.Second
 
-	// maxAcceptBackoff limits the pause after Accept has failed, for example
+	// maxAcceptBackoff limits the backoff after Accept has failed, for example
 	// because of too many open files.
 	maxAcceptBackoff = time.Second
 )

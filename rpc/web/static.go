@@ -57,7 +57,7 @@ func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	case s[name+"/index.html"] != nil:
 		// http.Redirect would make the path absolute, and lose a prefix that
-		// the host program has stripped.
+		// the application has stripped.
 		w.Header().Set("Location", "./"+path.Base(name)+"/")
 		w.WriteHeader(http.StatusMovedPermanently)
 	default:

@@ -74,7 +74,7 @@ func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) 
 	return connect.NewServerStreamHandler(path, call, s.handlerOptions)
 }
 
-// runStream calls the method with the interceptor of the host program.
+// runStream calls the method with the interceptor of the application.
 func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream callStream) error {
 	if s.options.StreamInterceptor == nil {
 		return m.Handler(service, stream)
@@ -82,7 +82,7 @@ func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream callStream
 	info := &grpc.StreamServerInfo{
 		FullMethod: stream.Method(), IsClientStream: m.ClientStreams, IsServerStream: m.ServerStreams,
 	}
-	return grpcerr.NameHostRefusal(s.options.interceptStream(service, stream, info, m.Handler))
+	return grpcerr.NameHostRejection(s.options.interceptStream(service, stream, info, m.Handler))
 }
 
 // interceptStream runs the StreamInterceptor. Methods wrap their requests to

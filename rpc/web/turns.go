@@ -16,27 +16,28 @@ import (
 	"example.com/chat/internal/base/limit"
 )
 
-// maxSmallSize is the size in bytes up to which a message needs no turn.
+// maxSmallSize is the size in bytes up to which a message bypasses the fair
+// queue.
 const maxSmallSize = 4 << 10
 
-// codingTurns limits the decoding, encoding and compression of large messages
-// to half of the processors. Each large message takes milliseconds, so the
-// heartbeats of raft would wait too long behind a hundred such messages. The
-// queue needs no limit of its own, because the limits for slow calls and unread
-// responses bound the number of waiting messages.
-type codingTurns struct {
+// codingQueue limits the decoding, encoding and compression of large messages
+// to half of the CPUs. Each large message takes milliseconds, so the heartbeats
+// of raft would wait too long behind a hundred such messages. The queue needs
+// no limit of its own, because the limits for slow calls and unread responses
+// bound the number of waiting messages.
+type codingQueue struct {
 	turns *limit.FairQueue[netip.Prefix]
 }
 
-func newCodingTurns() codingTurns {
+func newCodingQueue() codingQueue {
 	slots := max(1, runtime.GOMAXPROCS(0)/2)
-	return codingTurns{limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt)}
+	return codingQueue{limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt)}
 }
 
 // do runs the work for a message of size bytes. For large messages, the
-// addresses of the callers take turns. All responses count as one address,
-// because connect passes no context to a codec.
-func (t codingTurns) do(ctx context.Context, size int, work func() error) error {
+// addresses of the callers are served round-robin. All responses count as one
+// address, because connect passes no context to a codec.
+func (t codingQueue) do(ctx context.Context, size int, work func() error) error {
 	if size <= maxSmallSize {
 		return work()
 	}
@@ -48,8 +49,8 @@ func (t codingTurns) do(ctx context.Context, size int, work func() error) error 
 }
 
 // withGzip replaces the gzip compression of connect by a faster level of
-// compression that takes turns.
-func (t codingTurns) withGzip() connect.HandlerOption {
+// compression that waits in the fair queue.
+func (t codingQueue) withGzip() connect.HandlerOption {
 	newDecompressor := func() connect.Decompressor { return &gzip.Reader{} }
 	return connect.WithCompression("gzip", newDecompressor, func() connect.Compressor {
 		w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid
@@ -57,11 +58,11 @@ func (t codingTurns) withGzip() connect.HandlerOption {
 	})
 }
 
-// compressor compresses in turns. It writes to a buffer of connect, so a slow
-// client never holds a turn.
+// compressor compresses in a slot of the fair queue. It writes to a buffer of
+// connect, so a slow client never holds a slot.
 type compressor struct {
 	*gzip.Writer
-	turns codingTurns
+	turns codingQueue
 }
 
 func (c compressor) Write(p []byte) (written int, err error) {

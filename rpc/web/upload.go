@@ -20,7 +20,7 @@ import (
 	"example.com/chat/rpc/internal/httpcall"
 )
 
-// discardTimeout limits the time in which net/http reads the rest of a refused
+// discardTimeout limits the time in which net/http reads the rest of a rejected
 // upload, which it does before it sends the error.
 const discardTimeout = 2 * time.Second
 
@@ -37,7 +37,8 @@ func (s *serviceMux) uploadHandler(path string, m grpc.StreamDesc, service any) 
 				return nil
 			},
 		}
-		// An upload takes minutes, and package rpc ends one without progress.
+		// An upload takes minutes, and package handler ends one without
+		// progress.
 		c := u.call.connection
 		c.read.clear()
 		c.write.clear()

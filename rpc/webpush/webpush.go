@@ -1,8 +1,7 @@
 // Package webpush notifies browsers of new messages and invitations with Web
 // Push (RFC 8030, 8291 and 8292). It also updates or closes a notification when
-// its message is edited, deleted or read. The package is meant to be copied
-// into other programs. examples/standalone uses it, and push.js and
-// push-worker.js in rpc/web/page are the parts for the browser.
+// its message is edited, deleted or read. examples/standalone uses the package,
+// and push.js and push-worker.js in rpc/web/page are the parts for the browser.
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
@@ -28,9 +27,10 @@
 //
 // # FCM and APNs
 //
-// This package does not notify mobile apps, but a copy can do so with few
-// changes. The app stores its device token as the push token, with a prefix
-// such as "fcm:" or "apns:". postMessage selects the service by this prefix.
+// This package does not notify mobile apps, but your own [chat.Sink] can do so
+// with [chat.Node.Recipients]. The app stores its device token as the push
+// token, with a prefix such as "fcm:" or "apns:". The sink selects the service
+// by this prefix.
 //
 // For Android, send this request with the OAuth token of a service account:
 //
@@ -120,7 +120,7 @@ type notification struct {
 	Title  string `json:"title,omitempty"`
 	Body   string `json:"body,omitempty"`
 
-	// ID is the cursor of the event, by which a device recognizes a repetition.
+	// ID is the cursor of the event, by which a device recognizes a duplicate.
 	ID string `json:"id,omitempty"`
 
 	// Tag is the ID of the room or thread. A notification replaces an earlier

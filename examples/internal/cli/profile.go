@@ -24,9 +24,9 @@ func showProfile(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	s.out.print(profileObject(a),
-		"%s\ndisplay_name=%s\navatar_uri=%s\nhide_presence=%v hide_read_markers=%v refuse_new_contacts=%v",
+		"%s\ndisplay_name=%s\navatar_uri=%s\nhide_presence=%v hide_read_markers=%v reject_new_contacts=%v",
 		markedName(a), a.DisplayName, a.AvatarURI,
-		a.Privacy.HidePresence, a.Privacy.HideReadMarkers, a.Privacy.RefuseNewContacts)
+		a.Privacy.HidePresence, a.Privacy.HideReadMarkers, a.Privacy.RejectNewContacts)
 	return nil
 }
 
@@ -37,7 +37,7 @@ func profileObject(a client.Account) map[string]any {
 		"avatar_uri":          a.AvatarURI,
 		"hide_presence":       a.Privacy.HidePresence,
 		"hide_read_markers":   a.Privacy.HideReadMarkers,
-		"refuse_new_contacts": a.Privacy.RefuseNewContacts,
+		"reject_new_contacts": a.Privacy.RejectNewContacts,
 		"kind":                accountKind(a),
 	}
 }
@@ -48,7 +48,7 @@ func parseAccountUpdate(words []string) (u client.AccountUpdate, err error) {
 	switches := map[string]**bool{
 		"hide_presence":       &u.HidePresence,
 		"hide_read_markers":   &u.HideReadMarkers,
-		"refuse_new_contacts": &u.RefuseNewContacts,
+		"reject_new_contacts": &u.RejectNewContacts,
 	}
 	for _, word := range words {
 		key, value, hasKey := strings.Cut(word, "=")

@@ -19,19 +19,19 @@ import (
 	"example.com/chat/fsm/bucket"
 )
 
-// ErrLostAnswer is the error of a change that [Memory] has made after
-// [Memory.LoseAnswers].
-var ErrLostAnswer = errors.New("the answer of the bucket was lost")
+// ErrLostResponse is the error of a change that [Memory] has made after
+// [Memory.LoseResponses].
+var ErrLostResponse = errors.New("the response of the bucket was lost")
 
-// Memory is a bucket in memory that can fail, hang and lose answers. It works
+// Memory is a bucket in memory that can fail, hang and lose responses. It works
 // inside and outside testing/synctest, and is safe for concurrent use.
 type Memory struct {
-	mu          sync.Mutex // guards the fields below
-	objects     map[string][]byte
-	err         error
-	healed      chan struct{} // nil unless the bucket hangs
-	loseAnswers bool
-	intercept   func(context.Context, Call) error
+	mu            sync.Mutex // guards the fields below
+	objects       map[string][]byte
+	err           error
+	healed        chan struct{} // nil unless the bucket hangs
+	loseResponses bool
+	intercept     func(context.Context, Call) error
 }
 
 var _ bucket.Bucket = (*Memory)(nil)
@@ -66,12 +66,12 @@ func (m *Memory) Hang() {
 	}
 }
 
-// LoseAnswers makes Put and Delete change the bucket and then fail with
-// [ErrLostAnswer], until [Memory.Heal].
-func (m *Memory) LoseAnswers() {
+// LoseResponses makes Put and Delete change the bucket and then fail with
+// [ErrLostResponse], until [Memory.Heal].
+func (m *Memory) LoseResponses() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.loseAnswers = true
+	m.loseResponses = true
 }
 
 // Intercept makes each call begin with f, until [Memory.Heal]. If f returns an
@@ -83,7 +83,7 @@ func (m *Memory) Intercept(f func(context.Context, Call) error) {
 	m.intercept = f
 }
 
-// Heal ends the effects of Fail, Hang, LoseAnswers and Intercept. Calls that
+// Heal ends the effects of Fail, Hang, LoseResponses and Intercept. Calls that
 // hang continue.
 func (m *Memory) Heal() {
 	m.mu.Lock()
@@ -91,7 +91,7 @@ func (m *Memory) Heal() {
 	if m.healed != nil {
 		close(m.healed)
 	}
-	m.err, m.healed, m.loseAnswers, m.intercept = nil, nil, false, nil
+	m.err, m.healed, m.loseResponses, m.intercept = nil, nil, false, nil
 }
 
 // Objects returns the present objects whose keys begin with prefix, also while
@@ -196,13 +196,13 @@ func (m *Memory) applyFaults(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// change calls f under the lock, and returns the answer of the bucket.
+// change calls f under the lock, and returns the response of the bucket.
 func (m *Memory) change(f func()) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
-	if m.loseAnswers {
-		return ErrLostAnswer
+	if m.loseResponses {
+		return ErrLostResponse
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ func TestMemory_Faults(t *testing.T) {
 		m.Fail(broken)
 		check("failed", broken, 0)
 		m.Heal()
-		m.LoseAnswers()
-		check("lost", ErrLostAnswer, 1)
+		m.LoseResponses()
+		check("lost", ErrLostResponse, 1)
 		m.Hang()
 		go check("late", nil, 1)
 		if synctest.Wait(); len(m.Objects("late")) > 0 {

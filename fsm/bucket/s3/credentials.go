@@ -9,7 +9,7 @@ import (
 )
 
 // roleTimeout limits a request for the credentials of a role. Outside of AWS,
-// nobody answers it.
+// nobody responds.
 const roleTimeout = 5 * time.Second
 
 var errNoCredentials = errors.New("found no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
@@ -26,7 +26,7 @@ func findCredentials() *credentials.Credentials {
 }
 
 // requiredChain fails if no provider has credentials. A plain chain would send
-// anonymous requests, whose refusal does not show the cause.
+// anonymous requests, whose rejection does not show the cause.
 type requiredChain struct{ credentials.Chain }
 
 func (c *requiredChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {

@@ -29,7 +29,7 @@ const (
 	// maxObjectSize is the limit of S3 for one request, in bytes.
 	maxObjectSize = 5 << 30
 	// maxBufferedSize is the size in bytes up to which Put holds an object in
-	// memory, so that it can repeat the request.
+	// memory, so that it can retry the request.
 	maxBufferedSize = 256 << 10
 	// attempts is how often a request is sent if it fails temporarily.
 	attempts = 3
@@ -211,7 +211,7 @@ func (b *Bucket) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	err := b.describe(ctx, "delete", key, b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{}))
-	if errors.Is(err, fs.ErrNotExist) { // as Google Cloud Storage answers
+	if errors.Is(err, fs.ErrNotExist) { // as Google Cloud Storage responds
 		return nil
 	}
 	return err
@@ -244,7 +244,7 @@ func (b *Bucket) describe(ctx context.Context, operation, key string, err error)
 	case advice[response.Code] != "":
 		err = fmt.Errorf("%s: %s", response.Code, advice[response.Code])
 	case isResponse:
-		err = fmt.Errorf("%s answers %d %s, with the code %.50q",
+		err = fmt.Errorf("%s responds with %d %s and the code %.50q",
 			b.host, response.StatusCode, http.StatusText(response.StatusCode), response.Code)
 	}
 	return fmt.Errorf("%s %s%s: %w", operation, b, key, err)

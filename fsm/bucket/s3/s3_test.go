@@ -105,7 +105,7 @@ func TestObject_BrokenConnection(t *testing.T) {
 // TestPut_Streams breaks 20 Puts of 100 MiB off after their first bytes. By
 // default, minio-go would have allocated a part of 16 MiB for each of them.
 func TestPut_Streams(t *testing.T) {
-	heavy.Only(t) // minio-go pauses after a failed request
+	heavy.Only(t) // minio-go backs off after a failed request
 	const count, size = 20, 100 << 20
 	b := openFake(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
 	head, broken := make([]byte, 512<<10), errors.New("broken")

@@ -18,7 +18,8 @@ const (
 	// one part in memory, because a bucket needs the size of an object in
 	// advance.
 	partSize = 16 << 20
-	// parallelParts is the number of parts that a reader downloads at once.
+	// parallelParts is the number of parts that a reader downloads
+	// concurrently.
 	parallelParts = 4
 
 	// baseNameFormat has the start in milliseconds since 1970, and a random
@@ -67,9 +68,9 @@ func (s Base) partKey(i int) string { return s.Prefix() + fmt.Sprintf(partNameFo
 
 func (s Base) parts() int { return int((s.Size + partSize - 1) / partSize) }
 
-// WriteBase stores the output of write, which is [store.FSM.WriteBase], as a new
-// base. now is the time of the cluster. After an error, the bucket may have an
-// incomplete base, and the result describes it for [DeleteBase].
+// WriteBase stores the output of write, which is [store.FSM.WriteBase], as a
+// new base. now is the time of the cluster. After an error, the bucket may have
+// an incomplete base, and the result describes it for [DeleteBase].
 func WriteBase(
 	ctx context.Context, b bucket.Bucket, clusterID string, now time.Time, write func(io.Writer) (store.Position, error),
 ) (Base, error) {

@@ -25,8 +25,9 @@ import (
 // testWindow is the window of a fakeCluster.
 const testWindow = 4 * time.Minute
 
-// fakeCluster has Uploaders, whose nodes apply each entry at once. Its state is
-// a list of texts. An entry adds its text, or deletes it if it begins with "-".
+// fakeCluster has Uploaders, whose nodes apply each entry immediately. Its
+// state is a list of texts. An entry adds its text, or deletes it if it begins
+// with "-".
 type fakeCluster struct {
 	t      *testing.T
 	id     string

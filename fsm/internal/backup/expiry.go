@@ -13,8 +13,8 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
-// parallelDeletes is the number of log objects that are deleted at once. Up to
-// a million of them expire together.
+// parallelDeletes is the number of log objects that are deleted concurrently.
+// Up to a million of them expire together.
 const parallelDeletes = 16
 
 // expire deletes the objects that no time in the window needs, also those of

@@ -29,7 +29,7 @@ const (
 	passesPerWindow, passesPerCheck = 32, 12
 	maxPassInterval                 = 5 * time.Minute
 
-	// The pause after a failure doubles from firstBackoff. A part of a base
+	// The backoff after a failure doubles from firstBackoff. A part of a base
 	// gets partAttempts attempts, which bridge two minutes.
 	firstBackoff, partAttempts = time.Second, 8
 
@@ -116,8 +116,8 @@ func (k *keeper) pass(ctx context.Context) error {
 			return err
 		}
 	}
-	// Expiry comes first, because a full bucket refuses the base. But a bucket
-	// that refuses deletions must still get its bases.
+	// Expiry comes first, because a full bucket rejects the base. But a bucket
+	// that rejects deletions must still get its bases.
 	err = k.expire(ctx)
 	if k.isBaseDue(newest) {
 		err = cmp.Or(k.writeBase(ctx), err)
@@ -240,7 +240,7 @@ func (k *keeper) check(ctx context.Context, base Base) error {
 	}
 	k.checked = position
 	if missing := base.parts() + 1 - objects; missing > 0 || reached < position {
-		k.Logger.Error("objects of the backup are missing or damaged; writing a new base",
+		k.Logger.Error("objects of the backup are missing or corrupt; writing a new base",
 			zap.String("base", base.Prefix()), zap.Int("missing_parts", missing), zap.Uint64("log_ends", reached))
 		k.progress.update((*progressState).requireBase)
 	}

@@ -39,7 +39,7 @@ type LogObject struct {
 	Time time.Time
 
 	// AfterGap means that the writer knew that the bucket lacks the entry
-	// before First. Without AfterGap, the loss of that entry is damage.
+	// before First. Without AfterGap, the loss of that entry is corruption.
 	AfterGap bool
 }
 
@@ -58,7 +58,7 @@ func logPrefix(clusterID string) string { return ClusterPrefix(clusterID) + "log
 // entry, and none may be left out, whatever its type. end is the last entry of
 // the log in the bucket, or 0; see [LogEnd]. If the entries begin later than
 // directly after end, the object records the gap. After an error, the call may
-// be repeated, also with more entries.
+// be retried, also with more entries.
 func WriteLog(
 	ctx context.Context, b bucket.Bucket, clusterID string, end uint64, entries []*raft.Log,
 ) (LogObject, error) {
@@ -80,7 +80,7 @@ func WriteLog(
 }
 
 // ReadLog returns the entries of an object. It fails with chaterr.ErrCorrupt if
-// the object is damaged or missing, and in the second case also with
+// the object is corrupt or missing, and in the second case also with
 // fs.ErrNotExist.
 func ReadLog(ctx context.Context, b bucket.Bucket, o LogObject) ([]*raft.Log, error) {
 	data, err := getObject(ctx, b, o.Key())

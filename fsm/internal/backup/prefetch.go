@@ -7,9 +7,9 @@ import (
 )
 
 // Prefetch returns the results of get for the numbers from 0 to n-1, in this
-// order. A bucket takes long to answer each request, so Prefetch makes up to
-// parallel calls ahead, which also limits the results in memory. All calls have
-// ended when the loop over the results ends.
+// order. A bucket takes long to respond to each request, so Prefetch makes up
+// to parallel calls ahead, which also limits the results in memory. All calls
+// have ended when the loop over the results ends.
 func Prefetch[T any](
 	ctx context.Context, n, parallel int, get func(ctx context.Context, i int) (T, error),
 ) iter.Seq2[T, error] {

@@ -28,7 +28,7 @@ type progressState struct {
 	afterGap bool
 
 	// needsBase is true if no complete base leads to position. breaks counts
-	// the reasons for that, because a base mends only those before its start.
+	// the reasons for that, because a base fixes only those before its start.
 	needsBase bool
 	breaks    int
 

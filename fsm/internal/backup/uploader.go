@@ -57,7 +57,7 @@ type State interface {
 	WriteBase(io.Writer) (store.Position, error)
 }
 
-// OwnedBucket has the methods of bucketowner.Bucket that an [Uploader] uses.
+// OwnedBucket has the methods of fencing.Bucket that an [Uploader] uses.
 type OwnedBucket interface {
 	bucket.Bucket
 	Exists() error

@@ -94,7 +94,7 @@ func TestUploader_TwoSeconds(t *testing.T) {
 func TestUploader_NewLeader(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.work(5 * time.Second)
-		c.bucket.LoseAnswers()
+		c.bucket.LoseResponses()
 		c.work(3 * time.Second)
 		c.elect(c.nodes[1])
 		c.bucket.Heal()
@@ -219,7 +219,7 @@ func TestUploader_LeaderFailsDuringBase(t *testing.T) {
 	}
 }
 
-// A failed part is repeated without the parts before it.
+// A failed part is retried without the parts before it.
 func TestUploader_LargeBase(t *testing.T) {
 	heavy.Only(t)
 	withCluster(t, func(t *testing.T, c *fakeCluster) {

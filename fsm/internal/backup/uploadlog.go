@@ -21,7 +21,7 @@ const (
 	// its leader, the time until the followers miss that leader, and another
 	// upload.
 	uploadInterval = 700 * time.Millisecond
-	// maxUploadBackoff is the longest pause after an upload has failed.
+	// maxUploadBackoff is the longest backoff after an upload has failed.
 	maxUploadBackoff = 5 * time.Second
 	// entryOverhead is about what an entry needs in memory besides its data.
 	entryOverhead = 128
@@ -169,7 +169,7 @@ func (u *Uploader) findPosition(ctx context.Context) error {
 }
 
 // isOwnHistory reports whether the last entry of an object can be an entry of
-// this node. It is not if the object is damaged, or if the cluster has lost
+// this node. It is not if the object is corrupt, or if the cluster has lost
 // entries and has used their indexes again.
 func (u *Uploader) isOwnHistory(ctx context.Context, o LogObject) (bool, error) {
 	var own raft.Log

@@ -90,8 +90,8 @@ func OpenExisting(path string) (*Dir, error) {
 	return Open(path, "")
 }
 
-// OpenCorrupt opens and locks a data directory whose log [Open] has refused as
-// damaged, so that a recovery can read what is left. The directory needs an
+// OpenCorrupt opens and locks a data directory whose log [Open] has rejected as
+// corrupt, so that a recovery can read what is left. The directory needs an
 // intact node.json. A node must never run with the result.
 func OpenCorrupt(path string) (*Dir, error) {
 	id, err := ReadIdentity(path)
@@ -359,8 +359,8 @@ func (d *Dir) Adopt(c nodeinfo.Cluster) error {
 
 // MarkOutdated records durably that this directory is an old copy: its node has
 // run with another copy, which has newer votes and entries. From then on,
-// [Open] refuses the directory for a node, and package fsm/offline reports it
-// as damaged.
+// [Open] rejects the directory for a node, and package fsm/offline reports it
+// as corrupt.
 func (d *Dir) MarkOutdated() error {
 	return d.updateIdentity(func(id *Identity) { id.Outdated = true })
 }
@@ -373,8 +373,8 @@ func (d *Dir) FormedAlone() bool {
 	return len(c.Servers) == 1 && !nodeinfo.IsRestored(c.ID)
 }
 
-// Founders returns the raft configuration with which the cluster was formed. It
-// is empty on a node that joined later.
+// BootstrapNodes returns the raft configuration with which the cluster was
+// formed. It is empty on a node that joined later.
 func (d *Dir) BootstrapNodes() (c raft.Configuration) {
 	for _, s := range d.Cluster().Servers {
 		server := raft.Server{ID: raft.ServerID(s.ServerID), Address: raft.ServerAddress(s.Address)}
@@ -386,7 +386,8 @@ func (d *Dir) BootstrapNodes() (c raft.Configuration) {
 // SetSnapshotServers stores the raft configuration of the newest snapshot
 // durably. When the log is truncated, the manifest of that snapshot would be
 // the only file that names the other servers, and a recovery must find them
-// also after damage. SetSnapshotServers writes nothing if they are the same.
+// also after corruption. SetSnapshotServers writes nothing if they are the
+// same.
 func (d *Dir) SetSnapshotServers(c raft.Configuration) error {
 	var servers []raftServer
 	for _, s := range c.Servers {
@@ -399,7 +400,7 @@ func (d *Dir) SetSnapshotServers(c raft.Configuration) error {
 }
 
 // SnapshotServers returns the last argument of [Dir.SetSnapshotServers]. If
-// there was no call, it returns [Dir.Founders].
+// there was no call, it returns [Dir.BootstrapNodes].
 func (d *Dir) SnapshotServers() (c raft.Configuration) {
 	for _, s := range d.Identity().SnapshotServers {
 		server := raft.Server{ID: raft.ServerID(s.ServerID), Address: raft.ServerAddress(s.Address)}

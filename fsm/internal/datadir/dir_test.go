@@ -59,7 +59,7 @@ func TestOpenMemory(t *testing.T) {
 	}
 }
 
-// TestOpen_Rejects opens directories of another node, with damage, and of a
+// TestOpen_Rejects opens directories of another node, with corruption, and of a
 // newer version. Open must fail and must not change node.json.
 func TestOpen_Rejects(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -127,7 +127,7 @@ func newEntries(n uint64) (entries []*raft.Log) {
 
 // TestOpen_MissingFiles opens a directory after files were lost. Open must fail
 // if the log has entries or has lost them, and must create the directory again
-// if nothing is left of it, as after a power cut.
+// if nothing is left of it, as after a power loss.
 func TestOpen_MissingFiles(t *testing.T) {
 	for name, tt := range map[string]struct {
 		missing []string
@@ -212,7 +212,7 @@ func TestOpen_Locked(t *testing.T) {
 }
 
 // TestOpen_Private checks that only the owner has access to a new directory,
-// and that Open refuses a directory with access for other users, and a file.
+// and that Open rejects a directory with access for other users, and a file.
 func TestOpen_Private(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	d, err := Open(path, "a")

@@ -124,7 +124,7 @@ func checksum(text string) string {
 
 // ReadIdentity reads the identity of the data directory at path, without
 // locking the directory. It fails with [chaterr.ErrCorrupt] if node.json is
-// damaged or missing.
+// corrupt or missing.
 func ReadIdentity(path string) (Identity, error) {
 	id, exists, err := readIdentity(diskfs.FS{FS: diskfs.Disk}, path)
 	if err == nil && !exists {

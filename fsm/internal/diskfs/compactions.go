@@ -12,8 +12,8 @@ import (
 //   - No compaction starts while Pebble opens. Open would wait until all
 //     compactions have ended, which takes seconds with a large state
 //     (obsolete_files.go, scanObsoleteFiles).
-//   - No compaction starts after a fault. Pebble would repeat the failed
-//     compaction without a pause until it is closed (compaction.go,
+//   - No compaction starts after a fault. Pebble would retry the failed
+//     compaction without backoff until it is closed (compaction.go,
 //     handleCompactFailure).
 //   - There is no timer, which would wake an idle node ten times a second.
 type compactionScheduler struct {
@@ -88,7 +88,7 @@ func (s *compactionScheduler) scheduleNext() {
 			return
 		}
 		// Pebble has started nothing. Look again, because TrySchedule may have
-		// refused another compaction meanwhile.
+		// rejected another compaction meanwhile.
 		s.release()
 	}
 }

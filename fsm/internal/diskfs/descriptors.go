@@ -73,11 +73,11 @@ func (d *descriptors) release() bool {
 	return true
 }
 
-// AwaitDescriptor runs call, and repeats it while it fails because the process
+// AwaitDescriptor runs call, and retries it while it fails because the process
 // (EMFILE) or the machine (ENFILE) has no free file descriptor. Such a failure
-// is temporary and no fault of the disk. Before each repetition,
-// AwaitDescriptor frees a reserved descriptor, or pauses if none is left. It
-// gives up after limit, and returns the result of the last attempt.
+// is temporary and no fault of the disk. Before each retry, AwaitDescriptor
+// frees a reserved descriptor, or waits if none is left. It gives up after
+// limit, and returns the result of the last attempt.
 func AwaitDescriptor(limit time.Duration, call func() error) error {
 	err := call()
 	if lacksDescriptor(err) {

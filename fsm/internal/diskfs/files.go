@@ -1,7 +1,7 @@
 // Package diskfs provides the file system of a node, on top of Pebble's
 // [vfs.FS].
 //
-// [FS] adds operations whose results survive a power cut. [Watched] reports
+// [FS] adds operations whose results survive a power loss. [Watched] reports
 // calls that fail or hang, and waits for free file descriptors. [OpenPebble]
 // opens a Pebble database so that a disk fault does not end the process.
 package diskfs
@@ -34,7 +34,7 @@ func (fs FS) SortedNames(dir string) ([]string, error) {
 }
 
 // MakeDir creates a directory and makes its name durable. Without that, the
-// directory could disappear in a power cut, even with files in it that were
+// directory could disappear in a power loss, even with files in it that were
 // synced. The parent directory must exist.
 func (fs FS) MakeDir(dir string) error {
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
@@ -110,7 +110,7 @@ func (fs FS) CopyFile(from, to string) error {
 	})
 }
 
-// Disk is the file system of the machine. On Windows, it refuses hard links.
+// Disk is the file system of the machine. On Windows, it rejects hard links.
 var Disk = func() vfs.FS {
 	if runtime.GOOS == "windows" {
 		return withoutLinks{vfs.Default}
@@ -118,9 +118,9 @@ var Disk = func() vfs.FS {
 	return vfs.Default
 }()
 
-// withoutLinks refuses hard links, so that its callers copy files instead.
+// withoutLinks rejects hard links, so that its callers copy files instead.
 // Snapshots are normally links to the tables of the state, and Windows can
-// refuse to delete a link to a file that is open.
+// decline to delete a link to a file that is open.
 type withoutLinks struct{ vfs.FS }
 
 func (withoutLinks) Link(_, _ string) error { return errors.ErrUnsupported }

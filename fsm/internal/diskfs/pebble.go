@@ -20,11 +20,11 @@ import (
 // OpenPebble opens the Pebble database in dir. It sets the options in o that
 // are the same for all databases of a node: the file system, the format, the
 // compaction scheduler, the logger, and all event listeners except WALCreated.
-// If files are damaged or missing, the error wraps [chaterr.ErrCorrupt].
+// If files are corrupt or missing, the error wraps [chaterr.ErrCorrupt].
 //
 // onFault is called when the database cannot continue, perhaps more than once,
 // and must not block. Its error wraps [chaterr.ErrCorrupt] if Pebble has found
-// a damaged file. After a fault, Pebble still reports writes as successful, but
+// a corrupt file. After a fault, Pebble still reports writes as successful, but
 // they are discarded (see pebbleFS).
 func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault func(error)) (*pebble.DB, error) {
 	scheduler := &compactionScheduler{}
@@ -83,7 +83,7 @@ func openPebble(dir string, o *pebble.Options) (db *pebble.DB, err error) {
 
 // tableFile is a table that a flush or a compaction writes. This work takes
 // seconds, and Go would let its goroutine run for 10 ms at a time. Messages
-// that need the processor only for microseconds would have to wait meanwhile.
+// that need the CPU only for microseconds would have to wait meanwhile.
 // Therefore each Write first lets other goroutines run.
 type tableFile struct {
 	vfs.File
@@ -94,8 +94,8 @@ type tableFile struct {
 var openTables atomic.Int64
 
 const (
-	// While the process writes at least as many tables as it has processors,
-	// each writer sleeps for pauseLength after every pauseInterval.
+	// While the process writes at least as many tables as it has CPUs, each
+	// writer sleeps for pauseLength after every pauseInterval.
 	pauseInterval = 250 * time.Microsecond
 	pauseLength   = 50 * time.Microsecond
 )
@@ -103,10 +103,10 @@ const (
 // Write lets other goroutines run, and then writes p.
 //
 // Gosched is not always enough. It runs the goroutines that are ready, but does
-// not look for data from the network: Go does that only when a processor is
-// idle, or every 10 ms (runtime/proc.go, findRunnable and sysmon). If all
-// processors write tables, every message would thus wait up to 10 ms at each
-// step of its way. A short sleep makes a processor idle and prevents that.
+// not look for data from the network: Go does that only when a CPU is idle, or
+// every 10 ms (runtime/proc.go, findRunnable and sysmon). If all CPUs write
+// tables, every message would thus wait up to 10 ms at each step of its way. A
+// short sleep makes a CPU idle and prevents that.
 func (f *tableFile) Write(p []byte) (int, error) {
 	switch now := time.Now(); {
 	case now.Sub(f.lastPause) < pauseInterval:

@@ -47,7 +47,7 @@ func TestTableFile_Yields(t *testing.T) {
 	}
 }
 
-// TestTableFile_Sleeps writes as many tables as there are processors. Their
+// TestTableFile_Sleeps writes as many tables as there are CPUs. Their
 // goroutines sleep from time to time, so that Go looks for data from the
 // network. With fewer tables they never sleep.
 func TestTableFile_Sleeps(t *testing.T) {
@@ -158,8 +158,8 @@ func TestOpenPebble_PendingCompactions(t *testing.T) {
 	})
 }
 
-// TestOpenPebble_CorruptTable opens a database with a damaged table. The
-// compaction that fails is reported, and not repeated.
+// TestOpenPebble_CorruptTable opens a database with a corrupt table. The
+// compaction that fails is reported, and not retried.
 func TestOpenPebble_CorruptTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()

@@ -30,7 +30,7 @@ import (
 //
 // pebbleFS also makes the name of a MANIFEST durable before Pebble creates the
 // marker file that points to it. Pebble syncs the directory only once for both
-// files. On a file system that does not keep the order of changes, a power cut
+// files. On a file system that does not keep the order of changes, a power loss
 // could thus leave a marker without its MANIFEST.
 type pebbleFS struct {
 	vfs.FS

@@ -52,7 +52,7 @@ func Flush(ctx context.Context, db *pebble.DB) (last pebble.SeqNum, err error) {
 // write, which may never happen. One compaction of all keys would take hours,
 // delay all other compactions, and need the space for a second database. So
 // Purge moves one table after the other to the last level. Tables of that level
-// that are far from all written keys stay as they are, and a repeated call
+// that are far from all written keys stay as they are, and another call
 // continues the work of an interrupted one.
 func Purge(ctx context.Context, db *pebble.DB, last pebble.SeqNum, pace Pace) error {
 	if err := awaitSnapshots(ctx, db, last); err != nil {

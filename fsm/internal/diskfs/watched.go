@@ -20,7 +20,7 @@ import (
 // RemoveAll has no time limit, because it consists of many operations. If the
 // disk hangs, other calls show it.
 //
-// A call that finds no free file descriptor is repeated: see [AwaitDescriptor].
+// A call that finds no free file descriptor is retried: see [AwaitDescriptor].
 type Watched struct {
 	vfs.FS
 	Calls
@@ -35,7 +35,7 @@ var _ vfs.FS = (*Watched)(nil)
 func NewWatched(fs vfs.FS) *Watched { return &Watched{FS: fs} }
 
 // OnFailure sets the function f that is called for each failed write. If a
-// write has failed before, OnFailure calls f at once. f must not block. The
+// write has failed before, OnFailure calls f immediately. f must not block. The
 // caller of the failed write gets the error, too.
 func (w *Watched) OnFailure(f func(error)) {
 	w.onFailure.Store(&f)

@@ -1,6 +1,6 @@
-// Package fencing is the only way from a node to the bucket of the host
-// program. It keeps a node from changing a bucket that is not that of its
-// cluster, and from waiting for a bucket that hangs. DESIGN.md has the rules.
+// Package fencing is the only way from a node to the application's bucket. It
+// keeps a node from changing a bucket that is not that of its cluster, and from
+// waiting for a bucket that hangs. DESIGN.md has the rules.
 package fencing
 
 import (
@@ -26,7 +26,7 @@ import (
 
 // Options configure a [Bucket]. All fields are required, except for Bucket.
 type Options struct {
-	// Bucket is the bucket of the host program, or nil if there is none.
+	// Bucket is the application's bucket, or nil if there is none.
 	Bucket bucket.Bucket
 	// NodeID is the ID of this node, for findings.
 	NodeID  string
@@ -54,8 +54,8 @@ type Replica interface {
 //   - [fs.ErrNotExist] from Open, and the error of the reader from Put.
 //   - The errors of the context and of a proposal, and [chaterr.ErrClosed].
 //
-// Each call of the host's bucket has a goroutine, which can outlive Close if
-// that bucket ignores its context.
+// Each call of the application's bucket has a goroutine, which can outlive
+// Close if that bucket ignores its context.
 type Bucket struct {
 	options Options
 
@@ -63,7 +63,7 @@ type Bucket struct {
 	cancel context.CancelCauseFunc
 
 	abandoned atomic.Int64   // calls that still run although nobody waits
-	hangs     atomic.Bool    // the last check by Run has got no answer
+	hangs     atomic.Bool    // the last check by Run has received no response
 	logRate   rate.Sometimes // for failed calls
 
 	// marking has an element while a goroutine is in claim.
@@ -75,7 +75,7 @@ type Bucket struct {
 
 	mu       sync.Mutex       // guards the fields below
 	failure  error            // the last failure of the bucket, until Run finds that it works
-	mismatch *cluster.Finding // why the last check has refused the bucket, or nil
+	mismatch *cluster.Finding // why the last check has rejected the bucket, or nil
 }
 
 var _ bucket.Bucket = (*Bucket)(nil)
@@ -100,8 +100,8 @@ func (b *Bucket) Exists() error {
 }
 
 // Ready is like [Bucket.Exists], but also fails while the bucket does not
-// answer the checks of [Bucket.Run]. A user then need not wait 30 seconds for
-// the error of each attempt.
+// respond to the checks of [Bucket.Run]. A user then need not wait 30 seconds
+// for the error of each attempt.
 func (b *Bucket) Ready() error {
 	if b.hangs.Load() {
 		return privateError{chaterr.ErrBucketUnavailable, errStalled}

@@ -26,7 +26,7 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// fakeReplica applies commands to a real state at once, without raft.
+// fakeReplica applies commands to a real state immediately, without raft.
 type fakeReplica struct {
 	*store.FSM
 	mu sync.Mutex // held while a command is applied
@@ -281,13 +281,13 @@ func TestBucket_SlowClient(t *testing.T) {
 		want(t, err, nil)
 		_, err = io.ReadAll(slowReader{r})
 		want(t, errors.Join(err, r.Close()), nil)
-		host.LoseAnswers()
+		host.LoseResponses()
 		want(t, b.Put(ctx, "file", slowReader{strings.NewReader("abc")}, 3), chaterr.ErrBucketUnavailable)
 		wantFinding(t, b, "")
 	})
 }
 
-// TestBucket_Ready: while the checks get no answer, users need not wait.
+// TestBucket_Ready: while the checks get no response, users need not wait.
 func TestBucket_Ready(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := buckettest.NewMemory()

@@ -26,7 +26,8 @@ const (
 	// fault of the client. S3 ends a request that is idle for 20 seconds.
 	longPause = 5 * time.Second
 	// maxAbandoned is the number of calls that may hang after the end of their
-	// contexts. Each of them can hold a thread, so further calls fail at once.
+	// contexts. Each of them can hold a thread, so further calls fail
+	// immediately.
 	maxAbandoned = 256
 	// chunkSize is the most bytes that pass to or from the bucket at a time.
 	chunkSize = 64 << 10
@@ -34,10 +35,10 @@ const (
 	logInterval = time.Minute
 )
 
-var errStalled = errors.New("the bucket does not answer")
+var errStalled = errors.New("the bucket does not respond")
 
-// task is a goroutine that calls the bucket of the host program. A file system
-// that hangs ignores contexts, so the node itself never makes such a call.
+// task is a goroutine that calls the application's bucket. A file system that
+// hangs ignores contexts, so the node itself never makes such a call.
 type task struct {
 	bucket *Bucket
 	done   chan struct{} // closed when the goroutine has set err

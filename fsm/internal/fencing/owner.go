@@ -29,7 +29,7 @@ const (
 	// probeKey is the object with which Run tests a bucket after a failure.
 	probeKey = marksPrefix + "probe"
 
-	// checkInterval is the pause between two checks by Run.
+	// checkInterval is the interval between two checks by Run.
 	checkInterval = 10 * time.Second
 )
 
@@ -99,7 +99,7 @@ func (b *Bucket) Run(ctx context.Context) {
 }
 
 // probe checks the bucket, and forgets the last failure if the bucket works
-// again. A bucket may refuse only changes, so probe then tries those, too.
+// again. A bucket may reject only changes, so probe then tries those, too.
 func (b *Bucket) probe(ctx context.Context) {
 	b.mu.Lock()
 	failed := b.failure != nil
@@ -311,7 +311,7 @@ func (b *Bucket) renewMark(ctx context.Context, s sight) error {
 	return nil
 }
 
-// refuse records why the node must not change the bucket, and returns the error
+// reject records why the node must not change the bucket, and returns the error
 // for that.
 func (b *Bucket) reject(s sight) error {
 	id := b.options.NodeID

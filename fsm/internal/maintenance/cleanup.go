@@ -111,8 +111,8 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 }
 
 // finishRevocations removes void invitations and the reactions of banned users
-// for one cleanupTurn. The revocations take turns, so that a large room does
-// not delay the others.
+// for one cleanupTurn. The revocations are served round-robin, so that a large
+// room does not delay the others.
 func (c *Cleanup) finishRevocations(ctx context.Context) error {
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		commands, err := readState(c, (*state.View).Revocations)
@@ -134,7 +134,7 @@ func (c *Cleanup) finishRevocations(ctx context.Context) error {
 // logged.
 func (c *Cleanup) PrepareBackup(ctx context.Context) {
 	var err error
-	for range 3 { // a command is refused if Run has just finished its room
+	for range 3 { // a command is rejected if Run has just finished its room
 		if err = c.removeDeletedData(ctx, erasedRooms{}); err == nil || ctx.Err() != nil {
 			return
 		}

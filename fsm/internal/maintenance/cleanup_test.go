@@ -19,9 +19,9 @@ import (
 	"example.com/chat/internal/state"
 )
 
-// fakeLeader applies commands to a real state at once, without raft. The state
-// has one account with one room. The tests of package replica run the services
-// on real replicas with faults.
+// fakeLeader applies commands to a real state immediately, without raft. The
+// state has one account with one room. The tests of package replica run the
+// services on real replicas with faults.
 type fakeLeader struct {
 	*store.FSM
 	t     *testing.T
@@ -154,7 +154,7 @@ func TestCleanup_HeldName(t *testing.T) {
 	}
 }
 
-// A pass continues if a full queue refuses some of its commands.
+// A pass continues if a full queue rejects some of its commands.
 func TestCleanup_FullQueue(t *testing.T) {
 	l, c := newFakeLeader(t)
 	const messages = 4 * state.MaxTrim
@@ -167,7 +167,7 @@ func TestCleanup_FullQueue(t *testing.T) {
 	l.expectRemoved(c, messages)
 }
 
-// The leader repeats a failed pass after a minute, also if passes are days
+// The leader retries a failed pass after a minute, also if passes are days
 // apart.
 func TestCleanup_PassAfterFailedPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -18,20 +18,21 @@ import (
 
 const (
 	// maxUncomparedCommands is the number of commands after which the nodes
-	// compare their states, even before Options.ConsistencyCheckInterval has passed.
+	// compare their states, even before Options.ConsistencyCheckInterval has
+	// passed.
 	maxUncomparedCommands = 4096
 
-	// consistencyCheckTimeout limits how long the leader waits for the hashes of
-	// other nodes, which may have to apply entries first.
+	// consistencyCheckTimeout limits how long the leader waits for the hashes
+	// of other nodes, which may have to apply entries first.
 	consistencyCheckTimeout = 5 * time.Second
 )
 
-// comparisonReplica has the methods of replica.Replica that [Comparison] uses.
-type comparisonReplica interface {
+// consistencyReplica has the methods of replica.Replica that [ConsistencyCheck] uses.
+type consistencyReplica interface {
 	Leading() bool
 	Err() error
 	Servers() (servers []nodeinfo.Server, version uint64, err error)
-	Comparison() state.Comparison
+	Consistency() state.Consistency
 	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
 
@@ -42,7 +43,7 @@ type Peers interface {
 	Mark(ctx context.Context, s nodeinfo.Server, index uint64) (hash uint64, err error)
 }
 
-// Comparison checks that all nodes have the same state.
+// ConsistencyCheck checks that all nodes have the same state.
 //
 // Raft ensures that all nodes apply the same entries, but a bug or faulty
 // memory can still make their states differ. The leader therefore writes a mark
@@ -50,8 +51,8 @@ type Peers interface {
 // the hash of the majority to the log. Every node compares that hash with its
 // own when it applies the entry. A node that differs replaces its state, which
 // is the work of package replica.
-type Comparison struct {
-	replica  comparisonReplica
+type ConsistencyCheck struct {
+	replica  consistencyReplica
 	peers    Peers
 	log      *zap.Logger
 	serverID string
@@ -62,12 +63,12 @@ type Comparison struct {
 	disputedMark atomic.Uint64
 }
 
-// Run starts comparisons while this node leads, until ctx ends. A follower
-// requests a comparison if it had to skip a command.
-func (c *Comparison) Run(ctx context.Context) {
+// Run starts consistency checks while this node leads, until ctx ends. A
+// follower requests a consistency check if it had to skip a command.
+func (c *ConsistencyCheck) Run(ctx context.Context) {
 	mark, markedAt := uint64(0), time.Now()
 	for range wait.Ticks(ctx, min(time.Second, c.interval)) {
-		own := c.replica.Comparison()
+		own := c.replica.Consistency()
 		if own.Mark != mark {
 			mark, markedAt = own.Mark, time.Now()
 		}
@@ -89,7 +90,7 @@ func (c *Comparison) Run(ctx context.Context) {
 
 // verifyMark asks all voters for their hashes at the last mark, and proposes
 // the hash that a majority has.
-func (c *Comparison) verifyMark(ctx context.Context, own state.Comparison) error {
+func (c *ConsistencyCheck) verifyMark(ctx context.Context, own state.Consistency) error {
 	servers, _, err := c.replica.Servers()
 	if err != nil {
 		return err
@@ -111,8 +112,8 @@ func (c *Comparison) verifyMark(ctx context.Context, own state.Comparison) error
 		len(hashes), len(voters), own.Mark, len(votes))
 }
 
-// collectHashes returns the hashes of the voters that answer in time.
-func (c *Comparison) collectHashes(ctx context.Context, voters []nodeinfo.Server, own state.Comparison) (hashes []uint64) {
+// collectHashes returns the hashes of the voters that respond in time.
+func (c *ConsistencyCheck) collectHashes(ctx context.Context, voters []nodeinfo.Server, own state.Consistency) (hashes []uint64) {
 	ctx, cancel := context.WithTimeout(ctx, consistencyCheckTimeout)
 	defer cancel()
 	answers := make(chan *uint64, len(voters)) // nil after an error
@@ -141,8 +142,8 @@ func (c *Comparison) collectHashes(ctx context.Context, voters []nodeinfo.Server
 // Findings returns STATES_DIFFER if no hash had a majority, so that the cluster
 // cannot know which state is right, and COMMAND_OMITTED if the state has
 // skipped commands. It does not block.
-func (c *Comparison) Findings() (findings []cluster.Finding) {
-	own := c.replica.Comparison()
+func (c *ConsistencyCheck) Findings() (findings []cluster.Finding) {
+	own := c.replica.Consistency()
 	// A later leader may have verified the state meanwhile.
 	if mark := c.disputedMark.Load(); mark > own.Verified {
 		findings = append(findings, cluster.Critical(cluster.StatesDiffer, "",

@@ -15,12 +15,12 @@ import (
 // markedCluster has the voters a, b and c, and the non-voter d. a leads, and
 // has the hash 1.
 type markedCluster struct {
-	comparisonReplica
-	hashes   map[string]uint64 // of the other servers that answer
+	consistencyReplica
+	hashes   map[string]uint64 // of the other servers that respond
 	verified uint64            // the hash that the leader has proposed
 }
 
-func (*markedCluster) Comparison() state.Comparison { return state.Comparison{Mark: 7, MarkHash: 1} }
+func (*markedCluster) Consistency() state.Consistency { return state.Consistency{Mark: 7, MarkHash: 1} }
 
 func (*markedCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
 	for _, id := range []string{"a", "b", "c", "d"} {
@@ -42,8 +42,8 @@ func (m *markedCluster) ProposeInternal(_ context.Context, payload proto.Message
 }
 
 // The leader proposes the hash of the majority of the voters. It reports
-// STATES_DIFFER if there is no such hash although voters have answered.
-func TestComparison_Majority(t *testing.T) {
+// STATES_DIFFER if there is no such hash although voters have responded.
+func TestConsistencyCheck_Majority(t *testing.T) {
 	for name, tt := range map[string]struct {
 		hashes   map[string]uint64
 		verified uint64
@@ -55,8 +55,8 @@ func TestComparison_Majority(t *testing.T) {
 		"no answers":         {},
 	} {
 		m := &markedCluster{hashes: tt.hashes}
-		c := &Comparison{replica: m, peers: m, serverID: "a"}
-		err := c.verifyMark(t.Context(), m.Comparison())
+		c := &ConsistencyCheck{replica: m, peers: m, serverID: "a"}
+		err := c.verifyMark(t.Context(), m.Consistency())
 		findings := c.Findings()
 		differ := len(findings) == 1 && findings[0].Code == cluster.StatesDiffer
 		if m.verified != tt.verified || (err == nil) != (tt.verified != 0) || differ != tt.differ {

@@ -101,7 +101,7 @@ func (d *Disk) Run(ctx context.Context) {
 
 // reclaimLoop frees the space of removed messages while the disk is low. New
 // messages would cause the necessary flushes and snapshots, but a cluster with
-// low disks refuses new messages. The log keeps its length, because a follower
+// low disks rejects new messages. The log keeps its length, because a follower
 // needs more space to receive a snapshot than to receive entries.
 func (d *Disk) reclaimLoop(ctx context.Context) {
 	// Messages may have been removed before the start.
@@ -162,7 +162,7 @@ func awaitDisk(ctx context.Context, f func()) bool {
 
 // isLow reports whether the free space is less than minFree. A disk that was
 // low needs an eighth more, so that the cluster does not change between
-// refusing and accepting messages every second.
+// rejecting and accepting messages every second.
 func isLow(free, total uint64, minFree int64, wasLow bool) bool {
 	need := reserve(total, minFree)
 	if wasLow {

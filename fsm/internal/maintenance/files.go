@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// parallelDeletions is the number of objects that are deleted at once.
+	// parallelDeletions is the number of objects that are deleted concurrently.
 	parallelDeletions = 8
 
 	// maxFailedDeletions is the number of failures after which a pass takes the

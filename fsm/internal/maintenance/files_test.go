@@ -88,8 +88,8 @@ func TestFiles_Failures(t *testing.T) {
 		f.sendAndDelete()
 	}
 	f.sendFile()
-	f.LoseAnswers()
-	f.expectObjects(time.Minute, 1, buckettest.ErrLostAnswer)
+	f.LoseResponses()
+	f.expectObjects(time.Minute, 1, buckettest.ErrLostResponse)
 	f.Heal()
 	locked := map[string]bool{}
 	for i := 1; i <= deleted; i++ {

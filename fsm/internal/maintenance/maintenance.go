@@ -2,8 +2,8 @@
 //
 //   - [Cleanup] removes expired messages, deleted rooms and erased accounts.
 //   - [Files] deletes the bytes of files that nothing refers to any more.
-//   - [Streams] interrupts streamed messages whose writers are silent.
-//   - [Comparison] checks that all nodes have the same state.
+//   - [Streams] interrupts streamed messages whose writers are unresponsive.
+//   - [ConsistencyCheck] checks that all nodes have the same state.
 //   - [Disk] watches the free disk space and the files of the data directory.
 //   - [Purge] removes deleted text from these files.
 //
@@ -26,7 +26,7 @@ import (
 // Replica has the methods of replica.Replica that the services use.
 type Replica interface {
 	cleanupReplica
-	comparisonReplica
+	consistencyReplica
 	diskReplica
 	purgeReplica
 }
@@ -55,20 +55,20 @@ type Options struct {
 	// but at most half of the file system. A negative value means no limit.
 	MinFreeDisk int64
 
-	// ConsistencyCheckInterval is how long a change of the state waits at most until
-	// the nodes compare their states. 0 means one minute.
+	// ConsistencyCheckInterval is how long a change of the state waits at most
+	// until the nodes compare their states. 0 means one minute.
 	ConsistencyCheckInterval time.Duration
 }
 
 // Services are the six services of one node. They are safe for concurrent
 // use. Their goroutines are the Run methods of the services.
 type Services struct {
-	Cleanup    *Cleanup
-	Files      *Files
-	Streams    *Streams
-	Comparison *Comparison
-	Disk       *Disk
-	Purge      *Purge
+	Cleanup          *Cleanup
+	Files            *Files
+	Streams          *Streams
+	ConsistencyCheck *ConsistencyCheck
+	Disk             *Disk
+	Purge            *Purge
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
@@ -82,7 +82,7 @@ func New(o Options) *Services {
 	log := o.Logger.Named("maintenance")
 	s := &Services{
 		Cleanup: &Cleanup{replica: o.Replica, log: log},
-		Comparison: &Comparison{
+		ConsistencyCheck: &ConsistencyCheck{
 			replica: o.Replica, peers: o.Peers, log: log,
 			serverID: o.ServerID, interval: cmp.Or(o.ConsistencyCheckInterval, time.Minute),
 		},
@@ -106,7 +106,7 @@ func (s *Services) Start() {
 	s.goroutines.Go(func() { s.Cleanup.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Files.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Streams.Run(s.ctx) })
-	s.goroutines.Go(func() { s.Comparison.Run(s.ctx) })
+	s.goroutines.Go(func() { s.ConsistencyCheck.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Disk.Run(s.ctx) })
 	s.goroutines.Go(func() { s.Purge.Run(s.ctx) })
 }

@@ -51,7 +51,7 @@ type Purge struct {
 }
 
 // Run starts each purge that is due, until ctx ends or the node fails. It
-// repeats a purge that has failed after a minute.
+// retries a purge that has failed after a minute.
 func (p *Purge) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

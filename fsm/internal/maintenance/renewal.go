@@ -23,7 +23,7 @@ const (
 	minReplacedBytes = 1 << 20
 	replacedDivisor  = 16
 
-	// renewalRetryDelay is the time after which a failed renewal is repeated.
+	// renewalRetryDelay is the time after which a failed renewal is retried.
 	renewalRetryDelay = time.Minute
 )
 

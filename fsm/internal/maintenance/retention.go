@@ -214,7 +214,7 @@ func (t pendingTrim) minCommands() int {
 }
 
 // proposeTrims executes the next commands for the first rooms concurrently, and
-// records their progress in trims. A full queue refuses some of the commands,
+// records their progress in trims. A full queue rejects some of the commands,
 // so proposeTrims fails only if all commands fail.
 func (c *Cleanup) proposeTrims(ctx context.Context, trims []pendingTrim) error {
 	var commands []*pendingTrim

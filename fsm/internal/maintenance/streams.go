@@ -41,7 +41,7 @@ func (s *Streams) Run(ctx context.Context) {
 			continue
 		}
 		if err := s.runPass(ctx); err != nil && ctx.Err() == nil {
-			s.cleanup.log.Info("cannot interrupt silent streamed messages; trying again", zap.Error(err))
+			s.cleanup.log.Info("cannot interrupt stalled streamed messages; trying again", zap.Error(err))
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (s *Streams) interrupt(ctx context.Context, silent []state.OpenStream) erro
 		return err
 	}
 	for _, m := range silent {
-		s.cleanup.log.Info("a streamed message was silent for a minute, and is interrupted",
+		s.cleanup.log.Info("a streamed message has stalled for a minute, and is interrupted",
 			zap.String("sender", m.SenderName), zap.Uint64("room", m.Room), zap.Uint64("seq", m.Seq))
 	}
 	return nil

@@ -19,8 +19,8 @@ import (
 // that holds the lock may be about to end.
 const lockTimeout = time.Second
 
-// prepareBolt checks the file of raft-boltdb for damage. A missing file is
-// created if create is true, and counts as damage otherwise.
+// prepareBolt checks the file of raft-boltdb for corruption. A missing file is
+// created if create is true, and counts as corruption otherwise.
 func prepareBolt(path string, create bool) error {
 	if _, err := os.Stat(path); create && errors.Is(err, fs.ErrNotExist) {
 		if err := createBolt(path); err != nil {
@@ -40,7 +40,7 @@ func prepareBolt(path string, create bool) error {
 // IsLocked reports whether a node has the log open. It changes no file, and
 // waits up to a second for the lock.
 func (l Location) IsLocked() bool {
-	// bbolt could crash the process if it opened a damaged file.
+	// bbolt could crash the process if it opened a corrupt file.
 	if checkBolt(l.boltPath()) != nil {
 		return false
 	}
@@ -51,8 +51,8 @@ func (l Location) IsLocked() bool {
 	return errors.Is(err, bolterrors.ErrTimeout)
 }
 
-// openBolt opens raft-boltdb, which locks the file. Damage can make bbolt panic
-// with the file still open, so openBolt closes the file itself after any
+// openBolt opens raft-boltdb, which locks the file. Corruption can make bbolt
+// panic with the file still open, so openBolt closes the file itself after any
 // failure, and returns the panic as an error.
 func openBolt(path string, readOnly bool) (s *raftboltdb.BoltStore, err error) {
 	var file *os.File
@@ -75,7 +75,7 @@ func openBolt(path string, readOnly bool) (s *raftboltdb.BoltStore, err error) {
 }
 
 // createBolt creates an empty database at path. bbolt cannot open a file whose
-// creation a power cut has interrupted, so the file gets its name only when it
+// creation a power loss has interrupted, so the file gets its name only when it
 // is complete. createBolt uses a link for this, because a rename could replace
 // the file that another process has just created.
 func createBolt(path string) error {
@@ -96,7 +96,7 @@ func createBolt(path string) error {
 }
 
 // removeUnfinishedBolt removes the temporary files that createBolt has left
-// behind after a power cut. The caller must hold the lock of the log.
+// behind after a power loss. The caller must hold the lock of the log.
 func removeUnfinishedBolt(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {

@@ -14,21 +14,21 @@ import (
 )
 
 // checkBolt checks all pages in use of a bbolt file before bbolt opens it,
-// because bbolt does not handle some damage:
+// because bbolt does not handle some corruption:
 //
-//   - It searches for free pages in a goroutine of its own, where a damaged
+//   - It searches for free pages in a goroutine of its own, where a corrupt
 //     length ends the process.
-//   - If one of the two meta pages is damaged, it uses the other one, and so
+//   - If one of the two meta pages is corrupt, it uses the other one, and so
 //     loses the last transaction, with a vote that may have been given.
 //   - If the file is shorter than its pages, reading the missing part is a bus
 //     error.
 //
-// A power cut causes none of these. bbolt syncs all pages of a transaction
+// A power loss causes none of these. bbolt syncs all pages of a transaction
 // before it writes the meta page. The 80 bytes at the beginning of that page
 // are in one sector, which a disk writes as a whole.
 func checkBolt(path string) (err error) {
 	// Another process may have the file open and be writing its pages, which
-	// looks like damage. So only damage that persists counts.
+	// looks like corruption. So only corruption that persists counts.
 	for range 3 {
 		if err = checkBoltOnce(path); !errors.Is(err, chaterr.ErrCorrupt) {
 			return err
@@ -116,7 +116,7 @@ func readMeta(f io.ReaderAt, offset int64) (meta, error) {
 	}
 	if byteOrder.Uint32(b) != metaMagic || byteOrder.Uint64(b[metaSize-8:]) != h.Sum64() ||
 		m.pageSize < pageHeaderSize+metaSize {
-		return meta{}, fmt.Errorf("the meta page at %d is damaged: %w", offset, chaterr.ErrCorrupt)
+		return meta{}, fmt.Errorf("the meta page at %d is corrupt: %w", offset, chaterr.ErrCorrupt)
 	}
 	return m, nil
 }
@@ -168,7 +168,7 @@ type treeNode struct {
 }
 
 // read returns n bytes of the node, beginning at from. A range outside of the
-// node means that an offset or a length is damaged.
+// node means that an offset or a length is corrupt.
 func (t *treeNode) read(from, n int64) ([]byte, error) {
 	if from < 0 || n < 0 || from+n > t.size {
 		return nil, fmt.Errorf("%d bytes at %d of %d: %w", n, from, t.size, chaterr.ErrCorrupt)

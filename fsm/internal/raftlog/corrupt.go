@@ -9,7 +9,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 )
 
-// OpenCorrupt opens the remains of a log that [Location.Open] has refused, so
+// OpenCorrupt opens the remains of a log that [Location.Open] has rejected, so
 // that a recovery can read them. The result has no term and no vote, and any or
 // all of its entries may be missing. Raft must never use this log.
 func (l Location) OpenCorrupt() (*Log, error) {

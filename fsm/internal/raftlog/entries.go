@@ -46,7 +46,7 @@ var _ raft.LogStore = (*entryStore)(nil)
 // randomSegmentSize returns the size in bytes at which Pebble begins another
 // segment, and writes the entries of the full segment to a table. The size is
 // random, so that the nodes of a cluster do not all do this work at the same
-// time (see storeOptions in package fsm). Pebble keeps up to four segments on
+// time (see storeOptions in package store). Pebble keeps up to four segments on
 // the disk, to reuse them.
 func randomSegmentSize() uint64 { return 3<<20 + rand.Uint64N(2<<20) }
 

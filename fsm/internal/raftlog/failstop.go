@@ -22,7 +22,7 @@ import (
 // (#503, #666).
 //
 // After a failed fsync, the contents of the disk are unknown, so no operation
-// is repeated. failStopStore ends the goroutine that called the operation, so
+// is retried. failStopStore ends the goroutine that called the operation, so
 // that raft never sees the error. An operation that hangs cannot be
 // interrupted: its goroutine ends when the operation returns.
 type failStopStore struct {
@@ -62,9 +62,9 @@ func (s *failStopStore) runOrStop(name string, operation func() error) error {
 }
 
 // recoverPanic calls f, and returns a panic of f as an error, because bbolt
-// panics on many kinds of damage. This includes the bus error that occurs when
-// a part of bbolt's mapped file cannot be read, which would otherwise end the
-// process.
+// panics on many kinds of corruption. This includes the bus error that occurs
+// when a part of bbolt's mapped file cannot be read, which would otherwise end
+// the process.
 func recoverPanic(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

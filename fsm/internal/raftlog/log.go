@@ -1,6 +1,6 @@
 // Package raftlog stores raft's log entries, term and vote on disk. It detects
-// damage with checksums, and stops the node at the first disk operation that
-// fails or hangs.
+// corruption with checksums, and stops the node at the first disk operation
+// that fails or hangs.
 //
 // A [Log] gives access to the data, also that of a stopped node. A [Storage]
 // adds what a running raft needs. DESIGN.md explains the layers between raft
@@ -79,7 +79,7 @@ func newLog(s Store, f *summarizedStore) *Log {
 
 // Open opens and locks the log. If create is true, it creates missing files. It
 // fails with [chaterr.ErrDataDirInUse] if the log is locked, and with
-// [chaterr.ErrCorrupt] if the log is damaged or has lost entries, its term or
+// [chaterr.ErrCorrupt] if the log is corrupt or has lost entries, its term or
 // its vote.
 func (l Location) Open(create bool) (*Log, error) {
 	if l.Memory != nil {

@@ -32,7 +32,7 @@ func openTestLog(t testing.TB, dir string) testLog {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = l.Close() }) // some tests damage or close it
+	t.Cleanup(func() { _ = l.Close() }) // some tests corrupt or close it
 	return testLog{l, dir}
 }
 
@@ -72,8 +72,8 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// Open completes a log whose creation was interrupted by a power cut. It
-// refuses damage that no power cut causes.
+// Open completes a log whose creation was interrupted by a power loss. It
+// rejects corruption that no power loss causes.
 func TestLocation_OpenCorrupt(t *testing.T) {
 	const create = true
 	for name, tt := range map[string]struct {
@@ -171,7 +171,7 @@ func TestLocation_OpenLocked(t *testing.T) {
 	}
 }
 
-// Verify reports damage in each part of the log.
+// Verify reports corruption in each part of the log.
 func TestLocation_Verify(t *testing.T) {
 	// below returns the store without checksums and without the summary.
 	below := func(l testLog) Store { return l.files.Store }
@@ -226,7 +226,7 @@ func (s deleteHook) DeleteRange(low, high uint64) error {
 	return err
 }
 
-// An entry that is deleted while it is read is not reported as damage.
+// An entry that is deleted while it is read is not reported as corruption.
 func TestLog_GetDeletedEntry(t *testing.T) {
 	l := openTestLog(t, t.TempDir())
 	storeEntries(t, l, newEntries(1, 3, 1, ""))

@@ -21,7 +21,7 @@ import (
 //     candidates that lack committed entries. If the entry has the index of the
 //     snapshot, raft also never accepts the next entries. Raft reads the end of
 //     its log only when it starts, so snapshotLog requests a restart. It also
-//     ends raft's main goroutine before this goroutine answers the leader.
+//     ends raft's main goroutine before this goroutine responds to the leader.
 type snapshotLog struct {
 	raft.LogStore
 

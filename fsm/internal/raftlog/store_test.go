@@ -126,7 +126,7 @@ func TestChecksumStore_Values(t *testing.T) {
 	}
 }
 
-// failingStore fails after a number of writes, as in a power cut.
+// failingStore fails after a number of writes, as in a power loss.
 type failingStore struct {
 	Store
 	writes int
@@ -174,7 +174,7 @@ func readVoteText(t *testing.T, s raft.StableStore) string {
 	return fmt.Sprint(term, " ", string(candidate))
 }
 
-// After a power cut at any write, the stored vote is one that was given.
+// After a power loss at any write, the stored vote is one that was given.
 func TestVoteStore_PowerLoss(t *testing.T) {
 	for _, tt := range []struct {
 		bare   bool // without voteStore
@@ -191,7 +191,7 @@ func TestVoteStore_PowerLoss(t *testing.T) {
 			s, restarted = &failingStore{inner, tt.writes}, inner
 		}
 		if err := storeVote(s, 4, "b"); err == nil {
-			_ = storeVote(s, 5, "c") // may fail because of the power cut
+			_ = storeVote(s, 5, "c") // may fail because of the power loss
 		}
 		if got := readVoteText(t, restarted); got != tt.want {
 			t.Errorf("bare %v, after %d writes: got %q, want %q", tt.bare, tt.writes, got, tt.want)
@@ -199,7 +199,7 @@ func TestVoteStore_PowerLoss(t *testing.T) {
 	}
 }
 
-// A power cut between two batches leaves no gap in the log.
+// A power loss between two batches leaves no gap in the log.
 func TestBatchedDeletes_PowerLoss(t *testing.T) {
 	const n = 3*deleteBatchSize + 100
 	for _, tt := range []struct{ low, high uint64 }{{1, 2*deleteBatchSize + 7}, {deleteBatchSize / 2, n}, {1, n}, {5, 5}, {n, n}, {7, 6}} {
@@ -215,7 +215,7 @@ func TestBatchedDeletes_PowerLoss(t *testing.T) {
 			var l raft.Log
 			for i := first; i <= last && last > 0; i += 97 {
 				if err := inner.GetLog(i, &l); err != nil {
-					t.Fatalf("%v, power cut after %d writes: the log has entries %d to %d, but not %d", tt, writes, first, last, i)
+					t.Fatalf("%v, power loss after %d writes: the log has entries %d to %d, but not %d", tt, writes, first, last, i)
 				}
 			}
 			if err != nil {

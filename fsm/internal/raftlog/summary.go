@@ -26,13 +26,13 @@ import (
 // summarizedStore keeps entries in Pebble and values in raft-boltdb, and a
 // summary of both in a third file.
 //
-// Without the summary, some damage would go unnoticed. bbolt has no checksums
-// below its two meta pages, so a flipped bit can remove the vote. Pebble takes
-// damage at the end of a segment for a write that a power cut has interrupted,
-// and drops the entries there.
+// Without the summary, some corruption would go unnoticed. bbolt has no
+// checksums below its two meta pages, so a flipped bit can remove the vote.
+// Pebble takes corruption at the end of a segment for a write that a power loss
+// has interrupted, and drops the entries there.
 //
 // The summary promises that the stores contain at least what it describes. It
-// normally needs no fsync: it is written after each change, so a power cut can
+// normally needs no fsync: it is written after each change, so a power loss can
 // only make it promise too little. The exception is a change that removes
 // something promised. Before such a change, the summary is updated and synced.
 //
@@ -238,7 +238,7 @@ func (s *summarizedStore) readContents() (c contents, err error) {
 }
 
 // checkSummary compares the contents of the stores with the summary file. A
-// damaged summary promises nothing. A missing summary is an error if the log
+// corrupt summary promises nothing. A missing summary is an error if the log
 // has a term, because the summary is created before the first term. Somebody
 // has then deleted the file, possibly to hide that entries are lost.
 func (s *summarizedStore) checkSummary(fsys diskfs.FS, name string) error {
@@ -284,7 +284,7 @@ func (s *summarizedStore) writeSummary(c contents) error {
 // updates the summary. The caller holds writeLock.
 func (s *summarizedStore) updateLocked(next contents, change func() error) error {
 	// If change removes something, the summary must stop promising it first.
-	// Otherwise a power cut in between would look like damage.
+	// Otherwise a power loss in between would look like corruption.
 	if next.checkPromised(s.currentContents()) != nil {
 		if err := errors.Join(s.writeSummary(next), s.summary.SyncData()); err != nil {
 			return err

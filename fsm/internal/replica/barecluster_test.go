@@ -73,7 +73,7 @@ func (b *bareCluster) disconnect(x, y string) {
 }
 
 // TestUpstream_VerifyLeader shows that VerifyLeader succeeds on a leader that
-// reaches no other voter, if non-voters answer. Reads do not use it, see
+// reaches no other voter, if non-voters respond. Reads do not use it, see
 // TestReplica_Isolated.
 func TestUpstream_VerifyLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -93,10 +93,10 @@ func TestUpstream_VerifyLeader(t *testing.T) {
 	})
 }
 
-// TestUpstream_AddressReuse shows that a leader counts the answers of another
+// TestUpstream_AddressReuse shows that a leader counts the responses of another
 // node for a dead voter if that node has the voter's address. Two of five nodes
 // then commit entries. Tunnels prevent this, because they name the node that
-// must answer: TestRaft_AnotherNode (package peer).
+// must respond: TestRaft_AnotherNode (package peer).
 func TestUpstream_AddressReuse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBareCluster(t, 5)
@@ -166,7 +166,7 @@ func TestUpstream_SickLeader(t *testing.T) {
 	})
 }
 
-// TestUpstream_StuckTransfer covers hashicorp/raft#696. The leader refuses all
+// TestUpstream_StuckTransfer covers hashicorp/raft#696. The leader rejects all
 // writes while the last call of a leadership transfer hangs, even after raft
 // has given the transfer up. See TestReplica_StuckTransfer.
 func TestUpstream_StuckTransfer(t *testing.T) {
@@ -176,7 +176,7 @@ func TestUpstream_StuckTransfer(t *testing.T) {
 		hang := make(chan struct{})
 		defer func() {
 			close(hang)
-			time.Sleep(time.Minute) // the call is sent while the other node still answers
+			time.Sleep(time.Minute) // the call is sent while the other node still responds
 		}()
 		b.testNetwork[b.ids[0]].blockTimeoutNow.Store(&hang)
 		if err := leader.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error(); err == nil {
@@ -192,8 +192,8 @@ func TestUpstream_StuckTransfer(t *testing.T) {
 // TestUpstream_SnapshotUnread covers the option NoSnapshotRestoreOnStart, which
 // a durable state machine needs. Raft assumes that the state machine contains
 // the newest snapshot, and never passes its entries to a state that is behind.
-// Package fsm compares them before raft starts: TestOpen_AfterCrash (package
-// fsm).
+// Package store compares them before raft starts: TestOpen_AfterCrash (package
+// store).
 func TestUpstream_SnapshotUnread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestNetwork("a")
@@ -216,8 +216,8 @@ func TestUpstream_SnapshotUnread(t *testing.T) {
 }
 
 // TestUpstream_CorruptSnapshot shows that NewRaft panics if the newest snapshot
-// is damaged and the log before it was deleted. Package fsm reads its snapshots
-// before raft starts: TestOpen_Corrupt (package fsm).
+// is corrupt and the log before it was deleted. Package store reads its
+// snapshots before raft starts: TestOpen_Corrupt (package store).
 func TestUpstream_CorruptSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	snaps, err := raft.NewFileSnapshotStore(dir, 2, io.Discard)

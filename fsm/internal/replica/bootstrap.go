@@ -15,11 +15,11 @@ import (
 	"example.com/chat/internal/state"
 )
 
-// Bootstrap writes raft's first configuration, with the founders of the cluster
-// that the data directory has adopted. Every founder may call it, because all
-// founders write the same entry. Bootstrap has no effect if the node has a log
-// or is not a founder. Before Start it has no effect either, because Start does
-// the same.
+// Bootstrap writes raft's first configuration, with the bootstrap nodes of the
+// cluster that the data directory has adopted. Every bootstrap node may call
+// it, because all bootstrap nodes write the same entry. Bootstrap has no effect
+// if the node has a log or is not a bootstrap node. Before Start it has no
+// effect either, because Start does the same.
 func (r *Replica) Bootstrap() error {
 	run := r.raft.Load()
 	if run == nil || len(r.options.Dir.Cluster().Servers) == 0 || run.LastIndex() > 0 || run.CurrentTerm() > 0 {
@@ -87,12 +87,12 @@ func (r *Replica) formCluster() error {
 	return err
 }
 
-// commonLevel returns the highest level that this binary and all founders of a
-// cluster support. The founders stated their levels before the cluster was
-// formed, so this does not depend on whether they answer now.
-func commonLevel(own uint32, founders []nodeinfo.Info) uint32 {
+// commonLevel returns the highest level that this binary and all bootstrap
+// nodes of a cluster support. The bootstrap nodes stated their levels before
+// the cluster was formed, so this does not depend on whether they respond now.
+func commonLevel(own uint32, bootstrapNodes []nodeinfo.Info) uint32 {
 	level := own
-	for _, s := range founders {
+	for _, s := range bootstrapNodes {
 		level = min(level, s.Level)
 	}
 	return level
@@ -102,10 +102,10 @@ func commonLevel(own uint32, founders []nodeinfo.Info) uint32 {
 // the index of the newest snapshot, 0 if there is none.
 //
 // It also repairs an interrupted bootstrap. BootstrapCluster writes term 1 and
-// then the first entry, and refuses to run when there is a term. After a power
-// cut between the two writes, a node would wait forever, and so would a cluster
-// in which this happened to all nodes. Resetting the term is safe, because no
-// node votes in term 1.
+// then the first entry, and fails when there is a term. After a power loss
+// between the two writes, a node would wait forever, and so would a cluster in
+// which this happened to all nodes. Resetting the term is safe, because no node
+// votes in term 1.
 func prepareStart(logs raft.LogStore, stable raft.StableStore, snapshot uint64) error {
 	first, err := logs.FirstIndex()
 	if err != nil {
@@ -126,9 +126,9 @@ func prepareStart(logs raft.LogStore, stable raft.StableStore, snapshot uint64) 
 	return nil
 }
 
-// bootstrapCluster writes the first configuration if this node is a founder of
-// the cluster that the data directory has adopted. It runs before raft starts,
-// and has no effect if there is a log.
+// bootstrapCluster writes the first configuration if this node is a bootstrap
+// node of the cluster that the data directory has adopted. It runs before raft
+// starts, and has no effect if there is a log.
 func (r *Replica) bootstrapCluster(logs raft.LogStore, snapshots raft.SnapshotStore, t raft.Transport) error {
 	c := r.options.Dir.BootstrapNodes()
 	if !slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return s.ID == r.raftConfig.LocalID }) {

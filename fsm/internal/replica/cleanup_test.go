@@ -34,7 +34,7 @@ func setRetention(t *testing.T, r *Replica, age time.Duration) {
 	}
 }
 
-// sendTogether sends n messages at once, and waits for their results.
+// sendTogether sends n messages concurrently, and waits for their results.
 func (l *clientLoad) sendTogether(r *Replica, n int) {
 	commands := make([]*state.Command, n)
 	for i := range commands {

@@ -95,8 +95,8 @@ func TestFalseCommit_DeposedLeader(t *testing.T) {
 }
 
 // A follower applies entries, its response is lost, and it trims its log. It
-// then rejected the repeated entries, installed the older snapshot of the
-// leader again and again, and panicked under the next leader.
+// then rejected the resent entries, installed the older snapshot of the leader
+// again and again, and panicked under the next leader.
 func TestOldSnapshot(t *testing.T) {
 	expectOneHistory(t, 3, func(s *simulation, l *clientLoad, _ *atomic.Int64) {
 		leader, follower := s.leader(), s.followers()[0]

@@ -58,7 +58,7 @@ func waitFor(t *testing.T, what string, f func() bool) {
 }
 
 // TestCompareStates checks that equal states are verified, also on a node that
-// was away, and that an idle cluster writes no comparisons.
+// was away, and that an idle cluster writes no consistency checks.
 func TestCompareStates(t *testing.T) {
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		t := s.t
@@ -71,7 +71,7 @@ func TestCompareStates(t *testing.T) {
 		f.start()
 		waitFor(t, "all verify", func() bool {
 			for _, m := range s.machines {
-				if m.node().replica.Comparison().Verified <= sent {
+				if m.node().replica.Consistency().Verified <= sent {
 					return false
 				}
 			}
@@ -107,7 +107,7 @@ func TestCompareStates_Diverged(t *testing.T) {
 						}
 						if m := s.leader(); m != nil {
 							to, addr := raft.ServerID(bad.id), raft.ServerAddress(bad.addr)
-							// it is repeated if it fails
+							// it is retried if it fails
 							_ = m.node().replica.raft.Load().LeadershipTransferToServer(to, addr).Error()
 						}
 						return s.leader() == bad
@@ -141,12 +141,12 @@ func TestCompareStates_Diverged(t *testing.T) {
 					hasCopy := slices.ContainsFunc(all, func(name string) bool { return strings.HasPrefix(name, "diverged-") })
 					return err == nil && hasCopy && bad.node().replica.Err() == nil
 				})
-				verified := bad.node().replica.Comparison().Verified
+				verified := bad.node().replica.Consistency().Verified
 				waitFor(t, "it accepts messages", func() bool {
 					_, err := l.sendThrough(bad, "three")
 					return err == nil
 				})
-				waitFor(t, "its new state is verified", func() bool { return bad.node().replica.Comparison().Verified > verified })
+				waitFor(t, "its new state is verified", func() bool { return bad.node().replica.Consistency().Verified > verified })
 				s.converge()
 				s.compareStates()
 			})

@@ -23,11 +23,11 @@ var (
 	cutSeed = flag.Uint64("cutseed", 1, "random seed for the unsynced data that a power cut leaves")
 )
 
-// crashHistory is what one machine has done, with what a power cut at each
+// crashHistory is what one machine has done, with what a power loss at each
 // place would have left.
 type crashHistory struct {
-	cuts        []powerCut
-	finalDisk   powerCut // after the node was closed
+	cuts        []powerLoss
+	finalDisk   powerLoss // after the node was closed
 	entries     map[uint64]*raft.Log
 	votes       map[castVote]bool
 	stateHashes map[uint64][32]byte // by index of their last command
@@ -60,7 +60,7 @@ func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 		m.stop()
 		h.cuts, h.entries, h.votes = p.cuts, p.entries, s.votes
 		all := vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: p.rng}
-		h.finalDisk = powerCut{fs: m.fs.CrashClone(all), boltImage: p.boltImage, contents: p.contents, nextContents: p.contents, acknowledged: p.acknowledged}
+		h.finalDisk = powerLoss{fs: m.fs.CrashClone(all), boltImage: p.boltImage, contents: p.contents, nextContents: p.contents, acknowledged: p.acknowledged}
 	})
 	h.computeStates(t)
 	return h
@@ -92,23 +92,23 @@ func (h *crashHistory) computeStates(t *testing.T) {
 	}
 }
 
-// TestPower_EveryWrite simulates a power cut at every write and every fsync of
+// TestPower_EveryWrite simulates a power loss at every write and every fsync of
 // any file. The node must start again. Its log must contain all that was
 // written, and may contain what was being written. It must have every
 // acknowledged command, and its state must be that of its log.
 func TestPower_EveryWrite(t *testing.T) {
 	h := recordHistory(t, heavy.Choose(80, 200), *cutSeed)
-	t.Logf("%d places for a power cut", len(h.cuts))
+	t.Logf("%d places for a power loss", len(h.cuts))
 	for i := 0; i < len(h.cuts); i += *cuts {
 		synctest.Test(t, func(t *testing.T) { h.checkRestart(t, &h.cuts[i]) })
 	}
 }
 
-// checkRestart starts a machine with the files that a power cut has left.
-func (h *crashHistory) checkRestart(t *testing.T, c *powerCut) {
+// checkRestart starts a machine with the files that a power loss has left.
+func (h *crashHistory) checkRestart(t *testing.T, c *powerLoss) {
 	defer func() {
 		if t.Failed() {
-			t.Errorf("place of the power cut: %s", c.place)
+			t.Errorf("place of the power loss: %s", c.place)
 		}
 	}()
 	s := prepareSimulation(t, 1, 1, bugs{})
@@ -159,8 +159,8 @@ func sameContents(a, b logContents) bool {
 	return a.first == b.first && a.last == b.last && maps.Equal(a.values, b.values)
 }
 
-// TestPower_Cluster simulates power cuts on the machines of a cluster in turn,
-// while clients send. Every machine must start again. All must have every
+// TestPower_Cluster simulates power losses on the machines of a cluster in
+// turn, while clients send. Every machine must start again. All must have every
 // acknowledged message once, and equal states.
 func TestPower_Cluster(t *testing.T) { synctest.Test(t, testClusterPowerLosses) }
 
@@ -175,13 +175,13 @@ func testClusterPowerLosses(t *testing.T) {
 	for i := 0; i < heavy.Choose(12, 60) && !s.hasViolations(); i++ {
 		m := s.machines[i%3]
 		m.power.cutAfter(1 + r.IntN(60))
-		for start := time.Now(); m.power.powerCut() == nil && time.Since(start) < time.Minute; {
+		for start := time.Now(); m.power.powerLoss() == nil && time.Since(start) < time.Minute; {
 			time.Sleep(10 * time.Millisecond)
 			if n := m.node(); r.IntN(20) == 0 && n.replica.Err() == nil {
 				n.replica.raft.Load().Snapshot()
 			}
 		}
-		c := m.power.powerCut()
+		c := m.power.powerLoss()
 		if c == nil {
 			t.Fatalf("%s does not write", m.id)
 		}

@@ -32,7 +32,7 @@ type termAnswer struct {
 }
 
 // CurrentTerm asks a voter for its term. With the bug countNonvoters, it asks a
-// non-voter instead. With reuseOldTerms, it returns an earlier answer.
+// non-voter instead. With reuseOldTerms, it returns an earlier response.
 func (a *faultyPeers) CurrentTerm(ctx context.Context, v nodeinfo.Server) (uint64, error) {
 	id := v.ID
 	if a.sim.bugs.countNonvoters && (id == "n1" || id == "n2" || id == "n3") {

@@ -65,9 +65,9 @@ func (r *Replica) Err() error {
 	return nil
 }
 
-// SetRejection makes the replica refuse all commands and linearizable reads, with
-// err wrapped in [chaterr.ErrFault]. nil ends the refusal. Raft continues, so
-// [Replica.Done] stays open.
+// SetRejection makes the replica reject all commands and linearizable reads,
+// with err wrapped in [chaterr.ErrFault]. nil ends the rejection. Raft
+// continues, so [Replica.Done] stays open.
 func (r *Replica) SetRejection(err error) {
 	if err == nil {
 		r.rejection.Store(nil)
@@ -75,6 +75,6 @@ func (r *Replica) SetRejection(err error) {
 	}
 	err = fmt.Errorf("%w: %w", chaterr.ErrFault, err)
 	if r.rejection.Swap(&err) == nil {
-		r.log.Error("node refuses all requests", zap.Error(err))
+		r.log.Error("node rejects all requests", zap.Error(err))
 	}
 }

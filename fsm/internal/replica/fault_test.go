@@ -70,7 +70,7 @@ func (s *simulation) createConflict(m *machine, l *clientLoad, r *rand.Rand) {
 			_ = n.replica.raft.Load().Snapshot().Error() // fails if there is nothing new
 		}
 	}
-	// The leader still repeats its first message to m, which would replace the
+	// The leader still retries its first message to m, which would replace the
 	// conflicting entries. Its successor has only the snapshot.
 	for _, o := range s.machines {
 		if n := o.node(); n != nil && o != m && n.replica.Leading() {

@@ -17,7 +17,7 @@ import (
 // forwardBatch sends a batch to the leader. Commands that were already
 // forwarded to this node fail with chaterr.ErrNoLeader.
 //
-// The leader answers a call only when all its commands are done, so a busy
+// The leader responds to a call only when all its commands are done, so a busy
 // account would hold back everyone else in the same call. Each busy account
 // therefore gets its own call, one at a time, and finish does not wait for that
 // call.
@@ -46,7 +46,7 @@ func (r *Replica) forwardBatch(batch []*admission.Proposal) (finish func()) {
 func (r *Replica) forwardPart(part []*admission.Proposal) {
 	outcomes, index, err := r.callLeader(part)
 	if errors.Is(err, chaterr.ErrUpgradeNeeded) && len(part) > 1 {
-		// The leader has refused all commands because of one of them.
+		// The leader has rejected all commands because of one of them.
 		for _, p := range part {
 			r.forwardPart([]*admission.Proposal{p})
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 // Level returns the cluster's feature level.
-func (r *Replica) Level() uint32 { return r.Comparison().Level }
+func (r *Replica) Level() uint32 { return r.Consistency().Level }
 
 // RaiseLevel raises the cluster's feature level. All servers must support the
 // new level.

@@ -57,12 +57,12 @@ func registerCommand(name string) *state.Command {
 	return newCommand(state.Actor{}, nil, &state.RegisterAccount{Name: name, PasswordHash: "h"})
 }
 
-// TestPropose_AboveLevel: during a rolling upgrade, every node refuses a
+// TestPropose_AboveLevel: during a rolling upgrade, every node rejects a
 // command that the cluster's level does not include, writes nothing, and goes
 // on. When the level is raised, the command works.
 func TestPropose_AboveLevel(t *testing.T) {
 	runBeforeRaise(t, func(t *testing.T, s *simulation) {
-		s.converge() // so that no comparison of the states is due
+		s.converge() // so that no consistency check is due
 		leader := s.leader().node().replica
 		applied := leader.Applied()
 		for _, m := range s.machines {
@@ -94,7 +94,7 @@ func TestPropose_AboveLevel(t *testing.T) {
 }
 
 // TestSubmit_AboveLevel: of several commands, only those above the cluster's
-// level are refused.
+// level are rejected.
 func TestSubmit_AboveLevel(t *testing.T) {
 	runBeforeRaise(t, func(t *testing.T, s *simulation) {
 		next := nextLevelCommand
@@ -175,19 +175,19 @@ func TestPropose_NoState(t *testing.T) {
 }
 
 // TestCommonLevel: a new cluster begins at the highest level that all its
-// founders support.
+// bootstrap nodes support.
 func TestCommonLevel(t *testing.T) {
 	const current = 5
 	for name, tt := range map[string]struct {
-		founders []nodeinfo.Info
-		want     uint32
+		bootstrapNodes []nodeinfo.Info
+		want           uint32
 	}{
 		"the same version":         {[]nodeinfo.Info{{Level: current}, {Level: current}}, current},
 		"one is older":             {[]nodeinfo.Info{{Level: current}, {Level: 1}}, 1},
 		"the others are newer":     {[]nodeinfo.Info{{Level: current + 1}, {Level: current + 2}}, current},
 		"a restored node has none": {[]nodeinfo.Info{{Level: current}, {}}, 0},
 	} {
-		if got := commonLevel(current, tt.founders); got != tt.want {
+		if got := commonLevel(current, tt.bootstrapNodes); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
 	}

@@ -75,8 +75,8 @@ func TestReplica_LogBytes(t *testing.T) {
 }
 
 // The log is short while all followers keep up. A follower that was away finds
-// more entries, and needs no snapshot. So does one that answers heartbeats and
-// lacks only a few large entries, as on a slow link during an import.
+// more entries, and needs no snapshot. So does one that responds to heartbeats
+// and lacks only a few large entries, as on a slow link during an import.
 func TestReplica_LogForAbsentFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newLimitedSim(t, 3)
@@ -88,14 +88,14 @@ func TestReplica_LogForAbsentFollower(t *testing.T) {
 			}
 		}
 		if sendAndTruncate(); leader.logBytes() > testLogBytes/2 {
-			t.Errorf("the log has %d bytes while all followers answer", leader.logBytes())
+			t.Errorf("the log has %d bytes while all followers respond", leader.logBytes())
 		}
 		slow := raft.ServerID(follower.id)
 		leader.node().transport.Load().unreachable.Store(&slow)
 		sendAndTruncate()
 		leader.node().transport.Load().unreachable.Store(nil)
 		if s.converge(); s.installCount() > 0 {
-			t.Error("the follower has needed a snapshot although it has answered")
+			t.Error("the follower has needed a snapshot although it has responded")
 		}
 		follower.stop()
 		sendAndTruncate()

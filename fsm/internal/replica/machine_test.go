@@ -38,10 +38,10 @@ type machine struct {
 	boltDir       string          // real directory with raft.db, which locks the data directory
 	fs            *vfs.MemFS      // all other files, below dataRoot
 	disk          *simDisk        // the log, unless power is set
-	power         *powerSimulator // simulates power cuts during writes; may be nil
+	power         *powerSimulator // simulates power losses during writes; may be nil
 	faultyDisk    *faultyDisk     // makes a call of the file system fail; may be nil
 	startErr      error           // of the last start
-	hasCorruption bool            // the test has damaged the files, so Close may report the damage
+	hasCorruption bool            // the test has corrupted the files, so Close may report the corruption
 
 	mu sync.Mutex // guards the fields below
 	*runningNode
@@ -322,7 +322,7 @@ func (m *machine) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, err
 }
 
-// wrapStore adds simulated power cuts or disk faults to the store of the raft
+// wrapStore adds simulated power losses or disk faults to the store of the raft
 // log.
 func (m *machine) wrapStore(s raftlog.Store) raftlog.Store {
 	switch {
@@ -336,7 +336,7 @@ func (m *machine) wrapStore(s raftlog.Store) raftlog.Store {
 }
 
 // newStorage returns the storage for raft, with the defects that the test has
-// switched on. Without simulated power cuts or disk faults, the log is in
+// switched on. Without simulated power losses or disk faults, the log is in
 // memory.
 func (m *machine) newStorage(l *raftlog.Log, timeout time.Duration, fail func(error)) (*raftlog.Storage, error) {
 	if m.faultyDisk == nil && m.power == nil {
@@ -404,11 +404,11 @@ func (m *machine) checkVote(d raft.StableStore) error {
 	return nil
 }
 
-// stop closes the node as a host program does.
+// stop closes the node as an application does.
 func (m *machine) stop() { m.shutdown(func() {}) }
 
-// crash ends the node as a power cut does. Data in memory is lost, and a random
-// part of the unsynced data.
+// crash ends the node as a power loss does. Data in memory is lost, and a
+// random part of the unsynced data.
 func (m *machine) crash() {
 	var left *vfs.MemFS
 	m.shutdown(func() { left = m.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: m.sim.rng}) })

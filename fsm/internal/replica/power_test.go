@@ -18,9 +18,9 @@ import (
 	"example.com/chat/fsm/internal/raftlog"
 )
 
-// powerSimulator simulates power cuts on a machine. It observes every write and
-// every fsync, and can determine at each of them what a power cut would leave:
-// all synced data, and a random part of the other sectors.
+// powerSimulator simulates power losses on a machine. It observes every write
+// and every fsync, and can determine at each of them what a power loss would
+// leave: all synced data, and a random part of the other sectors.
 type powerSimulator struct {
 	fs       *vfs.MemFS
 	boltPath string // of raft.db, which is on the real disk
@@ -29,23 +29,23 @@ type powerSimulator struct {
 
 	mu              sync.Mutex // guards the fields below
 	rng             *rand.Rand
-	count           int         // of the places for a power cut
+	count           int         // of the places for a power loss
 	boltImage       []byte      // raft.db after its last transaction
 	contents        logContents // of the log
 	nextContents    logContents // of the log after the current transaction
 	initialContents logContents // of the log when it was opened
 	acknowledged    uint64      // index of the last acknowledged entry
-	cuts            []powerCut
+	cuts            []powerLoss
 	entries         map[uint64]*raft.Log
-	recordAll       bool          // record a power cut at every place, and continue
+	recordAll       bool          // record a power loss at every place, and continue
 	blockedPart     string        // writes to files whose path contains this text are blocked
 	unblocked       chan struct{} // until this channel is closed
-	cutAt           int           // the place of the power cut; 0 for none
-	cut             *powerCut     // the power cut, or nil
+	cutAt           int           // the place of the power loss; 0 for none
+	cut             *powerLoss    // the power loss, or nil
 }
 
-// powerCut is what a power cut leaves.
-type powerCut struct {
+// powerLoss is what a power loss leaves.
+type powerLoss struct {
 	place                  string // the operation during or after which the power failed
 	fs                     *vfs.MemFS
 	boltImage              []byte
@@ -79,14 +79,14 @@ func (p *powerSimulator) beforeOperation(op errorfs.Op) error {
 	if p.boltImage == nil {
 		p.boltImage, _ = os.ReadFile(p.boltPath) // the file may not exist yet
 	}
-	// After the power cut, the files of this machine are not used again. Only
+	// After the power loss, the files of this machine are not used again. Only
 	// the log returns errors, so that the node acknowledges nothing more: a
 	// Pebble with failed writes would leave goroutines behind.
 	_ = p.addCutPoint(fmt.Sprintf("before operation %d on %s", op.Kind, op.Path), p.boltImage, p.nextContents)
 	return nil
 }
 
-// wrapStore returns a log store with simulated power cuts.
+// wrapStore returns a log store with simulated power losses.
 func (p *powerSimulator) wrapStore(s raftlog.Store) raftlog.Store {
 	c := logContents{values: map[string]string{}}
 	c.first, _ = s.FirstIndex() // the store has just been read
@@ -138,7 +138,7 @@ var errPower = errors.New("power cut")
 
 // addCutPoint is called with mu held at each place where the power may fail.
 // boltImage and next are the contents of raft.db and of the log that a power
-// cut may leave.
+// loss may leave.
 func (p *powerSimulator) addCutPoint(op string, boltImage []byte, next logContents) error {
 	if p.cut != nil {
 		return errPower
@@ -150,7 +150,7 @@ func (p *powerSimulator) addCutPoint(op string, boltImage []byte, next logConten
 	percent := []int{0, 100, 50, 20}[p.rng.IntN(4)]
 	p.linkLock.Lock()
 	defer p.linkLock.Unlock()
-	c := powerCut{
+	c := powerLoss{
 		place: fmt.Sprintf("%d: %s, with %d %% of the unsynced data", p.count, op, percent), boltImage: boltImage, contents: p.contents, nextContents: next, acknowledged: p.acknowledged,
 		fs: p.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: p.rng}),
 	}
@@ -169,7 +169,7 @@ func (p *powerSimulator) recordAcknowledged(index uint64) {
 	p.acknowledged = max(p.acknowledged, index)
 }
 
-// powerStore is a log store with simulated power cuts.
+// powerStore is a log store with simulated power losses.
 type powerStore struct {
 	raftlog.Store
 	power *powerSimulator
@@ -287,8 +287,8 @@ func (m *machine) attachPower(seed uint64) *powerSimulator {
 	return m.power
 }
 
-// restoreDisk gives a machine the files that a power cut has left.
-func (m *machine) restoreDisk(c *powerCut) error {
+// restoreDisk gives a machine the files that a power loss has left.
+func (m *machine) restoreDisk(c *powerLoss) error {
 	m.fs = c.fs
 	if err := os.MkdirAll(m.boltDir, 0o700); err != nil {
 		return err
@@ -300,15 +300,15 @@ func (m *machine) restoreDisk(c *powerCut) error {
 	return os.WriteFile(name, bytes.Clone(c.boltImage), 0o600)
 }
 
-// cutAfter simulates a power cut after n more operations.
+// cutAfter simulates a power loss after n more operations.
 func (p *powerSimulator) cutAfter(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cutAt = p.count + n
 }
 
-// powerCut returns the power cut, or nil before it.
-func (p *powerSimulator) powerCut() *powerCut {
+// powerLoss returns the power loss, or nil before it.
+func (p *powerSimulator) powerLoss() *powerLoss {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.cut

@@ -32,11 +32,11 @@ const ProposeTimeout = 10 * time.Second
 const maxBatchesInFlight = 4
 
 // Propose executes a command, on this node or on the leader, and returns its
-// result when this node has applied the command. If the state machine refuses
+// result when this node has applied the command. If the state machine rejects
 // the command, the result contains the reason.
 //
 // After [chaterr.ErrUnknownOutcome], the command may have been executed: ctx or
-// [ProposeTimeout] ended before there was an answer, or the leader lost its
+// [ProposeTimeout] ended before there was a response, or the leader lost its
 // leadership. After [chaterr.ErrNoLeader], [chaterr.ErrOverloaded],
 // [chaterr.ErrRateLimited], [chaterr.ErrNoSpace], [chaterr.ErrUpgradeNeeded],
 // [chaterr.ErrClosed] or [chaterr.ErrFault] alone, it was not executed.
@@ -56,7 +56,7 @@ func (r *Replica) Propose(ctx context.Context, c *state.Command) (*state.Result,
 }
 
 // ProposeInternal executes a command that no user has sent. The errors are
-// those of [Replica.Propose], and the reason if the state refuses the command.
+// those of [Replica.Propose], and the reason if the state rejects the command.
 func (r *Replica) ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error) {
 	c, err := state.NewCommand(state.Actor{}, nil, payload)
 	if err != nil {
@@ -74,7 +74,7 @@ func (r *Replica) ProposeInternal(ctx context.Context, payload proto.Message) (*
 // done is called once for each command, with its index in commands and with the
 // return values of [Replica.Propose]. done must not block, and may be called
 // before Submit returns. There is no timeout, and the end of ctx has no effect:
-// done is called when the command is committed or refused, or when this node
+// done is called when the command is committed or rejected, or when this node
 // has lost its leadership, has failed, or was closed.
 func (r *Replica) Submit(
 	ctx context.Context, commands []*state.Command, done func(i int, result *state.Result, err error),
@@ -113,13 +113,13 @@ func traceProposals(ctx context.Context, r *Replica, proposals ...*admission.Pro
 // Pending returns the number of commands of this node that have no result yet.
 func (r *Replica) Pending() int { return r.proposals.Pending() }
 
-// SetUsageLimit makes this node as the leader refuse new data of accounts that
+// SetUsageLimit makes this node as the leader reject new data of accounts that
 // store this many bytes or more, because the disks of the cluster are low.
 // [math.MaxInt64] means that there is enough space.
 func (r *Replica) SetUsageLimit(bytes int64) {
 	if r.limiter.SetUsageLimit(bytes) {
-		r.log.Info("changed which accounts are refused because of low disks",
-			zap.Bool("refused", bytes != math.MaxInt64), zap.Int64("from_bytes", bytes))
+		r.log.Info("changed which accounts are rejected because of low disks",
+			zap.Bool("rejected", bytes != math.MaxInt64), zap.Int64("from_bytes", bytes))
 	}
 }
 
@@ -250,9 +250,9 @@ func (r *Replica) awaitCommit(batch []*admission.Proposal, run *raftRun, f raft.
 	}
 }
 
-// wasNotAppended reports whether raft refused an entry before writing the entry
-// to the log. After all other errors, such as lost leadership or a failed disk,
-// the entry may still be committed.
+// wasNotAppended reports whether raft rejected an entry before writing the
+// entry to the log. After all other errors, such as lost leadership or a failed
+// disk, the entry may still be committed.
 func wasNotAppended(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||
 		errors.Is(err, raft.ErrLeadershipTransferInProgress)

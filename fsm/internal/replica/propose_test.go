@@ -116,8 +116,8 @@ func TestReplica_Beside(t *testing.T) {
 	})
 }
 
-// TestReplica_Submit submits many commands at once, through the leader or a
-// follower. Each must have one outcome, whatever happens to the leader
+// TestReplica_Submit submits many commands concurrently, through the leader or
+// a follower. Each must have one outcome, whatever happens to the leader
 // meanwhile. Acknowledged messages must exist under their sequence numbers.
 // Without faults, the leader must keep their order.
 func TestReplica_Submit(t *testing.T) {
@@ -253,7 +253,7 @@ func TestPropose_Fair(t *testing.T) {
 						outcomes.Done()
 					})
 					outcomes.Wait()
-					time.Sleep(time.Millisecond) // otherwise time would not pass if all are refused
+					time.Sleep(time.Millisecond) // otherwise time would not pass if all are rejected
 				}
 			})
 		}
@@ -261,9 +261,9 @@ func TestPropose_Fair(t *testing.T) {
 		busy := send()
 		stopped.Store(true)
 		streams.Wait()
-		t.Logf("longest send %v, and %v while the other account sends %d messages, of which %d are refused", quiet, busy, sent.Load(), rejected.Load())
+		t.Logf("longest send %v, and %v while the other account sends %d messages, of which %d are rejected", quiet, busy, sent.Load(), rejected.Load())
 		if busy > 5*quiet || rejected.Load() == 0 {
-			t.Errorf("the longest send takes %v instead of %v; %d messages of the other account are refused", busy, quiet, rejected.Load())
+			t.Errorf("the longest send takes %v instead of %v; %d messages of the other account are rejected", busy, quiet, rejected.Load())
 		}
 	})
 }

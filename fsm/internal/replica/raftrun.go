@@ -21,7 +21,7 @@ const (
 	// committed before it stops raft.
 	commitGracePeriod = time.Second
 
-	// answerGracePeriod is how long raft may take to answer the futures of
+	// answerGracePeriod is how long raft may take to resolve the futures of
 	// committed entries while it stops.
 	answerGracePeriod = 100 * time.Millisecond
 )
@@ -39,21 +39,21 @@ type raftRun struct {
 	// Close closes both.
 	replication *rafttransport.Transport
 
-	pendingFutures atomic.Int64  // futures that raft has not answered
+	pendingFutures atomic.Int64  // futures that raft has not resolved
 	replaced       chan struct{} // closed when raft is about to restart
 	stopped        chan struct{} // closed when raft has shut down
 	stopOnce       sync.Once     // closes stopped
 }
 
-// await returns the error of a future. Raft never answers some futures: when it
-// shuts down, those of entries that its state machine goroutine has not
+// await returns the error of a future. Raft never resolves some futures: when
+// it shuts down, those of entries that its state machine goroutine has not
 // received (runFSM in raft's fsm.go), and when its main goroutine has ended,
 // all futures. So await also returns when the node has failed or raft has shut
 // down.
 func (run *raftRun) await(f raft.Future) error {
 	done := make(chan error, 1)
 	run.pendingFutures.Add(1)
-	go func() { // ends when raft answers, which may be never
+	go func() { // ends when raft resolves the future, which may be never
 		err := f.Error()
 		run.pendingFutures.Add(-1)
 		done <- err
@@ -73,7 +73,7 @@ func (run *raftRun) await(f raft.Future) error {
 	}
 }
 
-// awaitPendingFutures waits until raft has answered all futures, but not longer
+// awaitPendingFutures waits until raft has resolved all futures, but not longer
 // than timeout.
 func (run *raftRun) awaitPendingFutures(timeout time.Duration) {
 	for end := time.Now().Add(timeout); run.pendingFutures.Load() > 0 && time.Now().Before(end); {
@@ -85,9 +85,9 @@ func (run *raftRun) awaitPendingFutures(timeout time.Duration) {
 // If a goroutine hangs in a disk operation of a failed node, stop returns after
 // stopTimeout.
 //
-// When raft shuts down, it does not answer the futures of entries that are
+// When raft shuts down, it does not resolve the futures of entries that are
 // committed but not applied. So stop first closes the transport, which prevents
-// further commits, and then gives raft time to answer those futures.
+// further commits, and then gives raft time to resolve those futures.
 func (run *raftRun) stop() error {
 	err := run.replication.Close()
 	run.awaitPendingFutures(answerGracePeriod)

@@ -56,7 +56,7 @@ func (r *Replica) Linearizable(ctx context.Context) error {
 
 // LeaderReadIndex returns the index up to which another node must apply the log
 // before a linearizable read. It fails with [chaterr.ErrNoLeader] unless a
-// majority confirms that this node is the leader.
+// quorum confirms that this node is the leader.
 func (r *Replica) LeaderReadIndex(ctx context.Context) (uint64, error) {
 	if err := r.Err(); err != nil {
 		return 0, err
@@ -89,7 +89,7 @@ func (r *Replica) fetchReadIndex() (uint64, error) {
 		}
 		if errors.Is(err, chaterr.ErrUnknownOutcome) {
 			// A read changes nothing, so its outcome cannot be unknown.
-			err = fmt.Errorf("%w: %s does not answer", chaterr.ErrNoLeader, id)
+			err = fmt.Errorf("%w: %s does not respond", chaterr.ErrNoLeader, id)
 		}
 		return index, err
 	}

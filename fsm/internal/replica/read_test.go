@@ -103,7 +103,7 @@ func startRealNode(b *testing.B, path string, c nodeinfo.Cluster, self nodeinfo.
 
 // BenchmarkLinearizable measures concurrent reads at the leader of three nodes.
 // It compares two ways to confirm the leader: questions to the voters, and a
-// barrier, which is an entry that a majority must write and sync.
+// barrier, which is an entry that a quorum must write and sync.
 func BenchmarkLinearizable(b *testing.B) {
 	_, leader := startRealNodes(b, 3)
 	barrier := sharedCall{spawn: leader.spawn, run: func() (uint64, error) {

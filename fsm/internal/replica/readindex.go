@@ -16,7 +16,7 @@ import (
 // not the leader (raft thesis, section 6.4). It writes nothing.
 //
 // VerifyLeader of the raft library does not prove the leadership, because it
-// counts non-voters and answers to requests from before the call. DESIGN.md
+// counts non-voters and responses to requests from before the call. DESIGN.md
 // contains the proof for this function.
 func (r *Replica) confirmReadIndex() (uint64, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, ProposeTimeout)
@@ -39,14 +39,14 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 			}
 			return index, err
 		}
-		// Perhaps only a connection broke, so try again. If the majority is
+		// Perhaps only a connection broke, so try again. If the quorum is
 		// really gone, raft deposes this leader.
 		select {
 		case <-time.After(r.options.Heartbeat / 10):
 		case <-r.failure.done:
 			return 0, r.failure.err
 		case <-ctx.Done():
-			return 0, fmt.Errorf("%w: no answer from a majority: %w", chaterr.ErrNoLeader, context.Cause(ctx))
+			return 0, fmt.Errorf("%w: no response from a quorum: %w", chaterr.ErrNoLeader, context.Cause(ctx))
 		}
 	}
 }
@@ -69,8 +69,8 @@ func (r *Replica) commitInTerm(run *raftRun, term uint64) error {
 }
 
 // confirmTerm asks the voters for their current terms. It reports whether a
-// majority of the voters was in this leader's term after the call had begun.
-// This node counts if it is a voter.
+// quorum of the voters was in this leader's term after the call had begun. This
+// node counts if it is a voter.
 func (r *Replica) confirmTerm(ctx context.Context, run *raftRun, term uint64) bool {
 	f := run.GetConfiguration() // the newest in the log, committed or not, which raft also uses
 	if f.Error() != nil {

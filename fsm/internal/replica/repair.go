@@ -17,13 +17,14 @@ import (
 	"example.com/chat/internal/state"
 )
 
-// maxRepairBackoff is the longest pause between two attempts to get the state of
-// another node.
+// maxRepairBackoff is the longest backoff between two attempts to get the state
+// of another node.
 const maxRepairBackoff = 30 * time.Second
 
-// Comparison returns the result of the last comparison of this node's state
-// with the states of the other nodes. Package maintenance runs the comparisons.
-func (r *Replica) Comparison() state.Comparison { return r.options.FSM.Comparison() }
+// Consistency returns the result of the last consistency check of this node's
+// state against those of the other nodes. Package maintenance runs the
+// consistency checks.
+func (r *Replica) Consistency() state.Consistency { return r.options.FSM.Consistency() }
 
 // Mark returns the hash that this node's state had at the mark in the entry
 // with this index. It waits until this node has applied the entry. It fails if
@@ -32,7 +33,7 @@ func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err erro
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return 0, err
 	}
-	c := r.Comparison()
+	c := r.Consistency()
 	if c.Mark != index {
 		return 0, fmt.Errorf("%w: the last mark is in entry %d", chaterr.ErrInvalid, c.Mark)
 	}

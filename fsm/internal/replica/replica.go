@@ -67,7 +67,7 @@ type Peers interface {
 	Backup(ctx context.Context, id, addr string, w io.Writer) error
 
 	// CurrentTerm returns the current term of a voter. It fails if a node with
-	// another data directory answers for the voter.
+	// another data directory responds for the voter.
 	CurrentTerm(ctx context.Context, s nodeinfo.Server) (uint64, error)
 
 	// Probe returns the description of a node, with its wall clock.
@@ -121,7 +121,8 @@ type Options struct {
 	// snapshots.
 	TrailingEntries, TrailingBytes uint64
 
-	// HoldBytes limits the entries that [Replica.RetainLog] keeps. 0 means 1 GiB.
+	// HoldBytes limits the entries that [Replica.RetainLog] keeps. 0 means 1
+	// GiB.
 	HoldBytes uint64
 
 	// WallClock returns the wall clock. nil means that of this machine.
@@ -187,7 +188,7 @@ type Replica struct {
 	logWriteStart    atomic.Pointer[time.Time]
 	failedLeadership atomic.Pointer[failedLeadership] // the last one, or nil
 	transferring     atomic.Bool                      // TransferLeadership is running
-	// a transfer made raft refuse the last batch
+	// a transfer made raft reject the last batch
 	transferBlocksWrites atomic.Bool
 
 	serverChange chan struct{} // one slot; held while the configuration is changed

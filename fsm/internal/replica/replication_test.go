@@ -85,7 +85,7 @@ func TestReplica_ParallelWrites(t *testing.T) {
 			if _, err := l.sendThrough(leader, "x"); err != nil {
 				t.Fatal(err)
 			}
-			// the first one may wait for the entry of a comparison
+			// the first one may wait for the entry of a consistency check
 			if took := time.Since(start); took > write+write/2 && i > 0 {
 				t.Errorf("send %d took %v", i, took)
 			}
@@ -180,7 +180,7 @@ func TestReplica_AddressChangeDelaysResponses(t *testing.T) {
 		var call sync.WaitGroup
 		call.Go(func() {
 			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.addr)}
-			// the follower refuses the old term
+			// the follower rejects the old term
 			req := &raft.AppendEntriesRequest{RPCHeader: header, Term: 1, PrevLogEntry: 1, PrevLogTerm: 1}
 			err := transport.AppendEntries(raft.ServerID(follower.id), raft.ServerAddress(follower.addr), req, new(raft.AppendEntriesResponse))
 			received.Store(true)

@@ -16,8 +16,8 @@ import (
 )
 
 // startRaft starts raft with the contents of the storage. It calls raft.NewRaft
-// on a separate goroutine, because NewRaft panics on some kinds of damage, and
-// the storage ends the calling goroutine if a disk operation fails.
+// on a separate goroutine, because NewRaft panics on some kinds of corruption,
+// and the storage ends the calling goroutine if a disk operation fails.
 func (r *Replica) startRaft() error {
 	transport := r.options.Transport()
 	transport.ServeKeptFiles(r.options.FSM.Snapshots().KeptFiles)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Raft restarts while the node refuses its clients. The node must not fail, and
-// must serve again when the refusal ends.
+// Raft restarts while the node rejects its clients. The node must not fail, and
+// must serve again when the rejection ends.
 func TestRestart_DuringRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 3, 0, bugs{})

@@ -27,8 +27,8 @@ var flips = flag.Int("flips", defaultFlips, "number of bits that TestRot flips")
 
 // TestRot flips one random bit in the files of a stopped node, again and again.
 // Large files are chosen more often in half of the cases. The node must detect
-// the damage when it starts or when it reads the damaged place, or all that it
-// returns must be correct. It must not panic.
+// the corruption when it starts or when it reads the corrupt place, or all that
+// it returns must be correct. It must not panic.
 func TestRot(t *testing.T) {
 	heavy.OrRace(t)
 	h, r := recordHistory(t, heavy.Choose(80, 200), 1), rand.New(rand.NewPCG(*cutSeed, 9))
@@ -54,7 +54,7 @@ func TestRot(t *testing.T) {
 }
 
 // flipBit flips a random bit of one file, and returns its place.
-func (c *powerCut) flipBit(t *testing.T, r *rand.Rand) string {
+func (c *powerLoss) flipBit(t *testing.T, r *rand.Rand) string {
 	c.boltImage = bytes.Clone(c.boltImage)
 	all := map[string][]byte{boltFile: c.boltImage}
 	var walk func(dir string)
@@ -102,8 +102,8 @@ func (c *powerCut) flipBit(t *testing.T, r *rand.Rand) string {
 }
 
 // checkCorruptNode starts a machine and reads all its data. It returns how the
-// damage was detected.
-func (h *crashHistory) checkCorruptNode(t *testing.T, c *powerCut) string {
+// corruption was detected.
+func (h *crashHistory) checkCorruptNode(t *testing.T, c *powerLoss) string {
 	s := prepareSimulation(t, 1, 1, bugs{})
 	s.compareEvery = 24 * time.Hour
 	s.votes = maps.Clone(h.votes)

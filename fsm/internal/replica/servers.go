@@ -49,7 +49,7 @@ func (r *Replica) leaderWithAddress() (id, addr string) {
 
 // withLeaderContext returns a context for a call to the leader with this ID. It
 // is canceled when this node learns of another leader, because the old leader
-// may never answer: connections to a machine that has vanished do not break.
+// may never respond: connections to a machine that has vanished do not break.
 func (r *Replica) withLeaderContext(ctx context.Context, id string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	checkRegularly(ctx, r.options.Heartbeat, func() {
@@ -198,8 +198,8 @@ func (r *Replica) changeServers(planned uint64, change func(*raftRun) raft.Index
 
 // MarkRemoved marks servers for removal. It does not change raft's
 // configuration. The errors of MarkRemoved and [Replica.MarkKept] are those of
-// [Replica.Propose], and [chaterr.ErrInvalid]. Both calls can be repeated after
-// any error.
+// [Replica.Propose], and [chaterr.ErrInvalid]. Both calls are idempotent, so
+// they can be retried after any error.
 func (r *Replica) MarkRemoved(ctx context.Context, serverIDs []string, operator string) error {
 	_, err := r.ProposeInternal(ctx, &state.RemoveServers{ServerIds: serverIDs, Operator: operator})
 	return err
@@ -238,7 +238,7 @@ func (r *Replica) RemovedServers() (removals []nodeinfo.Removal, err error) {
 // leader, or to is empty and there is no other voter.
 //
 // It observes raft's state and does not wait for raft's future, because a raft
-// whose main goroutine has ended never answers the future.
+// whose main goroutine has ended never resolves the future.
 func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 	servers, _, err := r.Servers()
 	if err != nil || !r.Leading() || r.Err() != nil {
@@ -265,7 +265,7 @@ func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 
 // awaitStepDown waits until this node is no longer the leader, but not longer
 // than a transfer may take. Raft gives a transfer up after an election timeout,
-// and refuses other transfers until then.
+// and rejects other transfers until then.
 func (r *Replica) awaitStepDown(ctx context.Context) error {
 	timeout := time.NewTimer(3 * r.options.Heartbeat / 2)
 	defer timeout.Stop()

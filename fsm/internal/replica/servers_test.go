@@ -80,7 +80,7 @@ func TestChangeServers_Outdated(t *testing.T) {
 	})
 }
 
-// TestPropose_Removed: the leader refuses the commands of a server that was
+// TestPropose_Removed: the leader rejects the commands of a server that was
 // removed. The server receives no further log entries, and does not wait for
 // them.
 func TestPropose_Removed(t *testing.T) {
@@ -94,7 +94,7 @@ func TestPropose_Removed(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, random, start := removed.node().replica, rand.New(rand.NewPCG(1, 2)), time.Now()
-		for i := 0; r.Leader() != ""; i++ { // until it notices that the leader is silent
+		for i := 0; r.Leader() != ""; i++ { // until it notices that the leader is unresponsive
 			began := time.Now()
 			if _, err := r.Propose(t.Context(), l.newMessage(newOperationID(random), fmt.Sprint(i))); !errors.Is(err, chaterr.ErrNoLeader) || time.Since(began) > 100*time.Millisecond {
 				t.Fatalf("command %d, %v after the removal: %v after %v", i, began.Sub(start), err, time.Since(began))

@@ -109,8 +109,8 @@ type bugs struct {
 	retryAsNewOperation bool // the client retries under a new operation ID
 	staleReads          bool // the client reads without Linearizable
 	skipTermCheck       bool // a leader reads before it has committed an entry of its own term
-	reuseOldTerms       bool // a leader accepts answers from before the read
-	countNonvoters      bool // a leader accepts answers of non-voters
+	reuseOldTerms       bool // a leader accepts responses from before the read
+	countNonvoters      bool // a leader accepts responses of non-voters
 }
 
 // reportViolation records that a promise was broken. The schedule ends soon
@@ -169,7 +169,7 @@ func (s *simulation) watchNodes(ctx context.Context) {
 			if n == nil {
 				continue
 			}
-			s.recordHash(m.id, n.replica.Comparison())
+			s.recordHash(m.id, n.replica.Consistency())
 			term := n.replica.Term()
 			if !n.replica.Leading() || n.replica.Term() != term {
 				continue
@@ -187,7 +187,7 @@ func (s *simulation) watchNodes(ctx context.Context) {
 }
 
 // recordHash checks that states with the same entries have the same hash.
-func (s *simulation) recordHash(id string, a state.Comparison) {
+func (s *simulation) recordHash(id string, a state.Consistency) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old, ok := s.hashes[a.Applied]; ok && old != a.Hash && len(s.violations) < 5 && !s.corrupt {
@@ -276,7 +276,7 @@ func (s *simulation) converge() {
 }
 
 // hasConverged reports whether there is a leader that needs no further
-// comparison, and all nodes have applied the same entries.
+// consistency check, and all nodes have applied the same entries.
 func (s *simulation) hasConverged() bool {
 	l := s.leader()
 	if l == nil {
@@ -287,7 +287,7 @@ func (s *simulation) hasConverged() bool {
 	if l.node().replica.Linearizable(ctx) != nil {
 		return false
 	}
-	if a := l.node().replica.Comparison(); s.compareEvery < time.Hour && (a.Pending() || a.Changes > 0 || a.HasUncheckedPanic()) {
+	if a := l.node().replica.Consistency(); s.compareEvery < time.Hour && (a.Pending() || a.Changes > 0 || a.HasUncheckedPanic()) {
 		return false
 	}
 	for _, m := range s.machines {

@@ -95,8 +95,8 @@ func (r *Replica) HasFailedAsLeader() bool {
 
 // lastNeededTransfer returns when a voter has last confirmed a part of a
 // message. A voter that catches up for hours must not hide that the leader
-// cannot commit with the others. So the result is zero if a majority of the
-// voters answers heartbeats and has no transfer.
+// cannot commit with the others. So the result is zero if a quorum of the
+// voters responds to heartbeats and has no transfer.
 func (run *raftRun) lastNeededTransfer(stallTimeout time.Duration) (last time.Time) {
 	voters, idle := 0, 0
 	for _, s := range run.servers() {
@@ -119,7 +119,7 @@ func (run *raftRun) lastNeededTransfer(stallTimeout time.Duration) (last time.Ti
 }
 
 // endStuckTransfer restarts raft if a leadership transfer that raft has given
-// up still blocks all writes. Raft refuses writes until the last call of the
+// up still blocks all writes. Raft rejects writes until the last call of the
 // transfer returns, even after this node was elected again
 // (hashicorp/raft#696).
 func (r *Replica) endStuckTransfer(run *raftRun) {

@@ -72,7 +72,7 @@ func (emptySnapshot) Persist(s raft.SnapshotSink) error { return s.Close() }
 func (emptySnapshot) Release()                          {}
 
 // notifyingSnapshots is a snapshot store that calls onDurable when a snapshot
-// is durable, as package fsm does.
+// is durable, as package store does.
 type notifyingSnapshots struct {
 	raft.SnapshotStore
 	onDurable func(index, term uint64) error
@@ -287,7 +287,7 @@ func TestUpstream_HalfWrittenVote(t *testing.T) {
 			if err := storeVote(s, 4, "b"); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.SetUint64([]byte(voteTermKey), 5); err != nil { // a power cut follows
+			if err := s.SetUint64([]byte(voteTermKey), 5); err != nil { // a power loss follows
 				t.Fatal(err)
 			}
 			w.start(t, "a", time.Minute, d, raft.NewInmemSnapshotStore(), layers)
@@ -450,7 +450,7 @@ func TestUpstream_DiskHang(t *testing.T) {
 						_ = shutdown.Error()
 					}
 				}()
-				// raft may never answer this future if it shuts down
+				// raft may never resolve this future if it shuts down
 				rafts[old].Apply([]byte("x"), time.Second)
 				time.Sleep(time.Second)
 				switch remedy {

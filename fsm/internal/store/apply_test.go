@@ -137,7 +137,7 @@ func TestApply_StopsAtBadEntry(t *testing.T) {
 				t.Error(err)
 			}
 			if tt.corruption != nil {
-				return // the damage was never flushed, so it is lost
+				return // the corruption was never flushed, so it is lost
 			}
 			again := openFSM(t, fsm.dir)
 			again.applyAll(good[:30], 10)
@@ -173,9 +173,9 @@ func TestApply_Panic(t *testing.T) {
 	}
 }
 
-// A command that panics is skipped on every node, and the FSM
-// continues. If it panics on one node only, because a record there is damaged,
-// that node stops when the states are compared.
+// A command that panics is skipped on every node, and the FSM continues. If it
+// panics on one node only, because a record there is corrupt, that node stops
+// at the next consistency check.
 func TestApply_Quarantine(t *testing.T) {
 	logs := makeLog(t, 40)
 	session := []byte("s\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02")
@@ -191,13 +191,13 @@ func TestApply_Quarantine(t *testing.T) {
 	}
 	for i, fsm := range ms {
 		rs, err := Results(fsm.Apply(newEntry(t, 22, logStart, send)))
-		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Comparison().HasUncheckedPanic() != bad {
-			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Comparison())
+		if bad := i < 2; err != nil || errors.Is(state.Err(rs[0]), chaterr.ErrQuarantined) != bad || fsm.Consistency().HasUncheckedPanic() != bad {
+			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Consistency())
 		}
 		fsm.applyAll([]*raft.Log{newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.MarkState{}))}, 1)
 	}
 	compareStates(t, ms[0], ms[1])
-	a := ms[0].Comparison()
+	a := ms[0].Consistency()
 	verify := newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash}))
 	for i, fsm := range ms {
 		_, err := Results(fsm.Apply(verify))

@@ -146,13 +146,13 @@ func TestBackup_Corrupt(t *testing.T) {
 		flipped[at] ^= 1
 		for _, corrupt := range [][]byte{flipped, backup[:at]} {
 			if _, err := receiveStream(bytes.NewReader(corrupt), diskfs.FS{FS: vfs.NewMem()}, "state"); !errors.Is(err, chaterr.ErrCorrupt) {
-				t.Errorf("damage at %d of %d bytes: got %v", at, len(corrupt), err)
+				t.Errorf("corruption at %d of %d bytes: got %v", at, len(corrupt), err)
 			}
 		}
 	}
 }
 
-// Pebble does not report failed writes (see files.OpenPebble), but an
+// Pebble does not report failed writes (see diskfs.OpenPebble), but an
 // incomplete state must not count as restored.
 func TestBackup_ReceiverDiskFails(t *testing.T) {
 	_, backup := newBackup(t, 200) // more than the memtables hold
@@ -167,7 +167,7 @@ func TestBackup_ReceiverDiskFails(t *testing.T) {
 	}
 }
 
-// A backup has the rate of snapshots, because its node has other work.
+// A backup has the rate limit of snapshots, because its node has other work.
 func TestBackup_RateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsm, backup := newBackup(t, 2)

@@ -137,7 +137,7 @@ func removeTree(t testing.TB, path string) {
 	}
 }
 
-// Damage that a crash cannot cause makes Open fail. The error contains the
+// Corruption that a crash cannot cause makes Open fail. The error contains the
 // path.
 func TestOpen_Corrupt(t *testing.T) {
 	crashed := crashedDir(t, makeLog(t, 60))

@@ -107,7 +107,7 @@ func firstTableOffset(s *storedSnapshot) int64 {
 	return n
 }
 
-// A leader does not send a damaged file. It reports a fault, so that another
+// A leader does not send a corrupt file. It reports a fault, so that another
 // node becomes leader: raft would try again without end (hashicorp/raft#522).
 func TestSend_CorruptFile(t *testing.T) {
 	for _, file := range []string{"*.sst", "MANIFEST-*", "none"} {

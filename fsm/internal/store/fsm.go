@@ -59,7 +59,7 @@ type Options struct {
 	// receives the events of the entries that the snapshot has skipped.
 	Skipped func()
 	// Fault is called, perhaps more than once, when the FSM stops because of an
-	// error: the disk failed, data is damaged, or a newer version wrote the
+	// error: the disk failed, data is corrupt, or a newer version wrote the
 	// log. It must not block.
 	Fault func(error)
 	// ObserveApply receives the time that each batch of entries took to apply.
@@ -73,7 +73,7 @@ type Options struct {
 // goroutines except those of Pebble.
 //
 // A fault is an error after which the state cannot be trusted or cannot
-// continue, such as a failed disk, damaged data, or an entry of a newer
+// continue, such as a failed disk, corrupt data, or an entry of a newer
 // version. After the first fault, the FSM applies no entries and returns no
 // views or snapshots. [FSM.Err] returns this fault.
 type FSM struct {
@@ -84,7 +84,7 @@ type FSM struct {
 	applied    progress
 	timeMS     atomic.Int64
 	clusterID  atomic.Pointer[string]
-	comparison atomic.Pointer[state.Comparison]
+	comparison atomic.Pointer[state.Consistency]
 	fault      atomic.Pointer[firstFault]
 
 	mu     sync.Mutex // guards the fields below
@@ -163,21 +163,21 @@ func (f *FSM) openState(dir string) error {
 	return nil
 }
 
-// publishStatus updates the values that ClusterID, Comparison, TimeMS and
+// publishStatus updates the values that ClusterID, Consistency, TimeMS and
 // Applied return, and wakes callers of WaitApplied.
 func (f *FSM) publishStatus() {
 	f.timeMS.Store(f.state.TimeMS())
 	if id := f.state.ClusterID(); id != f.ClusterID() {
 		f.clusterID.Store(&id)
 	}
-	a := f.state.Comparison()
+	a := f.state.Consistency()
 	f.comparison.Store(&a)
 	f.applied.advance(f.state.Applied())
 }
 
-// Comparison returns the data for comparing this state with those of other
+// Consistency returns the data for comparing this state with those of other
 // nodes, as of the last applied entry.
-func (f *FSM) Comparison() state.Comparison { return *f.comparison.Load() }
+func (f *FSM) Consistency() state.Consistency { return *f.comparison.Load() }
 
 // MaxLevel returns the highest feature level that the node supports.
 func (f *FSM) MaxLevel() uint32 { return f.options.MaxLevel }
@@ -267,7 +267,7 @@ func (f *FSM) Fail(err error) {
 
 // flushStore writes the memtables of s to disk. It returns the first fault, if
 // there is one: after a fault, Pebble reports success for writes that were
-// discarded (see files.OpenPebble).
+// discarded (see diskfs.OpenPebble).
 //
 // If Pebble is already writing a full memtable, flushStore first waits for
 // that, for a limited time. Pebble has only two memtables, so a second flush at

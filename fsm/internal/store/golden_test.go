@@ -264,7 +264,7 @@ func makeGoldenLog(t *testing.T, seed uint64) (logs []*raft.Log, complete bool) 
 		}
 		logs = append(logs, l)
 		answer := fsm.Apply(l)
-		g.comparison = fsm.Comparison()
+		g.comparison = fsm.Consistency()
 		if l.Type != raft.LogCommand {
 			continue
 		}
@@ -288,7 +288,7 @@ type goldenGenerator struct {
 	*statetest.Generator
 	now        int64
 	last       *state.Command
-	comparison state.Comparison
+	comparison state.Consistency
 }
 
 // next returns the next command. Some are marks and verifications.

@@ -196,8 +196,8 @@ func (s *Snapshots) receiveKeptFile(r io.Reader, f *fsmpb.Snapshot_File) (string
 	return name, s.fs.Rename(path, filepath.Join(s.keptDir(), name))
 }
 
-// verifyKeptFile removes a kept file that was damaged since its transfer, so
-// that the next stream contains the file.
+// verifyKeptFile removes a kept file that has become corrupt since its
+// transfer, so that the next stream contains the file.
 func (s *Snapshots) verifyKeptFile(name string, f *fsmpb.Snapshot_File) error {
 	path := filepath.Join(s.keptDir(), name)
 	actual, err := hashFile(s.fs, path, f)

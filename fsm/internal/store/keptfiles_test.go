@@ -84,7 +84,7 @@ func TestKeptFiles(t *testing.T) {
 	}
 }
 
-// A kept file that is damaged or deleted fails one transfer, and is then sent
+// A kept file that is corrupt or deleted fails one transfer, and is then sent
 // again.
 func TestKeptFiles_Corrupt(t *testing.T) {
 	for name, tt := range map[string]struct {

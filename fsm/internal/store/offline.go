@@ -123,7 +123,7 @@ type CheckResult struct {
 	Snapshot, SnapshotTerm uint64
 
 	// Configuration is the raft configuration in the newest readable manifest
-	// of a snapshot, even if the other files of that snapshot are damaged.
+	// of a snapshot, even if the other files of that snapshot are corrupt.
 	Configuration raft.Configuration
 }
 

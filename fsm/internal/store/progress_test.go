@@ -11,7 +11,7 @@ import (
 )
 
 // Each waiter wakes at its index and not earlier, in any order of calls. A
-// waiter whose context ends is removed at once.
+// waiter whose context ends is removed immediately.
 func TestProgress_Waiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 500

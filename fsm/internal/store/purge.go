@@ -47,7 +47,7 @@ const (
 )
 
 // purgePlan lets the purges of a state keep their times and their progress when
-// the node restarts. If the file is missing or damaged, a purge is due.
+// the node restarts. If the file is missing or corrupt, a purge is due.
 type purgePlan struct {
 	Due time.Time `json:"due"`
 

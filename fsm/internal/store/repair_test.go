@@ -31,7 +31,7 @@ func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 		fsm.applyAll(logs[21:], 10)
 		fsm.takeSnapshot(logs[22])
 	}
-	a := good.Comparison()
+	a := good.Consistency()
 	logs = append(logs, newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash})))
 	good.applyAll(logs[23:], 1)
 	if _, err := Results(bad.Apply(logs[23])); !errors.Is(err, chaterr.ErrDiverged) {
@@ -100,7 +100,7 @@ func TestRepair_Crash(t *testing.T) {
 	}
 }
 
-// A stream that is truncated or damaged anywhere leaves no files.
+// A stream that is truncated or corrupt anywhere leaves no files.
 func TestImport_Corrupt(t *testing.T) {
 	_, good, logs := newDivergedFSM(t)
 	_, stream := good.readStream(good.takeSnapshot(logs[23]))
@@ -112,7 +112,7 @@ func TestImport_Corrupt(t *testing.T) {
 		flipped := bytes.Clone(stream)
 		flipped[at] ^= 4
 		if err := fsm.Snapshots().Import(bytes.NewReader(flipped)); err == nil {
-			t.Errorf("damaged at %d: no error", at)
+			t.Errorf("corrupt at %d: no error", at)
 		}
 		if got := listDir(t, fsm.dir, "snapshots"); len(got) > 0 {
 			t.Fatalf("at byte %d: remaining snapshots %v", at, got)

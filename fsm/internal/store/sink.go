@@ -37,7 +37,7 @@ func (s *Snapshots) create(index, term uint64, c raft.Configuration, configIndex
 
 // Import stores a backup, or a snapshot that another node has sent outside of
 // raft, as a snapshot. [FSM.Repair] or [FSM.InstallNewestSnapshot] can then
-// install it. Import fails with [chaterr.ErrCorrupt] if the data is damaged or
+// install it. Import fails with [chaterr.ErrCorrupt] if the data is corrupt or
 // incomplete.
 func (s *Snapshots) Import(r io.Reader) error {
 	m, err := readManifest(r)

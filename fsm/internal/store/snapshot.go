@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Snapshot starts a snapshot and returns at once. Persist does the work later,
-// while raft continues to apply entries. The snapshot may therefore contain
-// more entries than raft believes. That is harmless, because [FSM.ApplyBatch]
-// skips entries that the state already contains.
+// Snapshot starts a snapshot and returns immediately. Persist does the work
+// later, while raft continues to apply entries. The snapshot may therefore
+// contain more entries than raft believes. That is harmless, because
+// [FSM.ApplyBatch] skips entries that the state already contains.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err // raft counts entries as applied that the state does not contain
@@ -43,7 +43,7 @@ func (s *fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	if err == nil {
 		err = c.checkpoint(s.clusterID, s.applied, func(dir string) error {
 			// After a fault, Checkpoint succeeds although its writes were
-			// discarded (see files.OpenPebble).
+			// discarded (see diskfs.OpenPebble).
 			return errors.Join(s.store.db.Checkpoint(dir), s.fsm.Err())
 		})
 	}

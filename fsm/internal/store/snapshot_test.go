@@ -289,7 +289,7 @@ type foreignSink struct {
 
 func (s *foreignSink) Cancel() error { s.cancelled++; return nil }
 
-// The FSM refuses sinks and readers of other snapshot stores.
+// The FSM rejects sinks and readers of other snapshot stores.
 func TestSnapshot_OtherStore(t *testing.T) {
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 10), 10)

@@ -89,7 +89,7 @@ func (s *storedSnapshot) meta() *raft.SnapshotMeta {
 }
 
 // openSnapshots reads the list of snapshots in o.Dir and removes unfinished
-// ones. A damaged manifest is an error that contains its path.
+// ones. A corrupt manifest is an error that contains its path.
 func openSnapshots(fs diskfs.FS, o Options, onFault func(error)) (*Snapshots, error) {
 	dir := filepath.Join(o.Dir, "snapshots")
 	if err := fs.MakeDir(dir); err != nil {
@@ -275,9 +275,9 @@ func (r *snapshotReader) Read(p []byte) (int, error) {
 // It is faster than Read, which passes each buffer to another goroutine.
 //
 // WriteTo first opens the state in the snapshot, and verifies the checksum of
-// each table block that it sends. Otherwise the receiver would find damage on
-// this node's disk only later, and could not tell where it came from. At a
-// damaged block the stream ends with an error.
+// each table block that it sends. Otherwise the receiver would find corruption
+// on this node's disk only later, and could not tell where it came from. At a
+// corrupt block the stream ends with an error.
 func (r *snapshotReader) WriteTo(w io.Writer) (int64, error) {
 	counter := &countingWriter{w: w}
 	err := r.snapshot.verify(r.snapshots.maxLevel, r.snapshots.log)
@@ -306,7 +306,7 @@ func (r *countingWriter) Write(p []byte) (int, error) {
 
 // recordSendResult counts consecutive failures to send a snapshot. Failures of
 // the receiver must not be passed to it. It reports whether err is a fault: the
-// snapshot is damaged or incomplete, or maxFailures attempts have failed.
+// snapshot is corrupt or incomplete, or maxFailures attempts have failed.
 func (s *Snapshots) recordSendResult(err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -222,7 +222,7 @@ func TestSnapshots_OnDurable(t *testing.T) {
 	}
 }
 
-// A snapshot with a damaged or missing table cannot be sent, and the receiver
+// A snapshot with a corrupt or missing table cannot be sent, and the receiver
 // gets an error.
 func TestSnapshots_CorruptTable(t *testing.T) {
 	fsm, meta, _ := newSender(t)

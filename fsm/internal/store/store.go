@@ -63,7 +63,7 @@ func openStore(fs diskfs.FS, dir string, readOnly bool, log *zap.Logger, onFault
 
 // blockCacheBytes returns the size of the cache for the blocks of tables, in a
 // process that may use the given bytes of memory. Most of that memory belongs
-// to the host program, so the cache gets a sixteenth, and at most 256 MiB. The
+// to the application, so the cache gets a sixteenth, and at most 256 MiB. The
 // cache takes its memory only when blocks are read.
 func blockCacheBytes(available uint64) int64 {
 	if available == sysinfo.Unknown {

@@ -106,9 +106,9 @@ func isSafeFileName(name string) bool {
 }
 
 // newFileHash returns the hash for the checksums of files. It has to detect
-// accidental damage only, because the tunnel between nodes protects a stream
-// against attackers. SHA-256 would take a tenth of the CPU time of leader and
-// follower.
+// accidental corruption only, because the tunnel between nodes protects a
+// stream against attackers. SHA-256 would take a tenth of the CPU time of
+// leader and follower.
 func newFileHash() hash.Hash { return xxhash.New() }
 
 // streamSize returns the size of the stream in bytes.

@@ -34,9 +34,9 @@ func newSender(t testing.TB) (fsm *testFSM, meta *raft.SnapshotMeta, stream []by
 	return fsm, meta, stream
 }
 
-// checkRejected copies a stream to a sink as raft does, and checks that it fails
-// with want and leaves no snapshot. Unlike raft, it does not check the number
-// of bytes.
+// checkRejected copies a stream to a sink as raft does, and checks that it
+// fails with want and leaves no snapshot. Unlike raft, it does not check the
+// number of bytes.
 func (f *testFSM) checkRejected(what string, meta *raft.SnapshotMeta, stream []byte, want error) {
 	f.t.Helper()
 	sink := f.createSink(&raft.Log{Index: meta.Index, Term: meta.Term})
@@ -76,7 +76,7 @@ func (f *testFSM) checkServing() {
 	}
 }
 
-// A stream that is damaged anywhere is refused, and the FSM continues with its
+// A stream that is corrupt anywhere is rejected, and the FSM continues with its
 // old state.
 func TestStream_Corrupt(t *testing.T) {
 	_, meta, good := newSender(t)
@@ -129,7 +129,7 @@ func TestStream_Cancelled(t *testing.T) {
 	}
 }
 
-// A stream is refused if its index or term is not the one that raft has named.
+// A stream is rejected if its index or term is not the one that raft has named.
 func TestStream_WrongEntry(t *testing.T) {
 	_, meta, good := newSender(t)
 	fsm := newTestFSM(t)
@@ -177,7 +177,7 @@ func encodeManifestBytes(data []byte) []byte {
 	return append(append(b, data...), sum[:]...)
 }
 
-// A stream with correct checksums is refused if it contains file names that
+// A stream with correct checksums is rejected if it contains file names that
 // Pebble does not use, announces too many bytes, or has a state that does not
 // match the manifest.
 func TestStream_Forged(t *testing.T) {

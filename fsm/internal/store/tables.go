@@ -17,7 +17,7 @@ func isTable(name string) bool { return filepath.Ext(name) == ".sst" }
 
 // sendTable writes a table to w and verifies the checksum of each block. It
 // reads the file only once, so the bytes that it writes are those that it has
-// verified. If a block is damaged, the blocks before it may already have been
+// verified. If a block is corrupt, the blocks before it may already have been
 // written.
 func sendTable(w io.Writer, f vfs.File, size int64) error {
 	t := &forwardedTable{File: f, w: w, size: size}

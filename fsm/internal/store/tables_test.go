@@ -100,7 +100,7 @@ func TestSendTable_Corrupt(t *testing.T) {
 	}
 }
 
-// An error of the writer does not count as damage.
+// An error of the writer does not count as corruption.
 func TestSendTable_WriteError(t *testing.T) {
 	b := buildTable(t, 5000, 300)
 	for accepted := range 1 + len(b)/copyBufferSize {

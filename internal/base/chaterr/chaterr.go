@@ -4,7 +4,7 @@
 // node has returned over gRPC.
 //
 // The error of a call has one of three meanings: the node could not do the
-// operation, the outcome is unknown, or the cluster has refused the operation.
+// operation, the outcome is unknown, or the cluster has rejected the operation.
 // A further group of errors concerns the setup of nodes.
 package chaterr
 
@@ -16,7 +16,7 @@ import (
 )
 
 // These errors mean that this node has not done the operation. The caller
-// should repeat the call, preferably on another node.
+// should retry the call, preferably on another node.
 var (
 	// ErrNoLeader means that the node knows no leader, so it cannot commit
 	// anything. Retry, on another node first.
@@ -26,7 +26,7 @@ var (
 	ErrDraining = errors.New("the node is draining")
 
 	// ErrOverloaded means that a queue is full, or that too many calls are
-	// running. Retry after a pause.
+	// running. Retry with backoff.
 	ErrOverloaded = errors.New("overloaded")
 
 	// ErrFault means that the node has failed. It serves no calls until it is
@@ -54,9 +54,9 @@ var (
 // once. Without an operation ID, find out first whether it was done.
 var ErrUnknownOutcome = errors.New("the outcome is unknown")
 
-// These errors mean that the call was refused, and that repeating it at once
-// does not help. After ErrRateLimited, ErrSlowDown, ErrLimit, ErrQuotaExceeded
-// and ErrNoSpace, the same call can succeed later.
+// These errors mean that the call was rejected, and that retrying it
+// immediately does not help. After ErrRateLimited, ErrSlowDown, ErrLimit,
+// ErrQuotaExceeded and ErrNoSpace, the same call can succeed later.
 var (
 	// ErrInvalid means that an argument is outside its documented range.
 	// Correct the argument, or give up.
@@ -71,7 +71,7 @@ var (
 	ErrUnauthenticated = errors.New("not logged in")
 
 	// ErrLoginTooOld means that a change by an operator needs a more recent
-	// login. Log in again, and repeat the call.
+	// login. Log in again, and retry the call.
 	ErrLoginTooOld = errors.New("changes by operators need a login within the last hour; log in again")
 
 	// ErrBadCredentials means that the account does not exist, or that the
@@ -86,9 +86,9 @@ var (
 	// others could read on this connection. Connect with TLS.
 	ErrTLSRequired = errors.New("passwords and tokens need a connection with TLS")
 
-	// ErrHostAccounts means that the host program authenticates the callers, so
+	// ErrHostAccounts means that the application authenticates the callers, so
 	// users can neither register nor use a password. Use the credentials of the
-	// host program.
+	// application.
 	ErrHostAccounts = errors.New("accounts are managed by the host program")
 
 	// ErrAccountDisabled means that an operator has disabled the account. Ask
@@ -100,7 +100,7 @@ var (
 	ErrRegistrationClosed = errors.New("the cluster accepts no new accounts of this kind; ask an operator")
 
 	// ErrNameTaken means that another account or room has the name or one that
-	// looks like it, that the host program has reserved it, or that its account
+	// looks like it, that the application has reserved it, or that its account
 	// was deleted recently. Choose another name.
 	ErrNameTaken = errors.New("the name is taken")
 
@@ -121,7 +121,7 @@ var (
 
 	// ErrNotAllowed means that the caller lacks the right for the call: the
 	// role in the room is too low, the caller is a guest or no operator, or the
-	// host program refuses the call. A moderator can change the role.
+	// application rejects the call. A moderator can change the role.
 	ErrNotAllowed = errors.New("not allowed")
 
 	// ErrNotAccepted means that the other user blocks the caller, or accepts no
@@ -190,18 +190,18 @@ var (
 	ErrBadCursor = errors.New("malformed cursor")
 
 	// ErrOtherCluster means that a cursor, a data directory or a peer belongs
-	// to another cluster. A node also refuses clients with this error if it
-	// belongs to a second cluster with the same name.
+	// to another cluster. A node also rejects clients with this error if it
+	// belongs to a second cluster with the same name (split brain).
 	ErrOtherCluster = errors.New("belongs to another cluster")
 )
 
 // These errors concern files.
 var (
 	// ErrNoBucket means that the node has no bucket, in which it could store
-	// files. The host program must set one.
+	// files. The application must set one.
 	ErrNoBucket = errors.New("files need a bucket")
 
-	// ErrBucketUnavailable means that the bucket fails or does not answer.
+	// ErrBucketUnavailable means that the bucket fails or does not respond.
 	// Retry later.
 	ErrBucketUnavailable = errors.New("the bucket is unavailable")
 
@@ -213,9 +213,9 @@ var (
 	// cluster allow. Send a smaller file.
 	ErrFileTooLarge = errors.New("the file is too large; upload a smaller one, or ask an operator for a higher limit")
 
-	// ErrFileDamaged means that the bucket has lost or changed the content of a
+	// ErrFileCorrupt means that the bucket has lost or changed the content of a
 	// file. Discard what has arrived, and tell an operator.
-	ErrFileDamaged = errors.New("the bucket has lost or changed the content of the file; tell an operator")
+	ErrFileCorrupt = errors.New("the bucket has lost or changed the content of the file; tell an operator")
 
 	// ErrTransferStalled means that the client has sent or read a file too
 	// slowly. Retry with a better connection.
@@ -245,10 +245,10 @@ var (
 	// the call. Upgrade these nodes.
 	ErrUpgradeNeeded = errors.New("a newer version is needed")
 
-	// ErrQuorumAlive means that another server answers, so this node must not
+	// ErrQuorumAlive means that another server responds, so this node must not
 	// be recovered alone. Start the voters, or stop all servers if most of the
 	// voters are lost for good.
-	ErrQuorumAlive = errors.New("another server answers")
+	ErrQuorumAlive = errors.New("another server responds")
 
 	// ErrServersNotNamed means that the caller of Recover has not named all
 	// other servers. Make sure that none of these servers runs, and name them.
@@ -258,27 +258,27 @@ var (
 	// time. Choose one of the times that the error names.
 	ErrTimeNotInBackup = errors.New("the backup does not have that time")
 
-	// ErrCorrupt means that data on disk is damaged. The error names the file.
-	ErrCorrupt = errors.New("damaged data")
+	// ErrCorrupt means that data on disk is corrupt. The error names the file.
+	ErrCorrupt = errors.New("corrupt data")
 
 	// ErrNodeIDTaken means that another node has the node ID or the address.
-	// That node is running, or has not been silent for long enough to be
+	// That node is running, or has not been unreachable for long enough to be
 	// replaced. Choose another ID or address, or remove the old server first.
 	ErrNodeIDTaken = errors.New("the node id or address is taken")
 
 	// ErrNoSuchServer means that no server of the cluster has the node ID.
 	ErrNoSuchServer = errors.New("no such server")
 
-	// ErrQuorumAtRisk means that a removal was refused, because most of the
-	// remaining voters would not answer or would lack disk space, or because no
-	// voter would remain. Repair or remove the failed servers first, or start
-	// another node.
-	ErrQuorumAtRisk = errors.New("the cluster would lose its majority")
+	// ErrQuorumAtRisk means that a removal was rejected, because most of the
+	// remaining voters would not respond or would lack disk space, or because
+	// no voter would remain. Repair or remove the failed servers first, or
+	// start another node.
+	ErrQuorumAtRisk = errors.New("the cluster would lose its quorum")
 
 	// ErrPeerRejected means that the other node does not accept this node. The
 	// two have different secrets or belong to different clusters, or the node
 	// at the address is not the expected node.
-	ErrPeerRejected = errors.New("refused by the peer")
+	ErrPeerRejected = errors.New("rejected by the peer")
 )
 
 // DelayError wraps an error after which a retry can succeed, but only after
@@ -291,13 +291,13 @@ type DelayError struct {
 func (e *DelayError) Error() string { return fmt.Sprintf("%v: %v left", e.Err, e.Delay) }
 func (e *DelayError) Unwrap() error { return e.Err }
 
-// RateError is an [ErrRateLimited] that tells which rate the caller has
+// RateError is an [ErrRateLimited] that tells which rate limit the caller has
 // exceeded. It wraps a [DelayError] with the same delay.
 type RateError struct {
 	// Limit names what the caller does too often, such as "failed_logins".
 	Limit string
 
-	// Scope names what the rate is counted for: "address", "account", or
+	// Scope names what the rate limit is counted for: "address", "account", or
 	// "room" for a bot.
 	Scope string
 

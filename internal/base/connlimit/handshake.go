@@ -20,7 +20,7 @@ import (
 
 const (
 	// maxHandshakeTurn limits a turn, because a server can wait for something
-	// else than a processor, such as a certificate.
+	// else than a CPU, such as a certificate.
 	maxHandshakeTurn = 10 * time.Millisecond
 
 	// freeHelloReads is the number of reads in which a ClientHello may arrive.
@@ -36,19 +36,19 @@ const (
 	nodeProtocol = "chat-node"
 )
 
-// handshakeTurns lets the TLS handshakes of a listener take turns. When a node
-// fails, thousands of its clients arrive at once. If all their handshakes ran
-// together, raft would wait for a processor behind them, and they would reach
-// their deadlines together, so that their work would be lost.
+// handshakeQueue is a fair queue for the TLS handshakes of a listener. When a
+// node fails, thousands of its clients arrive at the same time. If all their
+// handshakes ran together, raft would wait for a CPU behind them, and they
+// would reach their deadlines together, so that their work would be lost.
 //
-// A turn covers only the work between a ClientHello and the server's answer. It
-// never includes a wait for the network, so a slow or silent peer holds none.
-// The networks of the peers take turns, and the deadlines of a connection stand
-// still while it waits.
-type handshakeTurns struct {
-	// Nodes have turns of their own, because they may share an address with the
-	// clients. A stranger can pose as a node, and then has only the share of
-	// one network in these turns.
+// A turn covers only the work between a ClientHello and the server's response.
+// It never includes a wait for the network, so a slow or unresponsive peer
+// holds none. The networks of the peers are served round-robin, and the
+// deadlines of a connection stand still while it waits.
+type handshakeQueue struct {
+	// Nodes have a queue of their own, because they may share an address with
+	// the clients. An untrusted client can pose as a node, and then has only
+	// the share of one network in that queue.
 	clients, nodes *limit.FairQueue[netip.Prefix]
 	yield          func() // waits for one round of the scheduler
 
@@ -56,9 +56,9 @@ type handshakeTurns struct {
 	stop func()
 }
 
-func newHandshakeTurns(processors int) *handshakeTurns {
+func newHandshakeQueue(processors int) *handshakeQueue {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &handshakeTurns{
+	return &handshakeQueue{
 		clients: limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
 		nodes:   limit.NewFairQueue[netip.Prefix](1, 1, math.MaxInt),
 		yield:   runtime.Gosched,
@@ -76,9 +76,9 @@ func MarkAsNode(config *tls.Config) *tls.Config {
 }
 
 // handshake follows a connection until the client has replied to the first
-// answer of the server.
+// response of the server.
 type handshake struct {
-	turns   *handshakeTurns
+	turns   *handshakeQueue
 	conn    net.Conn
 	network netip.Prefix
 	ctx     context.Context // ends with end
@@ -96,7 +96,7 @@ type handshake struct {
 	release                     func() // ends the last turn; nil before the first
 }
 
-func (t *handshakeTurns) newHandshake(conn net.Conn, network netip.Prefix) *handshake {
+func (t *handshakeQueue) newHandshake(conn net.Conn, network netip.Prefix) *handshake {
 	ctx, cancel := context.WithCancel(t.ctx)
 	return &handshake{turns: t, conn: conn, network: network, ctx: ctx, cancel: cancel}
 }
@@ -151,11 +151,11 @@ func (h *handshake) waitTurn() error {
 	if err != nil {
 		return net.ErrClosed
 	}
-	// A handshake that never gives up its processor ends before the next one
-	// asks, so all would find a free turn, and none would wait behind raft.
+	// A handshake that never gives up its CPU ends before the next one asks, so
+	// all would find a free turn, and none would wait behind raft.
 	h.turns.yield()
 	// A client that has given up is in the queue again with a new connection.
-	// The queue would never become shorter if the server answered both.
+	// The queue would never become shorter if the server responded to both.
 	if hasEnded(h.conn) {
 		end()
 		return io.EOF

@@ -25,8 +25,8 @@ import (
 // helloRecord has the form of a TLS record with a ClientHello.
 const helloRecord = "\x16\x03\x01\x00\x09123456789"
 
-// stormServer answers each helloRecord after some work, within a deadline as a
-// TLS server does. It has one processor for the handshakes of clients.
+// stormServer responds to each helloRecord after some work, within a deadline
+// as a TLS server does. It has one CPU for the handshakes of clients.
 type stormServer struct {
 	t        *testing.T
 	net      *simnet.Net
@@ -37,7 +37,7 @@ type stormServer struct {
 
 func newStormServer(t *testing.T, delay, work time.Duration, serve func(*stormServer, net.Conn)) *stormServer {
 	s := &stormServer{t: t, net: simnet.New(delay), work: work}
-	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), newReadTurns(), newHandshakeTurns(1)}
+	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), newReadQueue(), newHandshakeQueue(1)}
 	var conns sync.WaitGroup
 	conns.Go(func() {
 		for c, err := s.listener.Accept(); err == nil; c, err = s.listener.Accept() {
@@ -89,8 +89,9 @@ func (s *stormServer) shake(from, hello string) (time.Duration, error) {
 }
 
 // TestHandshake_Storm: the clients of a proxy need longer than the deadline of
-// the server, and none fails. Neither their distance nor silent strangers slow
-// them down. Another address, and a node with the same address, hardly wait.
+// the server, and none fails. Neither their distance nor untrusted clients that
+// send nothing slow them down. Another address, and a node with the same
+// address, hardly wait.
 func TestHandshake_Storm(t *testing.T) {
 	const clients, work, proxy = 600, 5 * time.Millisecond, "10.0.0.1:1"
 	for _, delay := range []time.Duration{0, 300 * time.Millisecond} {
@@ -182,8 +183,8 @@ func TestHandshake_Overload(t *testing.T) {
 	})
 }
 
-// TestHandshake_TLS: real handshakes take turns, and that of a node is
-// recognized, also with the longest name of a server.
+// TestHandshake_TLS: real handshakes wait in the fair queue, and that of a node
+// is recognized, also with the longest name of a server.
 func TestHandshake_TLS(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key)

@@ -30,25 +30,25 @@ const UserTimeout = 20 * time.Second
 var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
 	watchMemory()
 	conns := limit.NewShares[netip.Prefix](cmp.Or(maxDescriptors()/5*4, math.MaxInt))
-	// If a new address could be refused, an attacker with enough addresses
+	// If a new address could be rejected, an attacker with enough addresses
 	// could keep out a node that restarts.
 	conns.Eviction = limit.EvictNewestOrRandom
 	return conns
 })
 
 // NewListener returns a listener whose connections are subject to four limits:
-// conns bounds their number, their TLS handshakes take turns, they take turns
-// to read while the processors are overloaded, and the memory guard may close
-// them. [ExemptConn] lifts these limits for one connection.
+// conns bounds their number, their TLS handshakes wait in a fair queue, their
+// reads are served round-robin while the CPUs are overloaded, and the memory
+// guard may close them. [ExemptConn] lifts these limits for one connection.
 func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener {
-	return listener{l, conns, newReadTurns(), newHandshakeTurns(runtime.GOMAXPROCS(0))}
+	return listener{l, conns, newReadQueue(), newHandshakeQueue(runtime.GOMAXPROCS(0))}
 }
 
 type listener struct {
 	net.Listener
 	conns      *limit.Shares[netip.Prefix]
-	turns      *readTurns
-	handshakes *handshakeTurns
+	turns      *readQueue
+	handshakes *handshakeQueue
 }
 
 // Close also ends the handshakes that wait for their turns, because a server
@@ -59,8 +59,8 @@ func (l listener) Close() error {
 }
 
 // acceptsPerYield is the average number of connections that a listener accepts
-// before it yields the processor. Without yielding, the heartbeats of raft
-// would wait behind the goroutines of hundreds of new connections.
+// before it yields the CPU. Without yielding, the heartbeats of raft would wait
+// behind the goroutines of hundreds of new connections.
 const acceptsPerYield = 8
 
 func (l listener) Accept() (net.Conn, error) {
@@ -103,9 +103,9 @@ func ExemptConn(from net.Addr) {
 	}
 }
 
-// Yield makes the goroutine that reads a connection yield the processor,
-// and then wait as it does after a read. Waiting only after reads is not
-// enough, because one read can contain hundreds of calls.
+// Yield makes the goroutine that reads a connection yield the CPU, and then
+// wait as it does after a read. Waiting only after reads is not enough, because
+// one read can contain hundreds of calls.
 func Yield(from net.Addr) {
 	runtime.Gosched()
 	key, _ := from.(*net.TCPAddr)
@@ -119,7 +119,7 @@ func Yield(from net.Addr) {
 type countedConn struct {
 	net.Conn
 	network      netip.Prefix
-	turns        *readTurns
+	turns        *readQueue
 	received     atomic.Int64 // bytes
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
@@ -129,7 +129,7 @@ type countedConn struct {
 	handshake atomic.Pointer[handshake]
 }
 
-func newCountedConn(conn net.Conn, network netip.Prefix, turns *readTurns, removeShare func()) *countedConn {
+func newCountedConn(conn net.Conn, network netip.Prefix, turns *readQueue, removeShare func()) *countedConn {
 	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
 	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
 	c.stopCounting = sync.OnceFunc(func() {
@@ -150,7 +150,8 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	}
 	n, err := c.Conn.Read(p)
 	if n == 0 {
-		// Thousands of clients can leave at once, and each end causes work.
+		// Thousands of clients can leave at the same time, and each end causes
+		// work.
 		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.waitTurn()
 		}
@@ -200,8 +201,8 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 }
 
 // writesPerTurn is the average number of writes after which a connection waits
-// for its next turn. Writes take turns, too, because one read can contain
-// hundreds of HTTP requests.
+// for its next turn. Writes are served round-robin, too, because one read can
+// contain hundreds of HTTP requests.
 const writesPerTurn = 8
 
 func (c *countedConn) Write(p []byte) (int, error) {

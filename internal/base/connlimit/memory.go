@@ -60,7 +60,7 @@ type memoryGuard struct {
 	measure func() float64
 
 	// hostUse is the fraction that remained in use after the guard had closed
-	// all connections. The host program itself needs this memory.
+	// all connections. The application itself needs this memory.
 	hostUse float64
 
 	// lastHigh is when the use was last above maxMemoryUse.
@@ -88,7 +88,7 @@ func afterEachCollection(f func()) {
 // check closes connections in steps, the heaviest connections first, until the
 // process has enough memory.
 //
-// If the host program itself needs the memory, closing does not help, and must
+// If the application itself needs the memory, closing does not help, and must
 // not be repeated after each collection. In that case check closes all
 // connections once. It closes connections again only after the use has grown by
 // an eighth, or after the use has been low for an hour.

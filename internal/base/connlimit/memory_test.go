@@ -31,7 +31,7 @@ func TestMemoryGuard(t *testing.T) {
 		var conns []*fakeConn
 		connect := func(network byte, kib int, memory float64) *fakeConn {
 			conn := &fakeConn{memory: memory}
-			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadTurns(), func() {})
+			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadQueue(), func() {})
 			t.Cleanup(counted.stopCounting)
 			_, _ = counted.Read(make([]byte, kib<<10)) // cannot fail
 			conns = append(conns, conn)

@@ -12,44 +12,44 @@ import (
 )
 
 const (
-	// maxSchedulerDelay is the longest time that a goroutine may wait for a
-	// processor before the process counts as overloaded. It is short, because a
-	// heartbeat of raft passes through about ten goroutines.
+	// maxSchedulerDelay is the longest time that a goroutine may wait for a CPU
+	// before the process counts as overloaded. It is short, because a heartbeat
+	// of raft passes through about ten goroutines.
 	maxSchedulerDelay = 25 * time.Millisecond
 
 	// probeInterval is the shortest time between two measurements of the
 	// scheduler's delay.
 	probeInterval = 5 * time.Millisecond
 
-	// overloadTime is how long connections take turns after a measurement has
-	// exceeded maxSchedulerDelay.
+	// overloadTime is how long connections are served round-robin after a
+	// measurement has exceeded maxSchedulerDelay.
 	overloadTime = 2 * time.Second
 )
 
-// readTurns keeps a flood of requests from delaying the heartbeats of raft. Go
+// readQueue keeps a flood of requests from delaying the heartbeats of raft. Go
 // has no priorities, and lets the goroutine of a connection that always has
 // data run for 10 ms at a time. If its heartbeats wait behind 30 such
-// goroutines, a leader loses its leadership. So while the processors are
-// overloaded, only a few connections receive data in each round of the
-// scheduler, and the networks of the peers take turns. readTurns is safe for
+// goroutines, a leader loses its leadership. So while the CPUs are overloaded,
+// only a few connections receive data in each round of the scheduler, and the
+// networks of the peers are served round-robin. readQueue is safe for
 // concurrent use.
-type readTurns struct {
+type readQueue struct {
 	turns *limit.FairQueue[netip.Prefix]
 	yield func() // waits for one round of the scheduler
 
 	mu              sync.Mutex // guards the fields below
-	probing         bool       // a goroutine has been waiting for a processor since probeTime
+	probing         bool       // a goroutine has been waiting for a CPU since probeTime
 	probeTime       time.Time
 	overloadedUntil time.Time
 }
 
-func newReadTurns() *readTurns {
+func newReadQueue() *readQueue {
 	slots := 2 * runtime.GOMAXPROCS(0)
-	return &readTurns{turns: limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
+	return &readQueue{turns: limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
 }
 
 // wait returns when a connection may pass its data on.
-func (t *readTurns) wait(from netip.Prefix) {
+func (t *readQueue) wait(from netip.Prefix) {
 	if t.isOverloaded() {
 		_ = t.turns.Do(context.Background(), from, func() error { // cannot fail
 			t.yield()
@@ -60,7 +60,7 @@ func (t *readTurns) wait(from netip.Prefix) {
 
 // isOverloaded reports whether the scheduler was slow within overloadTime. It
 // also starts the next measurement, if one is due.
-func (t *readTurns) isOverloaded() bool {
+func (t *readQueue) isOverloaded() bool {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -74,7 +74,7 @@ func (t *readTurns) isOverloaded() bool {
 	return now.Before(t.overloadedUntil)
 }
 
-func (t *readTurns) probeScheduler() {
+func (t *readQueue) probeScheduler() {
 	t.yield() // a new goroutine runs ahead of the others
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 	"example.com/chat/internal/base/limit"
 )
 
-// TestReadTurns: connections wait only while the scheduler is slow. Then
+// TestReadQueue: connections wait only while the scheduler is slow. Then
 // another address waits little, and a node not at all.
-func TestReadTurns(t *testing.T) {
+func TestReadQueue(t *testing.T) {
 	const slow = 4 * maxSchedulerDelay
 	for _, round := range []time.Duration{time.Millisecond, slow} {
 		synctest.Test(t, func(t *testing.T) {
-			turns := &readTurns{turns: limit.NewFairQueue[netip.Prefix](2, 2, 100), yield: func() { time.Sleep(round) }}
+			turns := &readQueue{turns: limit.NewFairQueue[netip.Prefix](2, 2, 100), yield: func() { time.Sleep(round) }}
 			read := func(network string, isNode bool) time.Duration {
 				c, start := newCountedConn(&fakeConn{}, netip.MustParsePrefix(network), turns, func() {}), time.Now()
 				defer c.stopCounting()

@@ -26,7 +26,7 @@ const ConnectTimeout = 20 * time.Second
 // reconnectParams limit the backoff between attempts to connect to one second.
 // With gRPC's default of up to two minutes, a node would stay unreachable long
 // after a partition has healed. The callers have a backoff of their own for
-// repeating calls.
+// retrying calls.
 var reconnectParams = grpc.ConnectParams{
 	Backoff: backoff.Config{
 		BaseDelay:  50 * time.Millisecond,
@@ -39,8 +39,8 @@ var reconnectParams = grpc.ConnectParams{
 
 // The sizes of the flow control windows, in bytes. They are static, because
 // gRPC would otherwise estimate them by sending a ping after received data. The
-// node has to answer each ping, which is half of its work when data arrives in
-// small amounts.
+// node has to respond to each ping, which is half of its work when data arrives
+// in small amounts.
 const (
 	streamWindow = 1 << 20
 	connWindow   = 4 << 20

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// lookupPatience is how long a dial waits for the name server if an
-	// earlier answer is known.
+	// lookupPatience is how long a dial waits for the DNS server if an earlier
+	// response is known.
 	lookupPatience = 100 * time.Millisecond
 
 	// attemptDelay is how long a dial waits for one address before it tries the
@@ -22,8 +22,8 @@ const (
 	attemptDelay = 250 * time.Millisecond
 
 	// tcpTimeout limits the TCP handshake with one address. The kernel doubles
-	// its pause after each lost SYN, so a longer attempt would notice late that
-	// a partition has healed.
+	// its backoff after each lost SYN, so a longer attempt would notice late
+	// that a partition has healed.
 	tcpTimeout = 5 * time.Second
 
 	// maxHosts limits the number of names whose addresses a TCPDialer
@@ -33,15 +33,15 @@ const (
 
 // TCPDialer opens TCP connections. It differs from [net.Dialer] in three ways:
 //
-//   - A slow or failed name server would delay each failover. So TCPDialer
-//     falls back on the last answer for a name (RFC 8767).
+//   - A slow or failed DNS server would delay each failover. So TCPDialer falls
+//     back on the last response for a name (RFC 8767).
 //   - net.Dialer gives a dead address a share of the whole timeout. TCPDialer
 //     dials the next address after 250 ms, and the first connection wins.
 //   - All nodes can share one name. So each dial begins with another address,
 //     and a client that leaves a node does not return to the same node.
 //
 // A TCPDialer is safe for concurrent use. A look-up can outlast its dial by up
-// to [ConnectTimeout], so that the next dial has the answer.
+// to [ConnectTimeout], so that the next dial has the response.
 type TCPDialer struct {
 	lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -76,8 +76,8 @@ func (d *TCPDialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // resolve returns the addresses of a host, in the order in which to dial them.
-// It always asks the name server, but uses the previous answer if the new
-// answer takes longer than lookupPatience or fails.
+// It always asks the DNS server, but uses the previous response if the new
+// response takes longer than lookupPatience or fails.
 func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
 	answered := make(chan error, 1)
 	go func() { answered <- d.refresh(context.WithoutCancel(ctx), host) }()
@@ -96,7 +96,7 @@ func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, err
 			return nil, cmp.Or[error](err, &net.DNSError{Err: "no address", Name: host})
 		case <-ctx.Done():
 			return nil, &net.DNSError{
-				Err:       "the name server has not answered",
+				Err:       "the DNS server has not responded",
 				Name:      host,
 				IsTimeout: true,
 				UnwrapErr: ctx.Err(),
@@ -105,8 +105,8 @@ func (d *TCPDialer) resolve(ctx context.Context, host string) ([]net.IPAddr, err
 	}
 }
 
-// refresh asks the name server for the addresses of a host, and stores them. If
-// the name server fails, the earlier addresses remain. If it answers that the
+// refresh asks the DNS server for the addresses of a host, and stores them. If
+// the DNS server fails, the earlier addresses remain. If it responds that the
 // name does not exist, they are deleted.
 func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
@@ -127,9 +127,9 @@ func (d *TCPDialer) refresh(ctx context.Context, host string) error {
 
 // nextAddresses returns the known addresses of a host, in the order for the
 // next dial. The family of the resolver's first address, IPv4 or IPv6, is
-// preferred, and the leading addresses of this family take turns to be first.
-// The turns follow the numeric order of the addresses and not the order of the
-// answer, because many name servers rotate their answers, too.
+// preferred, and the leading addresses of this family come first in round-robin
+// order. The rotation follows the numeric order of the addresses and not the
+// order of the response, because many DNS servers rotate their responses, too.
 func (d *TCPDialer) nextAddresses(host string) []net.IPAddr {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 )
 
-// nameServer answers each look-up after a delay.
+// nameServer responds to each look-up after a delay.
 type nameServer struct {
 	mu    sync.Mutex // guards the fields below
 	delay time.Duration
@@ -107,7 +107,7 @@ func TestTCPDialer_AddressesTakeTurns(t *testing.T) {
 		var got []string
 		for range 4 {
 			names.set(0, nil, ips...)
-			ips = []string{ips[2], ips[0], ips[1]} // the name server rotates in the other direction
+			ips = []string{ips[2], ips[0], ips[1]} // the DNS server rotates in the other direction
 			reached, _, _ := dial()
 			got = append(got, reached)
 		}

@@ -26,9 +26,9 @@ import (
 // that matches no error of package chaterr.
 const Internal = "INTERNAL"
 
-// HostRefused is the reason of a status with which the host program has refused
+// HostRejected is the reason of a status with which the application has rejected
 // a call.
-const HostRefused = "HOST_REFUSED"
+const HostRejected = "HOST_REJECTED"
 
 // Domain is the domain of the google.rpc.ErrorInfo in each status that this
 // package creates.
@@ -69,7 +69,7 @@ var mappings = []mapping{
 	{chaterr.ErrNoBucket, codes.FailedPrecondition, "NO_BUCKET", 0},
 	{chaterr.ErrBucketUnavailable, codes.Unavailable, "BUCKET_UNAVAILABLE", time.Second},
 	{chaterr.ErrFileTooLarge, codes.InvalidArgument, "FILE_TOO_LARGE", 0},
-	{chaterr.ErrFileDamaged, codes.DataLoss, "FILE_DAMAGED", 0},
+	{chaterr.ErrFileCorrupt, codes.DataLoss, "FILE_CORRUPT", 0},
 	{chaterr.ErrTransferStalled, codes.DeadlineExceeded, "TRANSFER_STALLED", 0},
 	{chaterr.ErrNotMember, codes.PermissionDenied, "NOT_MEMBER", 0},
 	{chaterr.ErrNotAllowed, codes.PermissionDenied, "NOT_ALLOWED", 0},
@@ -94,7 +94,7 @@ var mappings = []mapping{
 	{chaterr.ErrQuorumAlive, codes.FailedPrecondition, "QUORUM_ALIVE", 0},
 	{chaterr.ErrNoSuchServer, codes.NotFound, "NO_SUCH_SERVER", 0},
 	{chaterr.ErrQuorumAtRisk, codes.FailedPrecondition, "QUORUM_AT_RISK", 0},
-	{chaterr.ErrPeerRejected, codes.PermissionDenied, "PEER_REFUSED", 0},
+	{chaterr.ErrPeerRejected, codes.PermissionDenied, "PEER_REJECTED", 0},
 	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
 	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
 	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},
@@ -156,7 +156,7 @@ func (m mapping) newStatus(err error) error {
 }
 
 // IsTemporary reports whether a call that has failed with a status code may
-// succeed when the caller repeats it unchanged.
+// succeed when the caller retries it unchanged.
 func IsTemporary(code codes.Code) bool {
 	switch code {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Aborted,
@@ -167,13 +167,13 @@ func IsTemporary(code codes.Code) bool {
 	}
 }
 
-// NameHostRefusal adds the reason [HostRefused] to an error with which the host
-// program has refused a call. Without a reason, clients would take the refusal
-// for the error of a proxy, and would repeat the call.
+// NameHostRejection adds the reason [HostRejected] to an error with which the
+// application has rejected a call. Without a reason, clients would take the
+// rejection for the error of a proxy, and would retry the call.
 //
 // It returns these errors unchanged: nil, an error that has a reason, a status
 // with a temporary code, and the error of a context.
-func NameHostRefusal(err error) error {
+func NameHostRejection(err error) error {
 	s, hasStatus := status.FromError(err)
 	if !hasStatus {
 		s = status.FromContextError(err)
@@ -182,7 +182,7 @@ func NameHostRefusal(err error) error {
 	if err == nil || Reason(err) != "" || IsTemporary(s.Code()) && !isPlain {
 		return err
 	}
-	named, detailsErr := s.WithDetails(&errdetails.ErrorInfo{Reason: HostRefused, Domain: Domain})
+	named, detailsErr := s.WithDetails(&errdetails.ErrorInfo{Reason: HostRejected, Domain: Domain})
 	if detailsErr != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ func errorInfo(err error) *errdetails.ErrorInfo {
 	return nil
 }
 
-// RetryDelay returns how long the caller should wait before it repeats a call
+// RetryDelay returns how long the caller should wait before it retries a call
 // that has failed with a status error. It returns 0 if the status has no delay.
 func RetryDelay(err error) time.Duration {
 	for _, d := range status.Convert(err).Details() {

@@ -42,8 +42,8 @@ func TestMappings_BothWays(t *testing.T) {
 	}
 }
 
-// TestRateError: the exceeded rate and the time until the next attempt reach
-// the client, also through another node.
+// TestRateError: the exceeded rate limit and the time until the next attempt
+// reach the client, also through another node.
 func TestRateError(t *testing.T) {
 	err := ToStatus(fmt.Errorf("login: %w", &chaterr.RateError{Limit: "failed_logins", Scope: "address", Delay: 2999 * time.Millisecond}))
 	for range 2 {

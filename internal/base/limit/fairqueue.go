@@ -30,9 +30,9 @@ type callerQueue struct {
 	waiting []chan struct{} // closed when the request may run
 }
 
-// NewFairQueue returns a FairQueue that runs up to slots requests at a time, and of
-// these up to perCaller requests of one caller. At most maxWaiting further
-// requests wait for their turn.
+// NewFairQueue returns a FairQueue that runs up to slots requests at a time,
+// and of these up to perCaller requests of one caller. At most maxWaiting
+// further requests wait for their turn.
 func NewFairQueue[K comparable](slots, perCaller, maxWaiting int) *FairQueue[K] {
 	return &FairQueue[K]{slots: slots, perCaller: perCaller, waiting: NewShares[K](maxWaiting), queues: map[K]*callerQueue{}}
 }
@@ -50,8 +50,8 @@ func (t *FairQueue[K]) Do(ctx context.Context, caller K, run func() error) error
 	return run()
 }
 
-// Begin is like [FairQueue.Do] for work that does not fit into one function. If it
-// returns no error, the caller must call end exactly once.
+// Begin is like [FairQueue.Do] for work that does not fit into one function. If
+// it returns no error, the caller must call end exactly once.
 func (t *FairQueue[K]) Begin(ctx context.Context, caller K) (end func(), err error) {
 	turn := t.enqueue(caller)
 	if err := t.wait(ctx, caller, turn); err != nil {
@@ -70,7 +70,7 @@ func (t *FairQueue[K]) IsWanted(caller K) bool {
 	return slices.ContainsFunc(t.order, func(q *callerQueue) bool { return q == own || q.running < t.perCaller })
 }
 
-// enqueue returns nil if the request may run at once.
+// enqueue returns nil if the request may run immediately.
 func (t *FairQueue[K]) enqueue(caller K) (turn chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,8 +105,8 @@ func (t *FairQueue[K]) wait(ctx context.Context, caller K, turn <-chan struct{})
 	defer remove()
 	select {
 	case <-turn:
-		// Without yielding, the requests would pass the processor on to each
-		// other, ahead of the heartbeats of raft.
+		// Without yielding, the requests would pass the CPU on to each other,
+		// ahead of the heartbeats of raft.
 		runtime.Gosched()
 		// If ctx has ended, too, select has chosen this case at random.
 		return context.Cause(ctx)

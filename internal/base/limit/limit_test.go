@@ -23,7 +23,7 @@ func TestShares_Evict(t *testing.T) {
 	}
 	for _, r := range []string{"a1", "a2", "a3", "a4"} {
 		if !add("a", r) {
-			t.Errorf("%s was refused", r)
+			t.Errorf("%s was rejected", r)
 		}
 	}
 	if add("a", "a5") {
@@ -256,7 +256,7 @@ func TestShares_PerCaller(t *testing.T) {
 	remove()
 	for _, caller := range []string{"a", "b"} {
 		if _, ok := s.Add(caller, nil); !ok {
-			t.Errorf("%s was refused", caller)
+			t.Errorf("%s was rejected", caller)
 		}
 	}
 }

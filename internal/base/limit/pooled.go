@@ -9,22 +9,22 @@ import (
 // Caller is the key of a [PooledRates].
 type Caller struct {
 	Account uint64
-	Pool    uint64 // whose rate the account shares, or 0
-	Room    uint64 // of the event, if each room has a rate of its own, or 0
-	Kind    int32  // of the event, if each kind has a rate of its own
+	Pool    uint64 // whose rate limit the account shares, or 0
+	Room    uint64 // of the event, if each room has a rate limit of its own, or 0
+	Kind    int32  // of the event, if each kind has a rate limit of its own
 }
 
-// RoomFactor limits an account that has a rate for each room. All its rooms
-// together have this multiple of the rate.
+// RoomFactor limits an account that has a rate limit for each room. All its
+// rooms together have this multiple of the limit.
 const RoomFactor = 40
 
 // PooledRates is like [Rates] for accounts that cost nothing, so that one party
-// can have many of them. Each account has a rate, and all accounts of a pool
-// together have a multiple of that rate. It is safe for concurrent use.
+// can have many of them. Each account has a rate limit, and all accounts of a
+// pool together have a multiple of that limit. It is safe for concurrent use.
 //
 // A bot is the opposite case: one account that serves many parties. So a caller
-// with a Room has the rate for that room, and [RoomFactor] times the rate for
-// all its rooms together.
+// with a Room has the rate limit for that room, and [RoomFactor] times the
+// limit for all its rooms together.
 type PooledRates struct {
 	name            string
 	accounts, pools *Rates[Caller]
@@ -66,8 +66,8 @@ func (r *PooledRates) counters(c Caller) (own, shared counter) {
 }
 
 // Take counts n events of a caller, as [Rates.TakeN] does, or returns a
-// [chaterr.RateError] with the name of the limit. Refused events count for
-// neither rate, so a single account cannot use up the rate of its pool.
+// [chaterr.RateError] with the name of the limit. Rejected events count for
+// neither rate limit, so a single account cannot use up the limit of its pool.
 func (r *PooledRates) Take(c Caller, n int) error {
 	own, shared := r.counters(c)
 	if wait := own.rates.TakeN(own.key, n); wait > 0 {

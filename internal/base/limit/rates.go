@@ -15,7 +15,7 @@ const maxCallers = 65_536
 //
 // Rates uses the generic cell rate algorithm, which stores only one time for
 // each caller. Each event moves that time forward by a fixed interval. An event
-// is refused if it would move the time further into the future than the burst
+// is rejected if it would move the time further into the future than the burst
 // allows.
 type Rates[K comparable] struct {
 	interval, burst time.Duration // interval is 0 without a limit

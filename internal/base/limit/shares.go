@@ -6,8 +6,8 @@
 //   - [Rates] limits actions that have lasting costs, such as new messages.
 //   - [Backoff] slows down the guessing of passwords.
 //
-// Shares and FairQueue need no configured share for each caller: while nobody else
-// needs a resource, one caller can use all of it.
+// Shares and FairQueue need no configured share for each caller: while nobody
+// else needs a resource, one caller can use all of it.
 package limit
 
 import (
@@ -28,7 +28,7 @@ type Shares[K comparable] struct {
 	Eviction Eviction
 
 	// PerCaller, unless it is 0, is the number of requests above which a caller
-	// is refused even if there is room. Set it before the first call of Add.
+	// is rejected even if there is room. Set it before the first call of Add.
 	PerCaller int
 
 	max int
@@ -44,14 +44,14 @@ type Eviction int
 
 const (
 	// EvictNewest evicts the newest request of the caller with the most
-	// requests. If each caller has one request, a new caller is refused.
+	// requests. If each caller has one request, a new caller is rejected.
 	EvictNewest Eviction = iota
 
 	// EvictOldest evicts the oldest request of the caller with the most
 	// requests.
 	EvictOldest
 
-	// EvictNewestOrRandom is like EvictNewest, but never refuses a new caller:
+	// EvictNewestOrRandom is like EvictNewest, but never rejects a new caller:
 	// if each caller has one request, the new caller displaces a random caller.
 	EvictNewestOrRandom
 )

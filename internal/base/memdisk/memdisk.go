@@ -17,8 +17,8 @@ import (
 // Disk holds the files of one node, and raft's term and vote, which a real node
 // stores in raft-boltdb. It is safe for concurrent use.
 type Disk struct {
-	// log replaces raft-boltdb. As in raft-boltdb, each change is durable at
-	// once.
+	// log replaces raft-boltdb. As in raft-boltdb, each change is durable
+	// immediately.
 	log *raft.InmemStore
 
 	writeFault atomic.Pointer[func() error] // see SetWriteFault

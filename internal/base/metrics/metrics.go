@@ -1,5 +1,5 @@
 // Package metrics declares the Prometheus metrics of a node. It registers
-// nothing: the host program adds a [Metrics] to a registry of its choice.
+// nothing: the application adds a [Metrics] to a registry of its choice.
 package metrics
 
 import (
@@ -215,7 +215,7 @@ func (m *collector) Collect(metrics chan<- prometheus.Metric) {
 	reported := map[string]bool{}
 	for _, f := range s.Findings {
 		// Several servers can have a finding with the same code, and Prometheus
-		// refuses a time series that appears twice.
+		// rejects a time series that appears twice.
 		if reported[f.Code] {
 			continue
 		}

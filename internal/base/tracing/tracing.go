@@ -1,9 +1,9 @@
 // Package tracing records where the time of a call goes, as spans of
-// OpenTelemetry's global tracer provider. While the host program has set no
+// OpenTelemetry's global tracer provider. While the application has set no
 // provider, its functions neither allocate nor read the clock.
 //
 // Each call has one span, such as "chat.Send", and its steps are the children
-// of this span. The sampler of the host program decides about each call: no
+// of this span. The sampler of the application decides about each call: no
 // trace context from the network is read here. Spans have no names of users or
 // rooms and no texts, and therefore no texts of errors either.
 package tracing
@@ -27,7 +27,7 @@ import (
 // scope is the name of the tracer.
 const scope = "example.com/chat"
 
-// Enabled reports whether the host program has set a tracer provider. The
+// Enabled reports whether the application has set a tracer provider. The
 // placeholder of package otel allocates for each span, and has no other mark
 // than its type. TestWithoutProvider fails if that type is renamed.
 func Enabled() bool {

@@ -18,8 +18,8 @@ func traceSend(ctx context.Context) {
 	onStream.End(nil)
 }
 
-// TestWithoutProvider expects no allocations if the host program does not
-// trace. TestTracing in internal/e2e has the other case.
+// TestWithoutProvider expects no allocations if the application does not trace.
+// TestTracing in internal/e2e has the other case.
 func TestWithoutProvider(t *testing.T) {
 	if got := testing.AllocsPerRun(10, func() { traceSend(t.Context()) }); got != 0 || Enabled() {
 		t.Errorf("got %v allocations and Enabled() = %v, want 0 and false", got, Enabled())

@@ -18,7 +18,7 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 
 // Ticks yields the ticks of a [time.Ticker] until ctx ends. The first tick
 // comes after one interval. If the body of the loop takes longer than an
-// interval, one tick follows at once, and the others are dropped.
+// interval, one tick follows immediately, and the others are dropped.
 func Ticks(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		ticker := time.NewTicker(interval)

@@ -73,8 +73,8 @@ var forbiddenDependencies = map[string][]string{
 
 // forbiddenImports lists packages that a package must not import directly.
 // Package state must return the same results on every node, so it has no access
-// to anything that differs between nodes. TestState_NoClock restricts its use
-// of package time.
+// to anything that differs between nodes. The linter forbidigo restricts its
+// use of package time.
 var forbiddenImports = map[string][]string{
 	"internal/state": {"math/rand", "math/rand/v2", "crypto/rand", "net", "os", "runtime", "unicode", "context", "sync"},
 }
@@ -157,18 +157,6 @@ func TestRootPackage_Files(t *testing.T) {
 	got, want := strings.TrimSpace(goList(t, "-f", files, module)), "chat.go options.go options_test.go example_test.go"
 	if got != want {
 		t.Errorf("the root package has the files %s, want %s", got, want)
-	}
-}
-
-// TestState_NoClock expects that package state uses durations and never the
-// current time.
-func TestState_NoClock(t *testing.T) {
-	dir := strings.TrimSpace(goList(t, "-f", "{{.Dir}}", module+"/internal/state"))
-	files := strings.Fields(goList(t, "-f", `{{join .GoFiles " "}}`, module+"/internal/state"))
-	for _, f := range files {
-		for _, use := range findClockUses(t, dir+"/"+f) {
-			t.Errorf("%s uses time.%s", f, use)
-		}
 	}
 }
 

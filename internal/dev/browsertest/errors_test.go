@@ -63,7 +63,7 @@ func TestClient_Errors(t *testing.T) {
 		{"page of a proxy", []response{{200, "text/html", "<!doctype html>"}, {404, "text/html", "no route"}, {500, "text/html", "oops"}, sent}, "sent"},
 		{"short denial", []response{{403, "text/html", "reloading"}, sent}, "sent"},
 		{"lasting denial", []response{{401, "text/plain", "log in first"}}, "UNKNOWN_OUTCOME: the outcome is unknown: HTTP 401"},
-		{"host program", []response{reject("HOST_REFUSED", 0)}, "INTERNAL: text of HOST_REFUSED"},
+		{"host program", []response{reject("HOST_REJECTED", 0)}, "INTERNAL: text of HOST_REJECTED"},
 	}
 	for _, reason := range []string{"NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "DIVERGED", "OVERLOADED", "UNKNOWN_OUTCOME"} {
 		tests = append(tests, test{reason, []response{reject(reason, 0), sent}, "sent"})

@@ -94,9 +94,9 @@ func TestServe_FloodManyAddresses(t *testing.T) {
 	}
 }
 
-// TestServe_FloodMemory: a stranger sends data on streams whose responses it
-// does not read. gRPC keeps this data, although the calls have ended. The node
-// closes this connection, and no other.
+// TestServe_FloodMemory: an unauthenticated client sends data on streams whose
+// responses it does not read. gRPC keeps this data, although the calls have
+// ended. The node closes this connection, and no other.
 func TestServe_FloodMemory(t *testing.T) {
 	heavy.Only(t)
 	t.Setenv("GOMEMLIMIT", "192MiB")
@@ -138,7 +138,7 @@ func dialHTTP2(t *testing.T, from net.IP, to string) *http2.Framer {
 	t.Cleanup(func() { _ = conn.Close() }) // the node may have closed it
 	f := http2.NewFramer(conn, conn)
 	_, err = io.WriteString(conn, http2.ClientPreface)
-	// before the node closes a connection that answers no ping
+	// before the node closes a connection that responds to no ping
 	deadline := time.Now().Add(time.Minute)
 	if err := errors.Join(err, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}), conn.SetDeadline(deadline)); err != nil {
 		t.Fatal(err)

@@ -288,7 +288,7 @@ func fillVolume(t *testing.T, v *volume) func() {
 }
 
 // remountReadOnly makes a volume read-only while it is in use, as ext4 does
-// after it has found damage.
+// after it has found corruption.
 func remountReadOnly(_ *testing.T, v *volume) func() {
 	// the volume is read-only even if the command fails
 	_ = exec.Command("mount", "-o", "remount,abort", v.dir).Run()

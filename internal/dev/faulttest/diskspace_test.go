@@ -17,7 +17,7 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestDisk_Space: while two of three disks are almost full, the cluster refuses
+// TestDisk_Space: while two of three disks are almost full, the cluster rejects
 // messages, and accepts reads, logins and deletions. No node fails, and
 // messages are accepted again when there is space.
 func TestDisk_Space(t *testing.T) {
@@ -60,10 +60,10 @@ func TestDisk_Space(t *testing.T) {
 	occupySpace(t, members[1].volume)
 	sendUntil(client.ErrNoSpace)
 	saysRejected := func(f cluster.Finding) bool {
-		return f.Code == "LOW_DISK" && strings.HasPrefix(f.Text, "the cluster refuses")
+		return f.Code == "LOW_DISK" && strings.HasPrefix(f.Text, "the cluster rejects")
 	}
 	if s, err := members[2].Admin().Status(ctx); err != nil || !slices.ContainsFunc(s.Findings, saysRejected) {
-		t.Errorf("the status does not say that messages are refused: %+v, %v", s.Findings, err)
+		t.Errorf("the status does not say that messages are rejected: %+v, %v", s.Findings, err)
 	}
 	if _, err := c.Login(ctx, "alice", "correct horse"); err != nil {
 		t.Errorf("login: %v", err)

@@ -11,8 +11,8 @@ import (
 //
 // Such tests keep little memory and allocate much, so the garbage collector
 // runs all the time. Run lets the heap grow further between two collections,
-// which saves a sixth of the processor time. Benchmarks keep the default,
-// because they stand for the programs of our users.
+// which saves a sixth of the CPU time. Benchmarks keep the default, because
+// they stand for the programs of our users.
 func Run(m *testing.M) int {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() == "" {

@@ -164,7 +164,7 @@ func (d *deployment) killNode(i int) { kill(d.nodes[i]) }
 
 func (d *deployment) waitForNode(i int) { d.get("http://" + d.nodeAddrs[i] + "/readyz") }
 
-// get repeats a request until it has the status 200, and returns the body.
+// get retries a request until it has the status 200, and returns the body.
 func (d *deployment) get(url string) string {
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: d.tls.Clone(), ForceAttemptHTTP2: true}, Timeout: waitTimeout}
 	defer web.CloseIdleConnections()

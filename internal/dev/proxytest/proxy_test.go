@@ -94,7 +94,7 @@ func TestProxy(t *testing.T) {
 
 // checkClientAddress checks that the nodes know the address of a client: wrong
 // passwords limit this address whatever its headers say, and no other address.
-// login tries a wrong password, and reports whether a limit has refused it.
+// login tries a wrong password, and reports whether a limit has rejected it.
 func checkClientAddress(t *testing.T, user string, login func(user, from, forged string) (limited bool)) {
 	t.Helper()
 	for i, inARow := 0, 0; inARow < 3; i++ { // each node counts for itself

@@ -26,7 +26,7 @@ const (
 	goSent, goReceived = "Go sent", "Go received"
 	jsSent, jsReceived = "JavaScript sent", "JavaScript received"
 
-	// The JavaScript client would hide a proxy that refuses sockets.
+	// The JavaScript client would hide a proxy that rejects sockets.
 	socketReceived = "socket received"
 )
 

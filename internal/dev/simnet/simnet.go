@@ -31,7 +31,7 @@ type linkState uint8
 const (
 	up       linkState = iota
 	cut                // bytes and dials wait
-	rejected           // dials fail at once
+	rejected           // dials fail immediately
 )
 
 // New returns a network that delivers each byte after delay.
@@ -55,14 +55,14 @@ func (n *Net) CutOneWay(a, b string) {
 	n.setLinksLocked(cut, [2]string{a, b})
 }
 
-// Reject makes dials between two hosts fail at once. Existing connections
+// Reject makes dials between two hosts fail immediately. Existing connections
 // continue to work.
 func (n *Net) Reject(a, b string) { n.setBothWays(rejected, a, b) }
 
-// Heal ends the effects of Cut, CutOneWay and Refuse between two hosts.
+// Heal ends the effects of Cut, CutOneWay and Reject between two hosts.
 func (n *Net) Heal(a, b string) { n.setBothWays(up, a, b) }
 
-// HealAll ends the effects of Cut, CutOneWay and Refuse between all hosts.
+// HealAll ends the effects of Cut, CutOneWay and Reject between all hosts.
 func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 const backupWindow = time.Minute
 
 // setBackup gives a node a bucket only in a schedule with a backup. A bucket
-// prevents a second cluster, and would so hide the defects of the other rules.
+// prevents a split brain, and would so hide the defects of the other rules.
 func (s *simulation) setBackup(o *chat.Options) {
 	o.Bucket = nil
 	if s.bucket != nil {
@@ -49,14 +49,14 @@ func (s *simulation) disturbBucket() {
 		s.bucket.Hang()
 	case 2:
 		s.log("the bucket loses its answers")
-		s.bucket.LoseAnswers()
+		s.bucket.LoseResponses()
 	default:
 		s.log("the bucket works")
 	}
 }
 
 // compareRestore lets the nodes compare their states. The restore repeats that
-// comparison, so it has the same state if it confirms the same entry.
+// consistency check, so it has the same state if it confirms the same entry.
 func (s *simulation) compareRestore() {
 	s.load.pause()
 	defer s.load.resume()

@@ -27,7 +27,7 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	)
 	for name, tt := range map[string]struct{ file, code, replacement, schedule, violation string }{
 		"a replaced server votes in the place of the new one": {"internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID", "replacements", "message "},
-		"a server without data leads a cluster of one":        {"internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID", "founders", "message "},
+		"a server without data leads a cluster of one":        {"internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID", "bootstrapNodes", "message "},
 		"a leader does not know that it runs":                 {"membership/join.go", probeOld, callOld, "duplicates", "has replaced it"},
 		"a leader removes voters that it needs":               {"membership/serverchange.go", isSafe, "case !hasSuccessor:", "operators", "removed the quorum"},
 		"a leader reads without asking the voters":            {"fsm/internal/replica/readindex.go", "r.confirmTerm(ctx, run, term)", "true", "bursts", "a linearizable read"},

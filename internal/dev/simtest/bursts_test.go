@@ -23,8 +23,8 @@ var shortFaults = []weightedStep{
 	{1, (*simulation).crash},
 }
 
-// runBursts injects several short faults at once, while the clients write and
-// read without pauses, and an operator changes the servers.
+// runBursts injects several short faults concurrently, while the clients write
+// and read without pauses, and an operator changes the servers.
 func (s *simulation) runBursts() {
 	s.load.busy.Store(true)
 	for range 10 {

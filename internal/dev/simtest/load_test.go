@@ -24,7 +24,7 @@ const account = "alice"
 const callTimeout = time.Second
 
 // load is a number of clients that send and read messages. They use every node
-// that runs, also those that the cluster has replaced or refused.
+// that runs, also those that the cluster has replaced or rejected.
 type load struct {
 	history *history
 	seed    uint64
@@ -75,7 +75,7 @@ func (l *load) close(n *chattest.Node) {
 	if s == nil {
 		return
 	}
-	_, _ = l.compare(s) // a node without a session or a leader may refuse the read
+	_, _ = l.compare(s) // a node without a session or a leader may reject the read
 	l.mu.Lock()
 	l.sessions = slices.DeleteFunc(l.sessions, func(other *session) bool { return other == s })
 	l.mu.Unlock()

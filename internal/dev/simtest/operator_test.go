@@ -16,7 +16,7 @@ import (
 
 // requests are the steps of an operator, with their weights. Each of them gets
 // a random member. The operator makes them at any time and in any order, and
-// the cluster refuses some of them.
+// the cluster rejects some of them.
 var requests = []weightedStep{
 	{3, func(s *simulation, n *chattest.Node) { s.remove(n) }},
 	{1, func(s *simulation, n *chattest.Node) { s.remove(n, s.randomMember()) }},
@@ -127,7 +127,7 @@ func (s *simulation) replaceDead(n *chattest.Node) {
 	}
 }
 
-// correctServers repeats the requests whose result was unknown, as an operator
+// correctServers retries the requests whose result was unknown, as an operator
 // does who reads the status of the cluster.
 func (s *simulation) correctServers() {
 	leader := s.leader()

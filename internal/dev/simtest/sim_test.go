@@ -59,10 +59,10 @@ type simulation struct {
 // repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
-	// number of nodes that form the cluster, in turns; two others join one that
-	// has formed it alone
-	founders []int
-	run      func(*simulation)
+	// number of nodes that form the cluster, in rotation; two others join one
+	// that has formed it alone
+	bootstrapNodes []int
+	run            func(*simulation)
 }{
 	{"bursts", []int{3, 5}, (*simulation).runBursts},
 	{"faults", []int{1, 3, 5}, (*simulation).runFaults},
@@ -70,7 +70,7 @@ var schedules = []struct {
 	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
-	{"founders", []int{1}, (*simulation).runBootstrapNodes},
+	{"bootstrapNodes", []int{1}, (*simulation).runBootstrapNodes},
 	{"backups", []int{3}, (*simulation).runBackups},
 }
 
@@ -94,8 +94,8 @@ func TestSimulation(t *testing.T) {
 						t.Skip("another seed has failed")
 					}
 					defer limitRealTime(t.Name()).Stop()
-					founders := schedule.founders[seed%uint64(len(schedule.founders))]
-					synctest.Test(t, func(t *testing.T) { simulate(t, seed, founders, schedule.name == "backups", schedule.run) })
+					bootstrapNodes := schedule.bootstrapNodes[seed%uint64(len(schedule.bootstrapNodes))]
+					synctest.Test(t, func(t *testing.T) { simulate(t, seed, bootstrapNodes, schedule.name == "backups", schedule.run) })
 				})
 			}
 		})
@@ -108,7 +108,7 @@ func TestSimulation(t *testing.T) {
 const firstMessages = 150
 
 // simulate runs a schedule on a new cluster of at least three nodes.
-func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule func(*simulation)) {
+func simulate(t *testing.T, seed uint64, bootstrapNodes int, withBackup bool, schedule func(*simulation)) {
 	s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 0)), history: newHistory(), removed: map[*chattest.Node]bool{}, retired: map[*chattest.Node]bool{}}
 	s.load = newLoad(s.history, seed)
 	if seed%4 < 2 {
@@ -117,8 +117,8 @@ func simulate(t *testing.T, seed uint64, founders int, withBackup bool, schedule
 	if withBackup {
 		s.bucket = buckettest.NewMemory()
 	}
-	alone := founders == 1
-	s.Cluster = chattest.New(t, founders, chattest.WithOptions(func(_ int, o *chat.Options) {
+	alone := bootstrapNodes == 1
+	s.Cluster = chattest.New(t, bootstrapNodes, chattest.WithOptions(func(_ int, o *chat.Options) {
 		if s.configure(o); alone {
 			o.Seeds = nil
 		}
@@ -187,8 +187,8 @@ func (s *simulation) runReplacements() {
 	s.rounds(2, func() { s.replace(s.randomMember()) })
 }
 
-// runBootstrapNodes empties the disk of the node that has formed the cluster alone,
-// which then joins it.
+// runBootstrapNodes empties the disk of the node that has formed the cluster
+// alone, which then joins it.
 func (s *simulation) runBootstrapNodes() {
 	s.rounds(2, func() { s.loseDisk(s.members[0]) })
 }
@@ -212,7 +212,7 @@ const (
 	stableWithin = 3 * time.Minute
 	equalWithin  = time.Minute
 	// availableWithin is how long a cluster without a minority of its voters
-	// may refuse messages. Clients pause for 12 s.
+	// may reject messages. Clients pause for 12 s.
 	availableWithin = 30 * time.Second
 )
 

@@ -128,7 +128,7 @@ func (s *simulation) heal() {
 	s.Heal()
 }
 
-// kill ends a node as a power cut does.
+// kill ends a node as a power loss does.
 func (s *simulation) kill(n *chattest.Node) {
 	if n.Node == nil {
 		return
@@ -212,7 +212,7 @@ func (s *simulation) join(readReplica bool) {
 	s.cutDuringCatchUp(n)
 }
 
-// mayLoseDisk reports whether one more voter may lose its disk. If a majority
+// mayLoseDisk reports whether one more voter may lose its disk. If a quorum
 // lost their disks before the cluster was stable again, acknowledged messages
 // would really be lost.
 func (s *simulation) mayLoseDisk() bool {
@@ -249,7 +249,7 @@ func (s *simulation) loseDisk(n *chattest.Node) {
 }
 
 // formSplitBrain starts the node that has formed the cluster alone with an
-// empty disk and the same options, by mistake. It must refuse clients once the
+// empty disk and the same options, by mistake. It must reject clients once the
 // other servers reach it.
 func (s *simulation) formSplitBrain(n *chattest.Node) {
 	s.log("%s forms a second cluster", n.Name)
@@ -315,11 +315,11 @@ func (s *simulation) replace(old *chattest.Node) {
 }
 
 // duplicate starts a second node with the ID of one that runs, in a stable
-// cluster. The cluster must refuse the second one.
+// cluster. The cluster must reject the second one.
 func (s *simulation) duplicate(n *chattest.Node) {
 	second := s.add(n.Options.NodeID, false)
 	s.log("%s starts with the ID of %s", second.Name, n.Name)
-	// the cluster would replace a server that does not answer for as long
+	// the cluster would replace a server that does not respond for as long
 	time.Sleep(10 * time.Second)
 	s.sleep(10 * time.Second)
 	if l := s.leader(); l != nil {

@@ -30,7 +30,7 @@ type CloseError struct {
 func (e *CloseError) Error() string { return fmt.Sprintf("closed with %d: %s", e.Code, e.Text) }
 
 // Dial opens the socket at a URL such as "wss://host/chat/socket". If the
-// server refuses the handshake, the error is a [ws.StatusError].
+// server rejects the handshake, the error is a [ws.StatusError].
 func Dial(ctx context.Context, d ws.Dialer, url string) (*Socket, error) {
 	d.Protocols = []string{"raftchat.v1"}
 	conn, buffer, _, err := d.Dial(ctx, url)

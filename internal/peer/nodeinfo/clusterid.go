@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// BelongsToCluster is part of the text with which a node refuses a caller of
+// BelongsToCluster is part of the text with which a node rejects a caller of
 // another cluster. [SecretsDiffer] explains why it is a text and not an error.
 const BelongsToCluster = "belongs to cluster"
 
@@ -21,7 +21,7 @@ const restoredPrefix = "refounded-"
 func NewRestoredID(oldID string) string { return backupPrefix(oldID) + rand.Text() }
 
 // NewRecoveredID returns a random ID for a cluster that replaces the cluster
-// oldID after the loss of its majority.
+// oldID after the loss of its quorum.
 func NewRecoveredID(oldID string) string {
 	return restoredPrefix + rand.Text() + recoveredSuffix(oldID)
 }

@@ -1,5 +1,5 @@
-// Package nodeinfo defines the data that nodes exchange about themselves and their
-// cluster, in gossip and in calls.
+// Package nodeinfo defines the data that nodes exchange about themselves and
+// their cluster, in gossip and in calls.
 package nodeinfo
 
 import (
@@ -173,8 +173,8 @@ func IDOfServer(serverID string) string {
 type Cluster struct {
 	ID string
 
-	// Servers are the founders, the nodes that have formed the cluster. The
-	// list is empty on a node that joined later.
+	// Servers are the bootstrap nodes, the nodes that have formed the cluster.
+	// The list is empty on a node that joined later.
 	Servers []Info
 }
 
@@ -211,7 +211,7 @@ type Operator struct {
 	Address string // the network address from which the call came
 }
 
-// SecretsDiffer is the text with which a node refuses a caller that has another
+// SecretsDiffer is the text with which a node rejects a caller that has another
 // cluster secret. It is not a sentinel error, because memberlist returns only
 // the text of a failed connection.
 const SecretsDiffer = "the cluster secrets differ"

@@ -465,7 +465,7 @@ type MarkRequest struct {
 	// The index of the log entry with the mark.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The ID of the receiver in raft's configuration. A node with another data
-	// directory refuses the call.
+	// directory rejects the call.
 	ServerId      string `protobuf:"bytes,2,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

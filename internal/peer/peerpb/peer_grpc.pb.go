@@ -147,7 +147,7 @@ const (
 // PeerService contains the calls between nodes. It is available only through
 // tunnels, so all callers are authenticated nodes.
 type PeerServiceClient interface {
-	// Forward sends commands to the leader. A node that is not the leader refuses
+	// Forward sends commands to the leader. A node that is not the leader rejects
 	// them.
 	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*ForwardResponse, error)
 	// ReadIndex asks the leader for the index up to which the log must be applied
@@ -301,7 +301,7 @@ type PeerService_SendSignalsClient = grpc.ClientStreamingClient[SendSignalsReque
 // PeerService contains the calls between nodes. It is available only through
 // tunnels, so all callers are authenticated nodes.
 type PeerServiceServer interface {
-	// Forward sends commands to the leader. A node that is not the leader refuses
+	// Forward sends commands to the leader. A node that is not the leader rejects
 	// them.
 	Forward(context.Context, *ForwardRequest) (*ForwardResponse, error)
 	// ReadIndex asks the leader for the index up to which the log must be applied

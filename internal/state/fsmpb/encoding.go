@@ -1,5 +1,5 @@
 // Package fsmpb contains the schema of the raft log and of the records in the
-// state, and functions that encode and decode them. Host programs do not need
+// state, and functions that encode and decode them. Applications do not need
 // this package, and its API can change in any version.
 //
 // Most types are encoded by reflection, with google.golang.org/protobuf. The
@@ -61,7 +61,7 @@ func UnmarshalEntry(b []byte, e *Entry) error {
 
 // hasUnknownFields reports whether UnmarshalVT has found unknown fields, also
 // in nested messages. Its result is then not that of proto.Unmarshal: it takes
-// some damaged bytes for unknown fields, and does not shorten padded tags.
+// some corrupt bytes for unknown fields, and does not shorten padded tags.
 func hasUnknownFields[M proto.Message](m M) bool {
 	var nested bool
 	switch m := any(m).(type) {

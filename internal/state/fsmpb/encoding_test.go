@@ -70,7 +70,7 @@ func randomValue(r *rand.Rand, f protoreflect.FieldDescriptor) protoreflect.Valu
 }
 
 // checkUnmarshal decodes b into m, which contains old data, and compares the
-// result with that of proto.Unmarshal. Bytes that proto.Unmarshal refuses may
+// result with that of proto.Unmarshal. Bytes that proto.Unmarshal rejects may
 // be accepted, because vtprotobuf checks less.
 func checkUnmarshal(t *testing.T, b []byte, m proto.Message) {
 	t.Helper()
@@ -119,7 +119,7 @@ func TestEncoding_SameAsProtobuf(t *testing.T) {
 	}
 }
 
-// TestUnmarshalEntry_Corrupt decodes valid and damaged entries into the same
+// TestUnmarshalEntry_Corrupt decodes valid and corrupt entries into the same
 // memory. It requires the results of proto.Unmarshal, errors included, and that
 // nothing of the previous entry remains.
 func TestUnmarshalEntry_Corrupt(t *testing.T) {
@@ -149,7 +149,7 @@ func TestUnmarshalEntry_Corrupt(t *testing.T) {
 	}
 }
 
-// damage changes a byte, cuts off the end, or repeats a part.
+// corruption changes a byte, cuts off the end, or repeats a part.
 func corruption(r *rand.Rand, b []byte) []byte {
 	b = bytes.Clone(b)
 	if len(b) == 0 {

@@ -61,7 +61,7 @@ const (
 	Kind_KIND_CLEAN_ROOM                   Kind = 29
 	Kind_KIND_ERASE_MESSAGES               Kind = 30
 	Kind_KIND_CLEAN_ACCOUNT                Kind = 31
-	Kind_KIND_RECORD_REFUSAL               Kind = 32
+	Kind_KIND_RECORD_REJECTION             Kind = 32
 	Kind_KIND_UPDATE_NOTIFICATION_SETTINGS Kind = 33
 	Kind_KIND_UPDATE_ACCOUNT               Kind = 34
 	Kind_KIND_BLOCK_ACCOUNT                Kind = 35
@@ -143,7 +143,7 @@ var (
 		29: "KIND_CLEAN_ROOM",
 		30: "KIND_ERASE_MESSAGES",
 		31: "KIND_CLEAN_ACCOUNT",
-		32: "KIND_RECORD_REFUSAL",
+		32: "KIND_RECORD_REJECTION",
 		33: "KIND_UPDATE_NOTIFICATION_SETTINGS",
 		34: "KIND_UPDATE_ACCOUNT",
 		35: "KIND_BLOCK_ACCOUNT",
@@ -222,7 +222,7 @@ var (
 		"KIND_CLEAN_ROOM":                   29,
 		"KIND_ERASE_MESSAGES":               30,
 		"KIND_CLEAN_ACCOUNT":                31,
-		"KIND_RECORD_REFUSAL":               32,
+		"KIND_RECORD_REJECTION":             32,
 		"KIND_UPDATE_NOTIFICATION_SETTINGS": 33,
 		"KIND_UPDATE_ACCOUNT":               34,
 		"KIND_BLOCK_ACCOUNT":                35,
@@ -615,7 +615,7 @@ func (AccountKind) EnumDescriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
-// Reason is the reason why a command was refused. A refused command changes
+// Reason is the reason why a command was rejected. A rejected command changes
 // nothing.
 type Reason int32
 
@@ -834,7 +834,7 @@ func (x *Entry) GetCommands() []*Command {
 	return nil
 }
 
-// Command is one change of the state. If it is refused, the other commands of
+// Command is one change of the state. If it is rejected, the other commands of
 // the entry are still carried out.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -849,17 +849,18 @@ type Command struct {
 	// Encoded message with the name of the kind, such as SendMessage for
 	// KIND_SEND_MESSAGE.
 	Payload []byte `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
-	// Hash of the command that the caller asked for, if the host program has
-	// changed or refused that command. The state recognizes a retry by this hash,
-	// because the payloads of the attempts can differ.
+	// Hash of the command that the caller asked for, if the application has
+	// changed or rejected that command. The state recognizes a retry by this
+	// hash, because the payloads of the attempts can differ.
 	Intent []byte `protobuf:"bytes,6,opt,name=intent,proto3" json:"intent,omitempty"`
-	// Whether the host program acts as the caller. The rates of accounts and the
-	// quota of the cluster then do not apply, and messages can have a type.
+	// Whether the application acts as the caller. The rate limits of accounts and
+	// the quota of the cluster then do not apply, and messages can have a type.
 	Exempt bool `protobuf:"varint,7,opt,name=exempt,proto3" json:"exempt,omitempty"`
-	// Pool whose rates and turn the caller shares, or 0. The state ignores it.
-	Pool uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
-	// If the caller is a bot: the room for whose rates the command counts, or 0.
+	// Pool whose rate limits and place in the fair queue the caller shares, or 0.
 	// The state ignores it.
+	Pool uint64 `protobuf:"varint,8,opt,name=pool,proto3" json:"pool,omitempty"`
+	// If the caller is a bot: the room for whose rate limits the command counts,
+	// or 0. The state ignores it.
 	RateRoom uint64 `protobuf:"varint,9,opt,name=rate_room,json=rateRoom,proto3" json:"rate_room,omitempty"`
 	// Account on whose behalf the application acts. That account pays for what
 	// the command stores, and its quota applies even if it is a bot or the
@@ -970,7 +971,7 @@ func (x *Command) GetRequester() uint64 {
 	return 0
 }
 
-// ImportMessages adds old messages to a room. Only the host program can propose
+// ImportMessages adds old messages to a room. Only the application can propose
 // it. The command needs no operation ID, because it recognizes each message by
 // its key. Result.import_outcomes says what has become of each message.
 type ImportMessages struct {
@@ -1161,7 +1162,7 @@ func (x *FormCluster) GetClusterId() string {
 
 // RegisterAccount creates an account. Its name must be free. So must its
 // skeleton, unless the account has no password and thus is that of a user of
-// the host program.
+// the application.
 type RegisterAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name in canonical form.
@@ -1174,10 +1175,10 @@ type RegisterAccount struct {
 	// Tag of the caller's network, or 0. The new accounts with the same tag form
 	// a pool.
 	Network uint32 `protobuf:"varint,4,opt,name=network,proto3" json:"network,omitempty"`
-	// The profile of a user of the host program, as in SetHostProfile.
+	// The profile of a user of the application, as in SetHostProfile.
 	DisplayName string `protobuf:"bytes,5,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	AvatarUri   string `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	// Whether a user of the host program makes a first call, which counts as a
+	// Whether a user of the application makes a first call, which counts as a
 	// login.
 	LogsIn        bool `protobuf:"varint,7,opt,name=logs_in,json=logsIn,proto3" json:"logs_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1269,7 +1270,7 @@ type ChangePassword struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	PasswordHash string                 `protobuf:"bytes,1,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	// Version of the password that was checked before the command was proposed.
-	// The command is refused if the password has changed since.
+	// The command is rejected if the password has changed since.
 	PasswordVersion uint64 `protobuf:"varint,2,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	// SHA-256 of the new session's token.
 	TokenHash []byte `protobuf:"bytes,3,opt,name=token_hash,json=tokenHash,proto3" json:"token_hash,omitempty"`
@@ -1402,9 +1403,9 @@ type UpdateAccount struct {
 	Data              *string                `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	HidePresence      *bool                  `protobuf:"varint,4,opt,name=hide_presence,json=hidePresence,proto3,oneof" json:"hide_presence,omitempty"`
 	HideReadMarkers   *bool                  `protobuf:"varint,5,opt,name=hide_read_markers,json=hideReadMarkers,proto3,oneof" json:"hide_read_markers,omitempty"`
-	RefuseNewContacts *bool                  `protobuf:"varint,6,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3,oneof" json:"refuse_new_contacts,omitempty"`
-	// Whether the host program acts as the account. Otherwise the command is
-	// refused if it would change a field that belongs to the host program.
+	RejectNewContacts *bool                  `protobuf:"varint,6,opt,name=reject_new_contacts,json=rejectNewContacts,proto3,oneof" json:"reject_new_contacts,omitempty"`
+	// Whether the application acts as the account. Otherwise the command is
+	// rejected if it would change a field that belongs to the application.
 	ByHost        bool `protobuf:"varint,7,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1475,9 +1476,9 @@ func (x *UpdateAccount) GetHideReadMarkers() bool {
 	return false
 }
 
-func (x *UpdateAccount) GetRefuseNewContacts() bool {
-	if x != nil && x.RefuseNewContacts != nil {
-		return *x.RefuseNewContacts
+func (x *UpdateAccount) GetRejectNewContacts() bool {
+	if x != nil && x.RejectNewContacts != nil {
+		return *x.RejectNewContacts
 	}
 	return false
 }
@@ -1489,9 +1490,9 @@ func (x *UpdateAccount) GetByHost() bool {
 	return false
 }
 
-// SetHostProfile stores the profile that the host program has supplied for an
-// account. A field with a value then belongs to the host program. An empty
-// field that has belonged to it is cleared, and belongs to the user again.
+// SetHostProfile stores the profile that the application has supplied for an
+// account. A field with a value then belongs to the application. An empty field
+// that has belonged to it is cleared, and belongs to the user again.
 type SetHostProfile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -1796,7 +1797,7 @@ func (x *UpdateSession) GetPushToken() string {
 }
 
 // RemovePushToken removes a push token from all sessions of an account. The
-// host program proposes it.
+// application proposes it.
 type RemovePushToken struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Canonical name of the account.
@@ -3035,10 +3036,10 @@ type SendMessage struct {
 	// Number of a message in the target room. The new message goes to its thread,
 	// which is created if necessary.
 	ThreadRoot uint64 `protobuf:"varint,11,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
-	// How clients show the data. Only the host program and its bots may set it.
+	// How clients show the data. Only the application and its bots may set it.
 	Type string `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
 	// Whether the message is open for AppendMessage. Its text may then be empty.
-	// Only the host program and bots may set this field and the next one.
+	// Only the application and bots may set this field and the next one.
 	Stream bool `protobuf:"varint,13,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Labels that a reader can send as a reply.
 	Choices       []string `protobuf:"bytes,14,rep,name=choices,proto3" json:"choices,omitempty"`
@@ -3202,7 +3203,7 @@ type SendMessage_Name struct {
 }
 
 type SendMessage_RoomKey struct {
-	// Key of a room of the host program.
+	// Key of a room of the application.
 	RoomKey string `protobuf:"bytes,3,opt,name=room_key,json=roomKey,proto3,oneof"`
 }
 
@@ -3366,8 +3367,8 @@ func (x *StopMessage) GetSeq() uint64 {
 }
 
 // InterruptMessages ends open messages as interrupted. The leader proposes it
-// when their writers are silent. It ignores a message that has ended or grown
-// in the meantime.
+// when their writers are idle. It ignores a message that has ended or grown in
+// the meantime.
 type InterruptMessages struct {
 	state         protoimpl.MessageState       `protogen:"open.v1"`
 	Messages      []*InterruptMessages_Message `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
@@ -3526,7 +3527,7 @@ func (x *Attachment) GetHeight() uint32 {
 
 // ReserveFile begins an upload of the caller, and charges its size to the
 // caller's quota for files. A node writes to the bucket only afterwards. The
-// command needs no operation ID, because a repetition changes nothing.
+// command needs no operation ID, because it is idempotent.
 type ReserveFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Random ID of 26 characters in lower-case base32.
@@ -3598,7 +3599,7 @@ func (x *ReserveFile) GetUrlKey() []byte {
 }
 
 // ConfirmFile ends an upload of the caller whose bytes are in the bucket. The
-// caller can then use the file once. A repetition changes nothing.
+// caller can then use the file once. The command is idempotent.
 type ConfirmFile struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3826,7 +3827,7 @@ type UpdateMessage struct {
 	MentionsEveryone bool                   `protobuf:"varint,5,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
 	Attachments      []*Attachment          `protobuf:"bytes,6,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	Data             string                 `protobuf:"bytes,7,opt,name=data,proto3" json:"data,omitempty"`
-	// Revision that the caller has seen. The command is refused if the message
+	// Revision that the caller has seen. The command is rejected if the message
 	// has another one.
 	Revision      *uint32 `protobuf:"varint,8,opt,name=revision,proto3,oneof" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3924,7 +3925,7 @@ type DeleteMessages struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
 	Seqs  []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	// Whether the host program acts as the caller. The caller's own messages are
+	// Whether the application acts as the caller. The caller's own messages are
 	// then deleted even if the caller has left the room.
 	ByHost        bool `protobuf:"varint,3,opt,name=by_host,json=byHost,proto3" json:"by_host,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4516,30 +4517,30 @@ func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
-// RecordRefusal ends an operation that the host program has refused. An earlier
+// RecordRejection ends an operation that the application has rejected. An earlier
 // attempt of the operation may still be on its way to the log, and cannot
 // succeed after this command. If an attempt has succeeded already, the command
 // has the result of that attempt.
-type RecordRefusal struct {
+type RecordRejection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *RecordRefusal) Reset() {
-	*x = RecordRefusal{}
+func (x *RecordRejection) Reset() {
+	*x = RecordRejection{}
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *RecordRefusal) String() string {
+func (x *RecordRejection) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*RecordRefusal) ProtoMessage() {}
+func (*RecordRejection) ProtoMessage() {}
 
-func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
+func (x *RecordRejection) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4551,8 +4552,8 @@ func (x *RecordRefusal) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use RecordRefusal.ProtoReflect.Descriptor instead.
-func (*RecordRefusal) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordRejection.ProtoReflect.Descriptor instead.
+func (*RecordRejection) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
@@ -4751,7 +4752,8 @@ func (*MarkState) Descriptor() ([]byte, []int) {
 // node that recorded another hash has diverged, and stops.
 type VerifyState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Log index of the mark. The command is refused if this is not the last mark.
+	// Log index of the mark. The command is rejected if this is not the last
+	// mark.
 	Index         uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Hash          uint64 `protobuf:"fixed64,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5041,7 +5043,7 @@ func (x *CreateGuest) GetNetwork() uint32 {
 }
 
 // RenewSession stores that the caller still uses its session. For a guest, it
-// postpones the expiry of the account. For a user of the host program, it sets
+// postpones the expiry of the account. For a user of the application, it sets
 // the time of the last login.
 type RenewSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5232,7 +5234,7 @@ type AdminUpdateAccount struct {
 	EndSessions  bool        `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
 	// For a new account, as in RegisterAccount.
 	Skeleton string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
-	// Whether the new account is that of a user of the host program, whose
+	// Whether the new account is that of a user of the application, whose
 	// skeleton need not be free.
 	HostUser bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	// As in Usage. A negative number removes the account's own quota.
@@ -6202,7 +6204,7 @@ func (x *Settings) GetGuestFileQuotaBytes() int64 {
 // operation ID, for retries.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Reason of a refusal. It is unspecified if the command succeeded.
+	// Reason of a rejection. It is unspecified if the command succeeded.
 	Reason Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=raftchat.fsm.v1.Reason" json:"reason,omitempty"`
 	// Index and time of the log entry.
 	Index  uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
@@ -6219,11 +6221,11 @@ type Result struct {
 	// Time after which the command can succeed, for REASON_SLOW_DOWN.
 	RetryDelayMs int64 `protobuf:"varint,9,opt,name=retry_delay_ms,json=retryDelayMs,proto3" json:"retry_delay_ms,omitempty"`
 	// Bytes that the command has written beyond its payload and the usual
-	// records, for the rates of accounts. It is never stored.
+	// records, for the rate limits of accounts. It is never stored.
 	ExtraBytes uint32 `protobuf:"varint,10,opt,name=extra_bytes,json=extraBytes,proto3" json:"extra_bytes,omitempty"`
 	// Whether the command has lowered the usage of accounts or, if it has not,
 	// whether the caller is above its quota. Like extra_bytes, both fields are
-	// for the rates, and are never stored.
+	// for the rate limits, and are never stored.
 	FreedSpace bool `protobuf:"varint,11,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
 	OverQuota  bool `protobuf:"varint,12,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
 	// One outcome for each message of ImportMessages.
@@ -6359,7 +6361,7 @@ type ImportMessages_User struct {
 	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Skeleton    string                 `protobuf:"bytes,2,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	DisplayName string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// Refuses the command with NAME_TAKEN if the account has a password or is
+	// Rejects the command with NAME_TAKEN if the account has a password or is
 	// no person, unless an earlier import has made this account a member. Also
 	// does so if an earlier import has used the account with another key.
 	Unconfirmed bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
@@ -6792,14 +6794,14 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04data\x18\x03 \x01(\tH\x02R\x04data\x88\x01\x01\x12(\n" +
 	"\rhide_presence\x18\x04 \x01(\bH\x03R\fhidePresence\x88\x01\x01\x12/\n" +
 	"\x11hide_read_markers\x18\x05 \x01(\bH\x04R\x0fhideReadMarkers\x88\x01\x01\x123\n" +
-	"\x13refuse_new_contacts\x18\x06 \x01(\bH\x05R\x11refuseNewContacts\x88\x01\x01\x12\x17\n" +
+	"\x13reject_new_contacts\x18\x06 \x01(\bH\x05R\x11rejectNewContacts\x88\x01\x01\x12\x17\n" +
 	"\aby_host\x18\a \x01(\bR\x06byHostB\x0f\n" +
 	"\r_display_nameB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_refuse_new_contacts\"l\n" +
+	"\x14_reject_new_contacts\"l\n" +
 	"\x0eSetHostProfile\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
@@ -7034,8 +7036,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x18\n" +
 	"\asuspend\x18\x04 \x01(\bR\asuspend\"\x10\n" +
-	"\x0eTrimSinkEvents\"\x0f\n" +
-	"\rRecordRefusal\"6\n" +
+	"\x0eTrimSinkEvents\"\x11\n" +
+	"\x0fRecordRejection\"6\n" +
 	"\fHideMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"0\n" +
@@ -7181,7 +7183,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
-	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x82\x0f\n" +
+	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x84\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -7216,8 +7218,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0eKIND_TRIM_ROOM\x10\x1c\x12\x13\n" +
 	"\x0fKIND_CLEAN_ROOM\x10\x1d\x12\x17\n" +
 	"\x13KIND_ERASE_MESSAGES\x10\x1e\x12\x16\n" +
-	"\x12KIND_CLEAN_ACCOUNT\x10\x1f\x12\x17\n" +
-	"\x13KIND_RECORD_REFUSAL\x10 \x12%\n" +
+	"\x12KIND_CLEAN_ACCOUNT\x10\x1f\x12\x19\n" +
+	"\x15KIND_RECORD_REJECTION\x10 \x12%\n" +
 	"!KIND_UPDATE_NOTIFICATION_SETTINGS\x10!\x12\x17\n" +
 	"\x13KIND_UPDATE_ACCOUNT\x10\"\x12\x16\n" +
 	"\x12KIND_BLOCK_ACCOUNT\x10#\x12\x17\n" +
@@ -7414,7 +7416,7 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*AdvanceSink)(nil),                // 57: raftchat.fsm.v1.AdvanceSink
 	(*SkipSinkEvents)(nil),             // 58: raftchat.fsm.v1.SkipSinkEvents
 	(*TrimSinkEvents)(nil),             // 59: raftchat.fsm.v1.TrimSinkEvents
-	(*RecordRefusal)(nil),              // 60: raftchat.fsm.v1.RecordRefusal
+	(*RecordRejection)(nil),            // 60: raftchat.fsm.v1.RecordRejection
 	(*HideMessages)(nil),               // 61: raftchat.fsm.v1.HideMessages
 	(*MarkRead)(nil),                   // 62: raftchat.fsm.v1.MarkRead
 	(*RaiseLevel)(nil),                 // 63: raftchat.fsm.v1.RaiseLevel

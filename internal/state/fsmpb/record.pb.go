@@ -33,7 +33,7 @@ const (
 	StreamState_STREAM_STATE_OPEN        StreamState = 1
 	// A member has stopped the message.
 	StreamState_STREAM_STATE_STOPPED StreamState = 2
-	// The writer has failed, or was silent for too long.
+	// The writer has failed, or was idle for too long.
 	StreamState_STREAM_STATE_INTERRUPTED StreamState = 3
 )
 
@@ -487,7 +487,7 @@ type Account struct {
 	// Incremented by each change of the password.
 	PasswordVersion uint64 `protobuf:"varint,3,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"`
 	CreateTimeMs    int64  `protobuf:"varint,4,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	// For a guest or a user of the host program, RenewSession sets it, too.
+	// For a guest or a user of the application, RenewSession sets it, too.
 	LoginTimeMs int64 `protobuf:"varint,5,opt,name=login_time_ms,json=loginTimeMs,proto3" json:"login_time_ms,omitempty"`
 	// Whether the account is deleted. The messages that it sent refer to its
 	// record, which remains without name and password hash.
@@ -500,7 +500,7 @@ type Account struct {
 	Follows           uint64      `protobuf:"varint,9,opt,name=follows,proto3" json:"follows,omitempty"`
 	HidePresence      bool        `protobuf:"varint,10,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
 	HideReadMarkers   bool        `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
-	RefuseNewContacts bool        `protobuf:"varint,12,opt,name=refuse_new_contacts,json=refuseNewContacts,proto3" json:"refuse_new_contacts,omitempty"`
+	RejectNewContacts bool        `protobuf:"varint,12,opt,name=reject_new_contacts,json=rejectNewContacts,proto3" json:"reject_new_contacts,omitempty"`
 	Kind              AccountKind `protobuf:"varint,13,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
 	Operator          bool        `protobuf:"varint,14,opt,name=operator,proto3" json:"operator,omitempty"`
 	Disabled          bool        `protobuf:"varint,15,opt,name=disabled,proto3" json:"disabled,omitempty"`
@@ -508,10 +508,10 @@ type Account struct {
 	FollowsByOthers uint64 `protobuf:"varint,16,opt,name=follows_by_others,json=followsByOthers,proto3" json:"follows_by_others,omitempty"`
 	// Key of the Skeleton record of the name.
 	SkeletonHash uint64 `protobuf:"fixed64,17,opt,name=skeleton_hash,json=skeletonHash,proto3" json:"skeleton_hash,omitempty"`
-	// ID of the session in which the host program lets the account act. That
+	// ID of the session in which the application lets the account act. That
 	// session has no token and no record. 0 means the ID of the account.
 	HostSession uint64 `protobuf:"varint,18,opt,name=host_session,json=hostSession,proto3" json:"host_session,omitempty"`
-	// Whether the host program, and not an operator, has made the account a bot.
+	// Whether the application, and not an operator, has made the account a bot.
 	// Only such a bot can send messages with a type.
 	HostBot       bool `protobuf:"varint,19,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -625,9 +625,9 @@ func (x *Account) GetHideReadMarkers() bool {
 	return false
 }
 
-func (x *Account) GetRefuseNewContacts() bool {
+func (x *Account) GetRejectNewContacts() bool {
 	if x != nil {
-		return x.RefuseNewContacts
+		return x.RejectNewContacts
 	}
 	return false
 }
@@ -685,8 +685,8 @@ func (x *Account) GetHostBot() bool {
 // hash of their skeleton, which differs between accounts and public rooms.
 type Skeleton struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Number of accounts or rooms with such a name. Only users of the host
-	// program can share a skeleton.
+	// Number of accounts or rooms with such a name. Only users of the application
+	// can share a skeleton.
 	Names uint64 `protobuf:"varint,1,opt,name=names,proto3" json:"names,omitempty"`
 	// Time at which the last such name was given up, until it is released.
 	DeleteTimeMs *int64 `protobuf:"varint,2,opt,name=delete_time_ms,json=deleteTimeMs,proto3,oneof" json:"delete_time_ms,omitempty"`
@@ -776,7 +776,7 @@ type Profile struct {
 	// Tags of the last networks from which the account has logged in, oldest
 	// first. A tag is a hash that is too short to reveal the network.
 	LoginNetworks []uint32 `protobuf:"varint,10,rep,packed,name=login_networks,json=loginNetworks,proto3" json:"login_networks,omitempty"`
-	// Whether these fields belong to the host program; see SetHostProfile.
+	// Whether these fields belong to the application; see SetHostProfile.
 	DisplayNameFromHost bool `protobuf:"varint,11,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
 	AvatarFromHost      bool `protobuf:"varint,12,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
 	unknownFields       protoimpl.UnknownFields
@@ -1109,7 +1109,7 @@ type Room struct {
 	DeleteTimeMs int64 `protobuf:"varint,16,opt,name=delete_time_ms,json=deleteTimeMs,proto3" json:"delete_time_ms,omitempty"`
 	// Number of the last edit that has added a mention; see FirstMention.
 	LastEdit uint64 `protobuf:"varint,17,opt,name=last_edit,json=lastEdit,proto3" json:"last_edit,omitempty"`
-	// Whether the room belongs to the host program. Its name is then its key, and
+	// Whether the room belongs to the application. Its name is then its key, and
 	// it never has an owner.
 	Keyed bool `protobuf:"varint,18,opt,name=keyed,proto3" json:"keyed,omitempty"`
 	// Members who have the room in their archive. A message removes those who
@@ -1574,8 +1574,8 @@ type Member struct {
 	// Account whose command has created the record, or the requester of that
 	// command. It is charged for the record, and never changes.
 	Payer uint64 `protobuf:"varint,24,opt,name=payer,proto3" json:"payer,omitempty"`
-	// Log index of the last message that the host program has added in the name
-	// of the account while the account was not a member.
+	// Log index of the last message that the application has added in the name of
+	// the account while the account was not a member.
 	PostedIndex uint64 `protobuf:"varint,25,opt,name=posted_index,json=postedIndex,proto3" json:"posted_index,omitempty"`
 	// Whether the membership is missing from the account's ActiveRooms.
 	Archived bool `protobuf:"varint,26,opt,name=archived,proto3" json:"archived,omitempty"`
@@ -1839,7 +1839,7 @@ type Message struct {
 	Index  uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Number uint32                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
 	TimeMs int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// 0 if the host program has posted the message without a sender.
+	// 0 if the application has posted the message without a sender.
 	Sender uint64 `protobuf:"varint,4,opt,name=sender,proto3" json:"sender,omitempty"`
 	Text   string `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
 	// Number of edits.
@@ -3199,7 +3199,7 @@ func (x *Sinks) GetTrimmedNumber() uint32 {
 	return 0
 }
 
-// Sink is a function of the host program that receives events.
+// Sink is a function of the application that receives events.
 type Sink struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3540,7 +3540,7 @@ func (x *Effect) GetInvites() bool {
 type Operation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Kind of the request in one byte, and a hash of the request. A command with
-	// the same operation ID and another intent is refused. A backup has only the
+	// the same operation ID and another intent is rejected. A backup has only the
 	// kind.
 	Intent        []byte  `protobuf:"bytes,1,opt,name=intent,proto3" json:"intent,omitempty"`
 	Result        *Result `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
@@ -4023,7 +4023,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\rhide_presence\x18\n" +
 	" \x01(\bR\fhidePresence\x12*\n" +
 	"\x11hide_read_markers\x18\v \x01(\bR\x0fhideReadMarkers\x12.\n" +
-	"\x13refuse_new_contacts\x18\f \x01(\bR\x11refuseNewContacts\x120\n" +
+	"\x13reject_new_contacts\x18\f \x01(\bR\x11rejectNewContacts\x120\n" +
 	"\x04kind\x18\r \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\x0e \x01(\bR\boperator\x12\x1a\n" +
 	"\bdisabled\x18\x0f \x01(\bR\bdisabled\x12*\n" +

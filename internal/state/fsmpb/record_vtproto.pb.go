@@ -108,9 +108,9 @@ func (m *Account) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x68
 	}
-	if m.RefuseNewContacts {
+	if m.RejectNewContacts {
 		i--
-		if m.RefuseNewContacts {
+		if m.RejectNewContacts {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1537,7 +1537,7 @@ func (m *Account) SizeVT() (n int) {
 	if m.HideReadMarkers {
 		n += 2
 	}
-	if m.RefuseNewContacts {
+	if m.RejectNewContacts {
 		n += 2
 	}
 	if m.Kind != 0 {
@@ -2366,7 +2366,7 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 			m.HideReadMarkers = bool(v != 0)
 		case 12:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field RefuseNewContacts", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field RejectNewContacts", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -2383,7 +2383,7 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.RefuseNewContacts = bool(v != 0)
+			m.RejectNewContacts = bool(v != 0)
 		case 13:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Kind", wireType)

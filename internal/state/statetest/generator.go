@@ -19,7 +19,7 @@ const userCount = 5
 
 // Generator generates random commands of every kind that users cause. It uses
 // few accounts and rooms, so that the commands affect each other. Most commands
-// succeed, and there are some for each reason to refuse one. The same seed and
+// succeed, and there are some for each reason to reject one. The same seed and
 // the same results lead to the same commands.
 type Generator struct {
 	*rand.Rand
@@ -97,14 +97,14 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 		return g.streamCommand()
 	}
 	if g.IntN(12) == 0 {
-		s := session{} // the host program
+		s := session{} // the application
 		if g.IntN(10) == 0 {
 			s = pick(g, g.sessions)
 		}
 		return s.account, s.id, g.hostPayload()
 	}
 	if g.IntN(10) == 0 {
-		s := session{} // the host program
+		s := session{} // the application
 		if g.IntN(4) == 0 {
 			s = pick(g, g.sessions)
 		}
@@ -184,7 +184,7 @@ func (g *Generator) adminPayload() proto.Message {
 	}
 }
 
-// hostPayload returns the payload of a command that only the host program has.
+// hostPayload returns the payload of a command that only the application has.
 func (g *Generator) hostPayload() proto.Message {
 	room := pick(g, [][]uint64{g.rooms[pick(g, g.Accounts)], g.publicRooms, g.threads}[g.IntN(3)])
 	members, text := []string{g.userName(), g.userName()}[:g.IntN(3)], fmt.Sprint(g.Uint32())
@@ -387,7 +387,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 47:
 		return &fsmpb.SaveMessage{Room: room, Seq: seq(), Remove: g.IntN(3) == 0}
 	case 48:
-		return &fsmpb.RecordRefusal{}
+		return &fsmpb.RecordRejection{}
 	case 49, 50, 51, 52:
 		m := &fsmpb.SendMessage{
 			Target:   &fsmpb.SendMessage_Room{Room: room},
@@ -408,7 +408,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 63, 64:
 		return &fsmpb.BlockAccount{Name: g.userName(), Remove: g.IntN(2) == 0}
 	case 65:
-		return &fsmpb.UpdateAccount{DisplayName: &text, RefuseNewContacts: new(g.IntN(3) == 0)}
+		return &fsmpb.UpdateAccount{DisplayName: &text, RejectNewContacts: new(g.IntN(3) == 0)}
 	case 66:
 		return &fsmpb.UpdateSession{Label: &text, PushToken: new(text[:1])}
 	case 67, 68, 69:

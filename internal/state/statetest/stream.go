@@ -10,7 +10,7 @@ import (
 
 // stream is a message that was open when it was sent.
 type stream struct {
-	writer    session // zero for the host program
+	writer    session // zero for the application
 	room, seq uint64
 }
 

@@ -28,9 +28,9 @@ const (
 	maxPendingBytes = 16 << 20
 	// recordOverhead approximates the memory of a record beyond its content.
 	recordOverhead = 500
-	// workerCount is the number of rooms that receive messages at once.
+	// workerCount is the number of rooms that receive messages concurrently.
 	workerCount = 8
-	// retryTime is how long a batch is repeated. The client gives up after some
+	// retryTime is how long a batch is retried. The client gives up after some
 	// seconds, which a busy cluster can exceed once in a long import.
 	retryTime, retryBackoff = 2 * time.Minute, 200 * time.Millisecond
 )
@@ -84,7 +84,7 @@ type batch struct {
 
 // Import imports the file with a name. It skips bad lines, which the summary
 // lists. After an error, the summary has the work so far, and the import can be
-// repeated.
+// retried.
 func Import(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
 	f, err := os.Open(name)
 	if err != nil {

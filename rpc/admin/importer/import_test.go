@@ -124,7 +124,7 @@ func TestImport_Lines(t *testing.T) {
 }
 
 // TestImport_Outage loses all nodes but one in the middle of an import, for
-// longer than the client repeats a call. The import must wait and continue.
+// longer than the client retries a call. The import must wait and continue.
 func TestImport_Outage(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {

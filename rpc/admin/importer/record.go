@@ -79,7 +79,7 @@ type record struct {
 const (
 	cleaned  = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
 	empty    = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
-	rejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
+	rejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REJECTED
 )
 
 // maxRecordBytes limits a line of JSON and a message of Slack.

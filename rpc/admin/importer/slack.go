@@ -16,7 +16,7 @@ import (
 )
 
 // A small ZIP archive can expand to any size, so everything in it has a limit.
-// Package zip refuses an entry that is larger than its header says.
+// Package zip rejects an entry that is larger than its header says.
 const (
 	maxEntryBytes = 64 << 20
 	// maxExpansion limits all entries together. Exports have a factor below 30.
@@ -60,7 +60,7 @@ var channelLists = []string{"channels.json", "groups.json", "mpims.json", "dms.j
 func openSlack(r io.ReaderAt, size int64) (*slackExport, error) {
 	archive, err := zip.NewReader(r, size)
 	if err != nil {
-		return nil, fmt.Errorf("the ZIP archive is damaged or cut short (%w); download it again", err)
+		return nil, fmt.Errorf("the ZIP archive is corrupt or truncated (%w); download it again", err)
 	}
 	// An export that was packed again often has a directory around it.
 	isChannelList := func(f *zip.File) bool { return path.Base(f.Name) == "channels.json" }
@@ -272,7 +272,7 @@ func decodeList[T any](e *slackExport, f *zip.File, maxBytes int64, visit func(*
 	}
 	at := place{f.Name, 1}
 	corrupt := func(err error) error {
-		return fmt.Errorf("%v is damaged, cut short or too large (%w); download the export again", at, err)
+		return fmt.Errorf("%v is corrupt, truncated or too large (%w); download the export again", at, err)
 	}
 	content, err := readEntry(f)
 	if err != nil {

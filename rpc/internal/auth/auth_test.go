@@ -86,6 +86,6 @@ func TestReleasedFormat(t *testing.T) {
 		t.Errorf("the next token is %s", got)
 	}
 	if ok, err := VerifyPassword("password", referenceHash); !ok {
-		t.Errorf("a stored password is refused: %v", err)
+		t.Errorf("a stored password is rejected: %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // tokenPrefix makes tokens recognizable for secret scanners.
 const tokenPrefix = "chs_"
 
-// maxTokenLength is the length in bytes above which HashToken refuses a token
+// maxTokenLength is the length in bytes above which HashToken rejects a token
 // without hashing it. All real tokens are shorter.
 const maxTokenLength = 64
 

@@ -50,7 +50,7 @@ func (t *term) acceptInvitation(room uint64, invitation state.Position) (first, 
 		t.warn("a bot cannot accept an invitation", zap.Uint64("room", room), zap.Error(err))
 	}
 	err = t.withView(func(v *state.View) error {
-		// A refusal finds nothing, and withView returns the other errors.
+		// A rejection finds nothing, and withView returns the other errors.
 		r, _ := v.Room(t.account.ID, room)
 		_, _ = v.Messages(t.account.ID, room, 1, r.LastSeq, state.AllMessages, true, maxExamined,
 			func(m state.Message) bool {
@@ -105,7 +105,7 @@ func (t *term) answerNext(c *conversation, w work) (position state.Position, err
 
 // readMessage returns nil if the bot cannot read the message.
 func (t *term) readMessage(v *state.View, room, seq uint64) (found *state.Message) {
-	// A refusal finds nothing, and withView returns the other errors.
+	// A rejection finds nothing, and withView returns the other errors.
 	_, _ = v.Messages(t.account.ID, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
 		found = &m
 		return true
@@ -114,7 +114,7 @@ func (t *term) readMessage(v *state.View, room, seq uint64) (found *state.Messag
 }
 
 // readQuestion returns nil if a message is no question, is answered, or must
-// get no answer. The view keeps its errors.
+// get no response. The view keeps its errors.
 func (t *term) readQuestion(v *state.View, m *state.Message) *question {
 	if self, _, _ := v.Account(t.account.ID); self.Disabled || !t.isQuestion(v, m) {
 		return nil
@@ -218,7 +218,7 @@ func (t *term) interrupt(m *state.Message) error {
 	return nil
 }
 
-// export returns the question as the host program sees it.
+// export returns the question as the application sees it.
 func (t *term) export(q *question) Question {
 	convert := func(m state.Message) client.Event {
 		return client.EventFromProto(handler.ToSinkEvent(&state.SinkEvent{

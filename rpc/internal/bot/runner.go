@@ -1,4 +1,4 @@
-// Package bot runs the bots of the host program. Each bot is a sink, from whose
+// Package bot runs the bots of the application. Each bot is a sink, from whose
 // events the leader learns which rooms have questions. DESIGN.md explains why
 // each answer appears once, and why no room delays another.
 package bot
@@ -32,7 +32,7 @@ const (
 	maxAge = state.OperationWindow - MaxTimeout
 )
 
-// Bot is a bot of the host program. The type Bot of package chat describes the
+// Bot is a bot of the application. The type Bot of package chat describes the
 // fields. Resume may be nil.
 type Bot struct {
 	Name, DisplayName string
@@ -40,7 +40,7 @@ type Bot struct {
 	Timeout           time.Duration
 }
 
-// Func is a function of the host program that answers a question.
+// Func is a function of the application that answers a question.
 type Func func(context.Context, Question, *Answer) error
 
 // Question has the fields of the type Question of package chat.
@@ -52,7 +52,7 @@ type Question struct {
 	Client      *client.Client
 }
 
-// Accounts has the methods of rpc.Service that a [Runner] uses.
+// Accounts has the methods of handler.Service that a [Runner] uses.
 type Accounts interface {
 	EnsureBot(ctx context.Context, name, displayName string) (state.Account, error)
 	IsReservedName(name string) bool

@@ -29,8 +29,8 @@ func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
 			Id: v.ID, Address: v.Address, Role: adminpb.ServerRole(v.Role),
 			Alive: v.Alive, Leaving: v.Leaving, Lag: v.Lag,
 		}
-		if !v.LastAnswer.IsZero() {
-			server.LastAnswerTime = timestamppb.New(v.LastAnswer)
+		if !v.LastResponse.IsZero() {
+			server.LastResponseTime = timestamppb.New(v.LastResponse)
 		}
 		p.Servers = append(p.Servers, server)
 	}
@@ -42,8 +42,8 @@ func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
 	return p
 }
 
-// validText replaces invalid UTF-8, with which protobuf would refuse to encode
-// the whole status. Texts can quote file names and errors of the host program.
+// validText replaces invalid UTF-8, with which protobuf would fail to encode
+// the whole status. Texts can quote file names and errors of the application.
 func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // StatusFromProto returns the status in a message, which may be nil.
@@ -60,8 +60,8 @@ func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
 			ID: v.Id, Address: v.Address, Role: cluster.ServerRole(v.Role),
 			Alive: v.Alive, Leaving: v.Leaving, Lag: v.Lag,
 		}
-		if v.LastAnswerTime != nil {
-			server.LastAnswer = v.LastAnswerTime.AsTime().Local()
+		if v.LastResponseTime != nil {
+			server.LastResponse = v.LastResponseTime.AsTime().Local()
 		}
 		s.Servers = append(s.Servers, server)
 	}

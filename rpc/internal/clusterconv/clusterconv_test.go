@@ -28,7 +28,7 @@ func expectFilled(t *testing.T, values ...any) {
 
 func TestStatus_RoundTrip(t *testing.T) {
 	server := cluster.Server{
-		ID: "n2", Address: "n2:1", Role: cluster.Standby, Leaving: true, Alive: true, LastAnswer: time.Unix(9, 8), Lag: 7,
+		ID: "n2", Address: "n2:1", Role: cluster.Standby, Leaving: true, Alive: true, LastResponse: time.Unix(9, 8), Lag: 7,
 	}
 	finding := cluster.Finding{Code: cluster.LowDisk, Node: "n2", Critical: true, Text: "text", Fix: "fix"}
 	want := cluster.Status{

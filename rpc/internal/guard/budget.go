@@ -8,7 +8,7 @@ const maxLateReservation = 2 << 20
 
 // budget bounds memory that accounts hold and that the node cannot take back.
 // While all accounts together hold less than shared bytes, the budget grants
-// every reservation. Beyond that, it refuses the accounts that hold perAccount
+// every reservation. Beyond that, it rejects the accounts that hold perAccount
 // bytes or more, and every reservation above maxLateReservation. It is safe for
 // concurrent use.
 type budget struct {
@@ -24,7 +24,7 @@ func newBudget(shared, perAccount int) *budget {
 }
 
 // reserve counts bytes for an account until the first call of release. ok is
-// false if the budget refuses the reservation.
+// false if the budget rejects the reservation.
 func (b *budget) reserve(account uint64, bytes int) (release func(), ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -23,7 +23,7 @@ type generatedMessage interface {
 }
 
 // Unmarshal decodes a request. It limits the content of the requests for health
-// checks and tunnels, which strangers can send.
+// checks and tunnels, which unauthenticated clients can send.
 func (c serverCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if m, ok := grpccodec.Unwrap(v).(generatedMessage); ok {
 		switch proto.MessageName(m) {

@@ -145,11 +145,11 @@ func FuzzUnmarshalJSON(f *testing.F) {
 				// time is a string that becomes a message with two values.
 				checkDecoded(t, got, want, wantErr, maxJSONValues+4*maxJSONObjects, 2*maxJSONObjects)
 			} else if wantErr == nil {
-				// Only a large request may be refused. Decoding drops a few
+				// Only a large request may be rejected. Decoding drops a few
 				// values: those that are null, zero or empty.
 				values, messages := countContent(want.ProtoReflect())
 				if !errors.Is(err, errTooManyValues) || values < maxJSONValues/2 && messages < maxJSONObjects {
-					t.Fatalf("%T: refused %d values and %d messages: %v", got, values, messages, err)
+					t.Fatalf("%T: rejected %d values and %d messages: %v", got, values, messages, err)
 				}
 			}
 		}

@@ -10,7 +10,7 @@ const maxJSONValues, maxJSONObjects = 1024, 32
 
 // UnmarshalJSON decodes a request in JSON. It counts the content of the request
 // first, because three bytes for an empty element of a list become a struct of
-// 150 bytes. It also refuses unknown fields and unknown names of enum values,
+// 150 bytes. It also rejects unknown fields and unknown names of enum values,
 // because a misspelled name could make a room public.
 func UnmarshalJSON(data []byte, m proto.Message) error {
 	values, objects, inString := 0, 0, false

@@ -45,7 +45,7 @@ func TestJSON_Memory(t *testing.T) {
 			// the first use of a type allocates, as do other goroutines
 			for attempt := 0; attempt < 3 && used > allowed; attempt++ {
 				runtime.ReadMemStats(&before)
-				_ = UnmarshalJSON([]byte(text), m.New().Interface()) // may refuse it
+				_ = UnmarshalJSON([]byte(text), m.New().Interface()) // may reject it
 				runtime.ReadMemStats(&after)
 				used = after.TotalAlloc - before.TotalAlloc
 			}

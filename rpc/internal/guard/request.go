@@ -76,7 +76,7 @@ func (r *requestDecoder) unmarshal(in protoiface.UnmarshalInput) (protoiface.Unm
 }
 
 // decodeSends decodes each send of a frame on its own. A send that cannot be
-// decoded becomes nil, which the handler refuses.
+// decoded becomes nil, which the handler rejects.
 func decodeSends(data []byte, frame *chatpb.ConnectRequest) error {
 	const sendsField = 1
 	count := 0

@@ -47,7 +47,7 @@ func TestRequest_Memory(t *testing.T) {
 			// the first use of a type allocates, as do other goroutines
 			for attempt := 0; attempt < 3 && used > allowed; attempt++ {
 				runtime.ReadMemStats(&before)
-				_ = ReceiveRequest(receive, m.New().Interface()) // may refuse it
+				_ = ReceiveRequest(receive, m.New().Interface()) // may reject it
 				runtime.ReadMemStats(&after)
 				used = after.TotalAlloc - before.TotalAlloc
 			}

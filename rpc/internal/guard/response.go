@@ -55,7 +55,7 @@ func NewResponses(sharedBytes, accountBytes int) *Responses {
 
 // Count counts the response of a unary call until the client has read it. size
 // is the binary size of the response in bytes, and no other call may share the
-// response. If the limit refuses the response, the error wraps
+// response. If the limit rejects the response, the error wraps
 // [chaterr.ErrOverloaded].
 func (r *Responses) Count(ctx context.Context, account uint64, response proto.Message, size int) error {
 	done, err := r.reserve(ctx, account, response, size)
@@ -68,7 +68,7 @@ func (r *Responses) Count(ctx context.Context, account uint64, response proto.Me
 }
 
 // CountStream returns a stream that has the context ctx, and whose frames count
-// until the client has read them. If the limit refuses a frame, SendMsg returns
+// until the client has read them. If the limit rejects a frame, SendMsg returns
 // an error that wraps [chaterr.ErrOverloaded].
 func (r *Responses) CountStream(ctx context.Context, account uint64, stream grpc.ServerStream) grpc.ServerStream {
 	disableCompression(ctx)
@@ -78,8 +78,8 @@ func (r *Responses) CountStream(ctx context.Context, account uint64, stream grpc
 
 // reservations passes the function that ends the reservation of a response on
 // to [serverCodec]. There is no direct way: gRPC gives a codec no context, and
-// a wrapper around the response would break the interceptors of the host
-// program.
+// a wrapper around the response would break the interceptors of the
+// application.
 var reservations sync.Map // from proto.Message to func()
 
 // reserve counts a response that no other call shares. The caller must call

@@ -1,11 +1,12 @@
-// Package guard protects the servers of a node against strangers. Anybody who
-// reaches the port can open connections, send requests that never end or that
-// need much memory once they are decoded, and leave responses unread. All this
-// happens before a handler knows the caller, or after the handler has returned,
-// so the rates and turns of accounts do not help.
+// Package guard protects the servers of a node against untrusted clients.
+// Anybody who reaches the port can open connections, send requests that never
+// end or that need much memory once they are decoded, and leave responses
+// unread. All this happens before a handler knows the caller, or after the
+// handler has returned, so the rate limits and fair queues of accounts do not
+// help.
 //
-//   - [connlimit.NewListener] limits the number of connections, and their share of the
-//     processors and the memory.
+//   - [connlimit.NewListener] limits the number of connections, and their share
+//     of the CPUs and the memory.
 //   - [ServerOptions] limits the calls of a gRPC server.
 //   - [SlowCalls] limits requests that do not arrive completely.
 //   - [ReceiveRequest] and [UnmarshalJSON] limit the content of requests.
@@ -45,11 +46,11 @@ const (
 	maxUnreadSchemaBytes = 16 << 20
 
 	// All clients together may send reflectionRate requests per second to the
-	// reflection service, and reflectionBurst requests at once.
+	// reflection service, and reflectionBurst requests in a burst.
 	reflectionRate, reflectionBurst = 100, 500
 
 	// callsPerYield is the average number of calls that the goroutine of a
-	// connection starts before it yields the processor. Without yielding, the
+	// connection starts before it yields the CPU. Without yielding, the
 	// heartbeats of raft could wait behind thousands of new calls, until the
 	// leader loses its leadership.
 	callsPerYield = 8
@@ -97,7 +98,7 @@ func ServerOptions() []grpc.ServerOption {
 
 // callLimits are the limits for the calls of clients on one server. They also
 // apply to gRPC's standard services for health and reflection, but not to the
-// services of the host program.
+// services of the application.
 type callLimits struct {
 	unaryMethods  map[string]bool // by full name
 	slowCalls     SlowCalls
@@ -145,7 +146,7 @@ func (l callLimits) limitStandardStream(
 }
 
 // reflectionStream is a stream of the reflection service. It fails at the first
-// request that exceeds the rate.
+// request that exceeds the rate limit.
 type reflectionStream struct {
 	grpc.ServerStream
 	requests *rate.Limiter

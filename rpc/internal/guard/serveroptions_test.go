@@ -18,8 +18,8 @@ import (
 	"example.com/chat/internal/peer/peerpb"
 )
 
-// TestServerOptions_StandardStreams: health, reflection and tunnels refuse
-// groups, and reflection has a rate.
+// TestServerOptions_StandardStreams: health, reflection and tunnels reject
+// groups, and reflection has a rate limit.
 func TestServerOptions_StandardStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, server := simnet.New(0), grpc.NewServer(ServerOptions()...)

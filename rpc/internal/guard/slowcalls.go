@@ -18,7 +18,7 @@ const (
 	MaxSlowCalls = 64
 
 	// slowCallTime is the age at which a call becomes slow. Younger calls do
-	// not count, because thousands of harmless calls can begin at once.
+	// not count, because thousands of harmless calls can begin concurrently.
 	slowCallTime = 250 * time.Millisecond
 )
 

@@ -51,7 +51,7 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 		}
 		result, err = s.proposeCommand(ctx, r.OperationId, change)
 	}
-	// A call that has created no account does not count against the rate.
+	// A call that has created no account does not count against the rate limit.
 	if err != nil && !errors.Is(err, chaterr.ErrUnknownOutcome) || result.GetDuplicate() {
 		undo()
 	}
@@ -72,9 +72,9 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 
 // requireOpenRegistration returns ErrRegistrationClosed if users may not
 // register, unless the call is a retry. The state makes the same check, but
-// only after a stranger has caused a password hash and a log entry.
+// only after an untrusted client has caused a password hash and a log entry.
 func (s accountService) requireOpenRegistration(ctx context.Context, operationID string) error {
-	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
+	id, _ := parseOperationID(operationID) // newCommand rejects an invalid one
 	check := func(v *state.View) error {
 		isRetry, _ := v.HasOperation(0, id) // readSettings returns the error
 		settings, err := s.readSettings(v)
@@ -86,7 +86,7 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 	if s.withView(check) == nil {
 		return nil
 	}
-	// The state of this node may be old, so refuse only after a check of the
+	// The state of this node may be old, so reject only after a check of the
 	// newest state.
 	return cmp.Or(s.waitLinearizableAnonymous(ctx), s.withView(check))
 }
@@ -95,12 +95,13 @@ func (s accountService) requireOpenRegistration(ctx context.Context, operationID
 // unless the call is a retry. As in requireOpenRegistration, this saves a
 // password hash and a log entry.
 //
-// Taken names and retries create no account, so they have a rate of their own.
-// Above that rate, free names are refused too, because the answer would
-// otherwise still show which names exist. A shared address is the exception, so
-// that one client of a proxy cannot stop the registrations of all others.
+// Taken names and retries create no account, so they have a rate limit of their
+// own. Above that limit, free names are rejected too, because the response
+// would otherwise still show which names exist. A shared address is the
+// exception, so that one client of a proxy cannot stop the registrations of all
+// others.
 func (s accountService) requireFreeName(ctx context.Context, operationID, name, skeleton string) error {
-	id, _ := parseOperationID(operationID) // newCommand refuses an invalid one
+	id, _ := parseOperationID(operationID) // newCommand rejects an invalid one
 	var isRetry, isTaken bool
 	check := func(v *state.View) (err error) {
 		isRetry, _ = v.HasOperation(0, id) // the next read returns the error
@@ -197,7 +198,7 @@ func (s accountService) ChangePassword(
 // changePassword changes the password of the caller, and returns the token that
 // the caller must use afterwards.
 func (s accountService) changePassword(ctx context.Context, r *chatpb.ChangePasswordRequest) (string, error) {
-	// The host program could not use the account again if the account had a
+	// The application could not use the account again if the account had a
 	// password; see findHostAccount.
 	if s.isIdentifiedByHost(ctx) {
 		return "", chaterr.ErrHostAccounts
@@ -323,7 +324,7 @@ func (s accountService) ListAccounts(
 	return resp, err
 }
 
-// findAccount returns the account or the user of the host program with a whole
+// findAccount returns the account or the user of the application with a whole
 // name. The result has at most one element.
 func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb.Account, error) {
 	name, _ = s.accountName("pattern", name) // no account has an empty name
@@ -396,9 +397,9 @@ func (s accountService) UpdateAccount(
 	}
 	result, err := s.proposeCommand(ctx, r.OperationId, &state.UpdateAccount{
 		DisplayName: r.DisplayName, AvatarUri: r.AvatarUri, Data: r.Data, ByHost: isLocal(ctx),
-		HidePresence: r.HidePresence, HideReadMarkers: r.HideReadMarkers, RefuseNewContacts: r.RefuseNewContacts,
+		HidePresence: r.HidePresence, HideReadMarkers: r.HideReadMarkers, RejectNewContacts: r.RejectNewContacts,
 	})
-	err = explain(err, chaterr.ErrNotAllowed, "the host program supplies this display name or avatar; change it there")
+	err = explain(err, chaterr.ErrNotAllowed, "the application supplies this display name or avatar; change it there")
 	if err != nil {
 		return nil, err
 	}

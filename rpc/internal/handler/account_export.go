@@ -52,7 +52,7 @@ func (s *Service) exportProfile(ctx context.Context, v *state.View) ([]*chatpb.E
 		return nil, cmp.Or(err, chaterr.ErrUnauthenticated)
 	}
 	records := []*chatpb.ExportRecord{{Kind: &chatpb.ExportRecord_Account{Account: s.markID(toOwnAccount(a))}}}
-	// Only the host program knows the logins of its users.
+	// Only the application knows the logins of its users.
 	if s.isIdentifiedByHost(ctx) {
 		return records, nil
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 // guestsPerSecond is the rate at which one address may create guests, even if
-// the address is that of a proxy. Other new accounts need no such rate, because
-// the hashing of their passwords has the same effect.
+// the address is that of a proxy. Other new accounts need no such rate limit,
+// because the hashing of their passwords has the same effect.
 const guestsPerSecond = 20
 
 func (s accountService) CreateGuest(
@@ -62,8 +62,8 @@ func (s accountService) CreateGuest(
 }
 
 // requireGuestsAllowed returns ErrRegistrationClosed if the settings allow no
-// guests. The state makes the same check, but only after a stranger has added a
-// command to the log.
+// guests. The state makes the same check, but only after an untrusted client
+// has added a command to the log.
 func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	if err := s.waitLinearizableAnonymous(ctx); err != nil {
 		return err

@@ -19,8 +19,8 @@ var reservedNames = []string{"admin", "administrator", "root", "system", "chat",
 const guestPrefix = "guest-"
 
 // canonicalNewName is canonicalName for the name of a new account or room. It
-// refuses the names that look like one of reservedNames, or that mix scripts.
-// The state needs the skeleton to refuse the names that look like an existing
+// rejects the names that look like one of reservedNames, or that mix scripts.
+// The state needs the skeleton to reject the names that look like an existing
 // name.
 func canonicalNewName(name string) (folded, skeleton string, err error) {
 	if folded, err = canonicalName("name", name); err != nil {
@@ -40,8 +40,8 @@ func canonicalNewName(name string) (folded, skeleton string, err error) {
 }
 
 // canonicalAccountName is canonicalNewName for an account that is not a user of
-// the host program. It also refuses the names that look like the name of a
-// guest, or like a name that the host program has reserved.
+// the application. It also rejects the names that look like the name of a
+// guest, or like a name that the application has reserved.
 func (s *Service) canonicalAccountName(name string) (folded, skeleton string, err error) {
 	if folded, skeleton, err = canonicalNewName(name); err != nil {
 		return "", "", err
@@ -58,7 +58,7 @@ func (s *Service) canonicalAccountName(name string) (folded, skeleton string, er
 	return folded, skeleton, nil
 }
 
-// IsReservedName reports whether the host program has reserved the name of an
+// IsReservedName reports whether the application has reserved the name of an
 // account.
 func (s *Service) IsReservedName(name string) bool {
 	return slices.ContainsFunc(s.options.ReservedNames, func(reserved string) bool {

@@ -33,12 +33,12 @@ const (
 	maxWaitingPasswords = 64
 
 	// An account allows one wrong password in accountFailureInterval from all
-	// unknown networks together, and those of accountFailureBurst at once. The
-	// backoff keeps a single network below this rate.
+	// unknown networks together, and those of accountFailureBurst in a burst.
+	// The backoff keeps a single network below this rate.
 	accountFailureInterval, accountFailureBurst = time.Minute, 30 * time.Minute
 
 	// A client address may try one taken name per second, and those of
-	// takenNameBurst at once.
+	// takenNameBurst in a burst.
 	takenNameBurst = time.Minute
 )
 
@@ -66,8 +66,8 @@ func checkPassword(field, password, name string) error {
 }
 
 // passwords hashes and verifies passwords. Each hash occupies a core and 19 MiB
-// of memory, and raft needs processor time too. Therefore hashes run on at most
-// half of the cores, and client addresses take turns.
+// of memory, and raft needs CPU time too. Therefore hashes run on at most half
+// of the cores, and client addresses are served round-robin.
 type passwords struct {
 	turns           *limit.FairQueue[netip.Prefix]
 	failures        *limit.Rates[netip.Prefix]
@@ -85,10 +85,10 @@ type loginTarget struct {
 	client netip.Prefix
 }
 
-// guessers is the key for the rate of wrong passwords for one account. With a
-// single rate, an attacker could lock the owner out. So each network from which
-// the account has logged in has a rate of its own, and so has each session. All
-// other callers share the key that has only the name.
+// guessers is the key for the rate limit of wrong passwords for one account.
+// With a single rate limit, an attacker could lock the owner out. So each
+// network from which the account has logged in has a rate limit of its own, and
+// so has each session. All other callers share the key that has only the name.
 type guessers struct {
 	name    string
 	network uint32 // see networkTag
@@ -205,7 +205,7 @@ func (p *passwords) checkLimited(a state.Account, password string, client netip.
 	return err
 }
 
-// takeRegistration counts a new account against the rate of the client's
+// takeRegistration counts a new account against the rate limit of the client's
 // address, or returns a [chaterr.RateError]. The caller must call undo if it
 // then creates no account.
 func (s *Service) takeRegistration(ctx context.Context) (undo func(), err error) {

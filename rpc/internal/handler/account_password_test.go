@@ -61,8 +61,8 @@ func login(ctx context.Context, conn *grpc.ClientConn, name, password string) er
 }
 
 // TestHashing_Fair: somebody makes 300 login attempts at a time from one
-// address, to which no rate applies. Logins from another address succeed in
-// less than a second.
+// address, to which no rate limit applies. Logins from another address succeed
+// in less than a second.
 func TestHashing_Fair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
@@ -185,7 +185,7 @@ func TestLogin_ManyAddresses(t *testing.T) {
 }
 
 // TestLogin_SharedAddress: an address that may be that of a proxy has no rate
-// of its own, but it cannot try any number of passwords for one account.
+// limit of its own, but it cannot try any number of passwords for one account.
 func TestLogin_SharedAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
@@ -252,7 +252,7 @@ func TestRegister_Rate(t *testing.T) {
 	})
 }
 
-// TestPasswords_NeedTLS: a node refuses passwords that others could read on the
+// TestPasswords_NeedTLS: a node rejects passwords that others could read on the
 // way.
 func TestPasswords_NeedTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -25,14 +25,14 @@ var (
 	accountDeleted   = securityEvent{"a user has deleted the account", 10}
 	roomDeleted      = securityEvent{"a user has deleted a room", 100}
 
-	wrongPassword        = securityEvent{"refused a wrong name or password", 10}
-	guessesLimited       = securityEvent{"refused a login after too many wrong passwords", 10}
-	disabledLogin        = securityEvent{"refused the login of a disabled account", 10}
-	registrationsLimited = securityEvent{"refused too many registrations", 10}
-	plaintextRejected    = securityEvent{"refused a password without TLS", 10}
-	unknownToken         = securityEvent{"refused a token without a session", 10}
-	noOperator           = securityEvent{"refused a call of a user who is no operator", 10}
-	oldOperatorLogin     = securityEvent{"refused a change by an operator without a recent login", 10}
+	wrongPassword        = securityEvent{"rejected a wrong name or password", 10}
+	guessesLimited       = securityEvent{"rejected a login after too many wrong passwords", 10}
+	disabledLogin        = securityEvent{"rejected the login of a disabled account", 10}
+	registrationsLimited = securityEvent{"rejected too many registrations", 10}
+	plaintextRejected    = securityEvent{"rejected a password without TLS", 10}
+	unknownToken         = securityEvent{"rejected a token without a session", 10}
+	noOperator           = securityEvent{"rejected a call of a user who is no operator", 10}
+	oldOperatorLogin     = securityEvent{"rejected a change by an operator without a recent login", 10}
 )
 
 const (
@@ -43,10 +43,10 @@ const (
 	maxCountedSources = 1024
 )
 
-// securityLog writes security events. Strangers cause most of these events, and
-// must not be able to fill the disk with them. So in each interval, only the
-// first event of a kind from each source gets a line, up to the limit of the
-// kind. One summary for each kind counts the other events.
+// securityLog writes security events. Unauthenticated clients cause most of
+// these events, and must not be able to fill the disk with them. So in each
+// interval, only the first event of a kind from each source gets a line, up to
+// the limit of the kind. One summary for each kind counts the other events.
 //
 // The lines have the level Info, because a wrong password is no fault of the
 // cluster.

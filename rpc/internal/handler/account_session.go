@@ -27,7 +27,7 @@ func (s accountService) Logout(ctx context.Context, r *chatpb.LogoutRequest) (*c
 func (s accountService) ListSessions(
 	ctx context.Context, _ *chatpb.ListSessionsRequest,
 ) (*chatpb.ListSessionsResponse, error) {
-	// Only the host program knows the logins of its users.
+	// Only the application knows the logins of its users.
 	if s.isIdentifiedByHost(ctx) {
 		return nil, chaterr.ErrHostAccounts
 	}

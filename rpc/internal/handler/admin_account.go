@@ -75,7 +75,7 @@ func (s adminService) readManagedAccount(v *state.View, a state.Account) (*admin
 func (s adminService) CreateAccount(
 	ctx context.Context, r *adminpb.CreateAccountRequest,
 ) (*adminpb.CreateAccountResponse, error) {
-	// An ID of the host program is not refused because it looks like another
+	// An ID of the application is not rejected because it looks like another
 	// name. A reserved name itself would still let the account pose as somebody
 	// else.
 	name, err := s.accountName("name", r.Name)
@@ -200,7 +200,7 @@ func (s adminService) CreateToken(
 	_, err = s.proposeCommand(ctx, "", &state.AdminCreateToken{Name: name, TokenHash: hash, Label: r.Label})
 	if err != nil {
 		err = explain(err, chaterr.ErrNotAllowed,
-			"the bot belongs to the host program; use the credentials of the cluster")
+			"the bot belongs to the application; use the credentials of the cluster")
 		return nil, explain(err, chaterr.ErrInvalid, "only bots get tokens; create an account of the kind BOT")
 	}
 	return &adminpb.CreateTokenResponse{Token: token}, nil
@@ -232,7 +232,7 @@ func (s adminService) ReleaseName(
 }
 
 // resolveUser returns the canonical name of the user whom a change names. If
-// the host program has such a user, the user has an account afterwards.
+// the application has such a user, the user has an account afterwards.
 func (s adminService) resolveUser(ctx context.Context, r interface{ GetUser() string }) (string, error) {
 	name, err := s.accountName("user", r.GetUser())
 	// For callers with an account, authorizeByHost has done this already.

@@ -19,7 +19,7 @@ type adminCaller struct {
 	name, address string    // for the audit log
 	started       time.Time // of the call; a restore to this time undoes the call
 
-	// isTrusted is true for the host program, and for callers with the
+	// isTrusted is true for the application, and for callers with the
 	// credentials of a node. These callers have no account.
 	isTrusted bool
 }

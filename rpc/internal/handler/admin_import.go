@@ -36,7 +36,7 @@ const (
 const (
 	noteCleaned  = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_CLEANED
 	noteEmpty    = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_EMPTY
-	noteRejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REFUSED
+	noteRejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REJECTED
 )
 
 // outcomeNotes explains the outcomes that differ from the request.
@@ -299,7 +299,8 @@ func (c *importCall) proposeImport(ctx context.Context) error {
 	return nil
 }
 
-// explainTakenName says whether users or the room are the reason for a refusal.
+// explainTakenName says whether users or the room are the reason for a
+// rejection.
 func (c *importCall) explainTakenName(rejection error) error {
 	var names []string
 	if err := c.withView(func(v *state.View) (err error) {

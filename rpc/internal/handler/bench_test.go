@@ -54,7 +54,7 @@ func BenchmarkFrame(b *testing.B) {
 	}
 }
 
-// instantReplica returns the results of commands at once.
+// instantReplica returns the results of commands immediately.
 type instantReplica struct{ Replica }
 
 func (instantReplica) Submit(_ context.Context, commands []*state.Command, done func(int, *state.Result, error)) {

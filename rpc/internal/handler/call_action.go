@@ -27,13 +27,13 @@ type Action struct {
 	Request                   proto.Message
 }
 
-// hostCall is a call of a user about which the host program is asked.
+// hostCall is a call of a user about which the application is asked.
 type hostCall struct {
 	action Action
 
-	// refusal is the error with which the host program has refused a change, or
-	// nil. A refused change continues until its command is known, because
-	// propose has to record the refusal in the log.
+	// rejection is the error with which the application has rejected a change,
+	// or nil. A rejected change continues until its command is known, because
+	// propose has to record the rejection in the log.
 	rejection error
 }
 
@@ -41,24 +41,24 @@ type hostCall struct {
 type hostCallKey struct{}
 
 // hostCallFromContext returns the hostCall that authorizeByHost has stored, or
-// nil if the host program is not asked about the call.
+// nil if the application is not asked about the call.
 func hostCallFromContext(ctx context.Context) *hostCall {
 	call, _ := ctx.Value(hostCallKey{}).(*hostCall)
 	return call
 }
 
-// maxActionBytes limits the size of a request about which the host program is
+// maxActionBytes limits the size of a request about which the application is
 // asked. Such a request waits in memory before its handler validates it. The
 // largest valid request names maxPresenceUsers users.
 const maxActionBytes = maxSubscribeBytes
 
-// authorizeByHost asks the host program whether the caller may make a call, and
-// creates the account of the user whom the call names. The host program is not
+// authorizeByHost asks the application whether the caller may make a call, and
+// creates the account of the user whom the call names. The application is not
 // asked about its own calls.
 //
-// The handler must use the returned context. If the host program refuses a
-// change, authorizeByHost usually returns no error: the context carries the
-// refusal to propose, which records and returns it. See hostCall.refuse.
+// The handler must use the returned context. If the application rejects a
+// change, authorizeByHost usually returns no error: the context carries the ban
+// on proposals, which records and returns it. See hostCall.reject.
 func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (context.Context, error) {
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
@@ -77,7 +77,7 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 		call := &hostCall{action: a}
 		ctx = context.WithValue(ctx, hostCallKey{}, call)
 		// The caller could become a member before the command is applied, and
-		// the host program would not have been asked about that room.
+		// the application would not have been asked about that room.
 		if requestedKey(req) != "" && a.RoomID == "" {
 			return ctx, call.reject(grpcerr.ToStatus(chaterr.ErrNoSuchRoom), req)
 		}
@@ -86,7 +86,7 @@ func (s *Service) authorizeByHost(ctx context.Context, method string, req any) (
 			// Ask about the new name too. Otherwise a user could evade the
 			// host's rules for names by renaming a room.
 			if r, ok := req.(*chatpb.UpdateRoomRequest); ok && r.Name != nil && err == nil {
-				a.RoomName, _ = canonicalName("name", *r.Name) // the handler refuses invalid names
+				a.RoomName, _ = canonicalName("name", *r.Name) // the handler rejects invalid names
 				err = s.callAuthorizer(ctx, a)
 			}
 			if err != nil {
@@ -103,19 +103,19 @@ func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
 	return s.callHost(ctx, "Authorizer", func(ctx context.Context) error { return s.options.Authorizer(ctx, a) })
 }
 
-// maxAccountHostCalls is the number of calls to functions of the host program
+// maxAccountHostCalls is the number of calls to functions of the application
 // that run for one account at a time. Further calls wait, and at most
 // maxWaitingHostCalls of them may wait for all accounts together.
 const maxAccountHostCalls, maxWaitingHostCalls = 8, 4096
 
-// callHost calls f, a function of the host program, and returns its error. One
+// callHost calls f, a function of the application, and returns its error. One
 // account could fill the queue of the host's database with thousands of calls,
 // so each call first waits for a turn of the caller's account. If the call gets
 // no turn, callHost returns a temporary error. The span of the call has the
 // name of the hook, and includes this wait.
 func (s *Service) callHost(ctx context.Context, hook string, f func(context.Context) error) (err error) {
 	ctx, span := tracing.StartStep(ctx, hook)
-	defer span.End(nil) // a refusal is no failure of the hook
+	defer span.End(nil) // a rejection is no failure of the hook
 	account := callerFromContext(ctx).Account
 	if isLocal(ctx) || account == 0 {
 		return f(ctx)
@@ -222,13 +222,13 @@ func (s *Service) withViewOfRooms(ctx context.Context, read func(*state.View) er
 	return s.withView(read)
 }
 
-// refuse handles an error that a function of the host program has returned for
+// reject handles an error that a function of the application has returned for
 // req. A plain error becomes ErrNotAllowed.
 //
-// For a change with an operation ID, refuse stores the error in c.refusal and
+// For a change with an operation ID, reject stores the error in c.rejection and
 // returns nil, so that the call continues to propose. In the other cases it
-// returns the error, and the call ends at once: if the call only reads, if it
-// has no operation ID, or if the error is temporary.
+// returns the error, and the call ends immediately: if the call only reads, if
+// it has no operation ID, or if the error is temporary.
 func (c *hostCall) reject(err error, req any) error {
 	_, hasStatus := gstatus.FromError(err)
 	if !hasStatus && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
@@ -244,16 +244,16 @@ func (c *hostCall) reject(err error, req any) error {
 	return nil
 }
 
-// isTemporary reports whether clients repeat a call that has failed with this
-// error of the host program.
+// isTemporary reports whether clients retry a call that has failed with this
+// error of the application.
 func isTemporary(err error) bool {
 	err = grpcerr.ToStatus(err)
-	// A plain error has the reason Internal, and counts as a refusal.
+	// A plain error has the reason Internal, and counts as a rejection.
 	return grpcerr.Reason(err) != grpcerr.Internal && grpcerr.IsTemporary(gstatus.Code(err))
 }
 
-// propose proposes a command and returns its result. If the state refuses the
-// command, propose returns that refusal as an error.
+// propose proposes a command and returns its result. If the state rejects the
+// command, propose returns that rejection as an error.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {
 	c, err := s.prepareProposal(ctx, c)
 	if err != nil {
@@ -268,17 +268,17 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 
 // prepareProposal returns the command that goes into the log for c.
 //
-// If the host program has refused the call, an earlier attempt that the host
-// program has accepted may still be on its way, and could succeed after the
-// caller has received the refusal. Therefore the refusal is recorded under the
-// operation ID, in the place of the command. If the earlier attempt has
+// If the application has rejected the call, an earlier attempt that the
+// application has accepted may still be on its way, and could succeed after the
+// caller has received the rejection. Therefore the rejection is recorded under
+// the operation ID, in the place of the command. If the earlier attempt has
 // succeeded already, the result is that of the earlier attempt.
 func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state.Command, error) {
 	if err := cmp.Or(s.checkStall(ctx), s.requireRecentLogin(ctx, c)); err != nil {
 		return nil, err
 	}
 	if call := hostCallFromContext(ctx); call != nil && call.rejection != nil {
-		record, err := state.NewCommand(callerFromContext(ctx), c.OperationId, &state.RecordRefusal{})
+		record, err := state.NewCommand(callerFromContext(ctx), c.OperationId, &state.RecordRejection{})
 		if err != nil {
 			return nil, err
 		}
@@ -302,9 +302,9 @@ func proposalError(ctx context.Context, result *state.Result, err error) error {
 	return err
 }
 
-// isRejectedRetry reports whether the host program has refused a call. If such a
-// call succeeds, it is the retry of an attempt that was allowed. The caller has
-// lost the permission since, so the response must not contain the current
+// isRejectedRetry reports whether the application has rejected a call. If such
+// a call succeeds, it is the retry of an attempt that was allowed. The caller
+// has lost the permission since, so the response must not contain the current
 // state.
 func isRejectedRetry(ctx context.Context) bool {
 	call := hostCallFromContext(ctx)
@@ -313,7 +313,7 @@ func isRejectedRetry(ctx context.Context) bool {
 
 // draftCommand returns a command that sends or edits a message. newCommand
 // builds the command from the current content of draft. [Options.BeforeCommit]
-// can change the draft, or refuse it like the Authorizer. It cannot change the
+// can change the draft, or reject it like the Authorizer. It cannot change the
 // text of a streamed message, whose writer has counted the bytes.
 func (s *Service) draftCommand(
 	ctx context.Context, draft *chatpb.SendRequest, newCommand func() (*state.Command, error),

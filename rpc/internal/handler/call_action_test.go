@@ -27,7 +27,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// addOperationID is an interceptor of a host program that gives an operation ID
+// addOperationID is an interceptor of an application that gives an operation ID
 // to each change.
 func addOperationID(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	m := req.(proto.Message).ProtoReflect()
@@ -37,7 +37,7 @@ func addOperationID(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handl
 	return handle(ctx, req)
 }
 
-// TestAuthorizer_RejectsAll: an Authorizer can refuse every call that concerns
+// TestAuthorizer_RejectsAll: an Authorizer can reject every call that concerns
 // a room, although the caller owns the room.
 func TestAuthorizer_RejectsAll(t *testing.T) {
 	h := newTestHost(t, zap.NewNop(), grpc.UnaryInterceptor(addOperationID))
@@ -126,7 +126,7 @@ func TestAuthorizer_Action(t *testing.T) {
 }
 
 // TestAuthorizer_Rename: a user cannot give a room a name that the Authorizer
-// refuses.
+// rejects.
 func TestAuthorizer_Rename(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -146,7 +146,7 @@ func TestAuthorizer_Rename(t *testing.T) {
 }
 
 // TestAuthorizer_LargeRequest: a request that cannot be valid does not wait in
-// memory for the host program.
+// memory for the application.
 func TestAuthorizer_LargeRequest(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	h.options.Authorizer = func(context.Context, Action) error { return errors.New("was asked") }
@@ -156,8 +156,8 @@ func TestAuthorizer_LargeRequest(t *testing.T) {
 }
 
 // TestRejection_Retries: a retry has the outcome of the first attempt that was
-// committed or refused, whatever the host program decides later. A temporary
-// error of the host program decides nothing.
+// committed or rejected, whatever the application decides later. A temporary
+// error of the application decides nothing.
 func TestRejection_Retries(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -203,7 +203,7 @@ func TestRejection_Retries(t *testing.T) {
 	}
 }
 
-// TestConnect_HostProgram: the host program is asked about the messages on a
+// TestConnect_HostProgram: the application is asked about the messages on a
 // stream. A message that it examines for long does not delay the others, and a
 // panic concerns only one message.
 func TestConnect_HostProgram(t *testing.T) {
@@ -244,7 +244,7 @@ func TestConnect_HostProgram(t *testing.T) {
 }
 
 // TestCallHost_Turns: one account cannot occupy the database behind a function
-// of the host program, and its calls that get no turn fail with a temporary
+// of the application, and its calls that get no turn fail with a temporary
 // error.
 func TestCallHost_Turns(t *testing.T) {
 	for name, setHook := range map[string]func(*Options, func() error){
@@ -274,7 +274,7 @@ func TestCallHost_Turns(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 			if r, o := running.Load(), overloaded.Load(); r != maxAccountHostCalls+1 || o != 2 {
-				t.Errorf("%s: %d calls run and %d were refused, want %d and 2", name, r, o, maxAccountHostCalls+1)
+				t.Errorf("%s: %d calls run and %d were rejected, want %d and 2", name, r, o, maxAccountHostCalls+1)
 			}
 			close(answer)
 			calls.Wait()

@@ -22,8 +22,8 @@ type clientAddress struct {
 	network netip.Prefix
 
 	// isShared is true if the address may be that of a proxy, so that many
-	// clients may have it. A shared address has no rates of its own for failed
-	// logins and registrations. Those of each account still apply.
+	// clients may have it. A shared address has no rate limits of its own for
+	// failed logins and registrations. Those of each account still apply.
 	isShared bool
 
 	// isPrivate is true if the call is encrypted, or has not left this machine.
@@ -71,7 +71,7 @@ func (s *Service) requireSecureTransport(ctx context.Context) error {
 // address in a row before SharedAddress reports the address as a proxy.
 const minSharedUsers = 10
 
-// lastLogins detects a proxy that the host program has not configured. It
+// lastLogins detects a proxy that the application has not configured. It
 // collects the users who log in from one shared address, and starts again at
 // each login from another address.
 type lastLogins struct {
@@ -94,7 +94,8 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 // SharedAddress reports whether the last ten users have all logged in from the
 // same internal address, and returns that address. The address then probably
 // belongs to a proxy, and [Options.TrustedProxies] is missing. Clients behind
-// such a proxy have no rates of their own for failed logins and registrations.
+// such a proxy have no rate limits of their own for failed logins and
+// registrations.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 )
 
-// TestClientAddress: behind a proxy, each client has the rates of its own
+// TestClientAddress: behind a proxy, each client has the rate limits of its own
 // address if the proxy is trusted, and none otherwise.
 func TestClientAddress(t *testing.T) {
 	trusted := Proxies{netip.MustParsePrefix("10.0.0.0/8")}

@@ -14,15 +14,15 @@ const (
 
 	// accessRotate is like accessSession for a method that replaces the token.
 	// A retry has the old token, so the handler also receives callers without a
-	// session, and must refuse them itself.
+	// session, and must reject them itself.
 	accessRotate
 
 	// accessPublic admits callers without a session. These methods create
-	// accounts and sessions, so they refuse callers whom the host program
+	// accounts and sessions, so they reject callers whom the application
 	// authenticates.
 	accessPublic
 
-	// accessStatus admits all callers, even while the node refuses other calls.
+	// accessStatus admits all callers, even while the node rejects other calls.
 	// Authenticated users get more details.
 	accessStatus
 )

@@ -122,9 +122,9 @@ func bearerToken(ctx context.Context) (token string, hash []byte, err error) {
 }
 
 // authenticateCaller returns the account and the session of the caller, after
-// this node has reached the state that the call asks for. So that strangers
-// cannot make calls wait, the wait begins only after the caller is
-// authenticated.
+// this node has reached the state that the call asks for. So that
+// unauthenticated clients cannot make calls wait, the wait begins only after
+// the caller is authenticated.
 func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
 	wait, err := s.requiredState(ctx)
 	if err != nil {
@@ -159,7 +159,7 @@ func (s *Service) authenticateCaller(ctx context.Context, access access) (state.
 
 // findSession returns the session of a token. A session that is missing on this
 // node may be newer than the node's state. Therefore findSession checks the
-// newest state before it refuses a token.
+// newest state before it rejects a token.
 func (s *Service) findSession(ctx context.Context, tokenHash []byte) (state.Actor, error) {
 	if err := s.checkNotCutOff(); err != nil {
 		return state.Actor{}, err
@@ -202,7 +202,7 @@ func (s *Service) checkSession(ctx context.Context, caller state.Actor) error {
 		return err
 	}
 	return s.withView(func(v *state.View) error {
-		if !isLocal(ctx) { // the host program is not the user
+		if !isLocal(ctx) { // the application is not the user
 			s.renewSession(v, caller)
 		}
 		return requireSession(v, caller)

@@ -56,7 +56,7 @@ func (r hookedReplica) Propose(ctx context.Context, c *state.Command) (*state.Re
 
 // TestAccess_EndsAfterCommit: if a session ends between a change and its
 // response, the response has no data, and does not say that the change was
-// refused.
+// rejected.
 func TestAccess_EndsAfterCommit(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
@@ -70,7 +70,7 @@ func TestAccess_EndsAfterCommit(t *testing.T) {
 }
 
 // TestAccess_FormerOperator: an operator can end its own role. A list that
-// waits meanwhile is refused.
+// waits meanwhile is rejected.
 func TestAccess_FormerOperator(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")

@@ -14,8 +14,8 @@ import (
 // percent-encoded name of the user whom a web page shows as logged in.
 const expectedUserKey = "chat-user"
 
-// checkExpectedUser refuses a call whose metadata names another user than the
-// host program has identified. All tabs of a browser share their cookies, so
+// checkExpectedUser rejects a call whose metadata names another user than the
+// application has identified. All tabs of a browser share their cookies, so
 // after a login in one tab, the other tabs would act as the new user without
 // showing it.
 func (s *Service) checkExpectedUser(ctx context.Context, user string) error {

@@ -55,8 +55,8 @@ func TestTurns_Replay(t *testing.T) {
 	})
 }
 
-// TestResponses_Rate: large responses of one account have a rate, because they
-// are encoded after the end of their turn.
+// TestResponses_Rate: large responses of one account have a rate limit, because
+// they are encoded after the end of their turn.
 func TestResponses_Rate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -81,7 +81,8 @@ func TestResponses_Rate(t *testing.T) {
 	})
 }
 
-// TestConnect_EmptyFrames: frames without sends have the rate of failures.
+// TestConnect_EmptyFrames: frames without sends have the rate limit of
+// failures.
 func TestConnect_EmptyFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

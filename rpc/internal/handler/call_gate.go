@@ -18,11 +18,11 @@ const unreadTimeout = 2 * time.Second
 
 // Reject makes new calls fail with err, and ends all streams with err. Only the
 // methods that report the status and the settings continue to work. err must
-// have a code that makes clients try another node. Refuse does not wait for the
+// have a code that makes clients try another node. Reject does not wait for the
 // streams to end.
 //
-// If calls are refused already, the first reason stays, unless it is one of the
-// temporary reasons that [Service.AcceptAgain] can end.
+// If calls are rejected already, the first reason stays, unless it is one of
+// the temporary reasons that [Service.AcceptAgain] can end.
 func (s *Service) Reject(err error) {
 	s.users.setRejection(err)
 	s.application.setRejection(err)
@@ -104,11 +104,11 @@ func (s *Service) servingContext(call context.Context) context.Context {
 // gate admits and counts the calls of one kind of caller. It is safe for
 // concurrent use.
 type gate struct {
-	// refusal is never nil. When a temporary refusal ends, a new value replaces
-	// it.
+	// rejection is never nil. When a temporary rejection ends, a new value
+	// replaces it.
 	rejection atomic.Pointer[rejection]
 
-	mu          sync.Mutex    // guards the fields below, and changes of refusal
+	mu          sync.Mutex    // guards the fields below, and changes of rejection
 	activeCalls int           // unary calls and streams
 	idle        chan struct{} // nil before drain; closed when activeCalls is 0
 }
@@ -167,8 +167,8 @@ func (g *gate) endCall() {
 	}
 }
 
-// refusal announces to calls and streams that a gate has begun to reject calls.
-// A refusal starts at most once.
+// rejection announces to calls and streams that a gate has begun to reject
+// calls. A rejection starts at most once.
 type rejection struct {
 	started chan struct{} // closed when the gate rejects calls
 	err     error         // the reason; read it only after started is closed
@@ -177,13 +177,13 @@ type rejection struct {
 	servers *httpshutdown.Watcher // see servingContext
 }
 
-// isTemporary reports whether calls are refused for a reason that can end: the
-// removal of the node, or a second cluster.
+// isTemporary reports whether calls are rejected for a reason that can end: the
+// removal of the node, or a split brain.
 func (r *rejection) isTemporary() bool {
 	return errors.Is(r.reason(), chaterr.ErrNodeRemoved) || errors.Is(r.reason(), chaterr.ErrOtherCluster)
 }
 
-// reason returns why calls are refused, or nil.
+// reason returns why calls are rejected, or nil.
 func (r *rejection) reason() error {
 	select {
 	case <-r.started:

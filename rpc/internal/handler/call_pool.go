@@ -28,22 +28,22 @@ func ratesPerSecond(name string, n int, burst time.Duration) *limit.PooledRates 
 	return limit.NewPooledRates(name, n, state.PoolFactor, time.Second, burst)
 }
 
-// rateKey returns the key of the caller for rates.
+// rateKey returns the key of the caller for rate limits.
 func rateKey(ctx context.Context) limit.Caller {
 	pool, _ := ctx.Value(poolKey{}).(uint64)
 	return limit.Caller{Account: callerFromContext(ctx).Account, Pool: pool}
 }
 
-// turnKey returns the key of the caller for turns. All accounts of a pool have
-// the same key.
+// turnKey returns the key of the caller for fair queues. All accounts of a pool
+// have the same key.
 func turnKey(ctx context.Context) uint64 {
 	c := rateKey(ctx)
 	return cmp.Or(c.Pool, c.Account)
 }
 
-// setLimits writes into commands which limits apply to their caller. The host
-// program is exempt from the limits of accounts. All customers of a bot share
-// its account, so the rates of a bot count for each room.
+// setLimits writes into commands which limits apply to their caller. The
+// application is exempt from the limits of accounts. All customers of a bot
+// share its account, so the rate limits of a bot count for each room.
 func (s *Service) setLimits(ctx context.Context, commands ...*state.Command) {
 	caller, local, isBot := rateKey(ctx), isLocal(ctx), false
 	if !local && caller.Account != 0 {

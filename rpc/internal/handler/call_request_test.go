@@ -33,7 +33,7 @@ func (halfEmojiCodec) Name() string                    { return "proto" }
 
 // TestRequest_NotUTF8: a request with a string that is not UTF-8 fails with
 // INVALID. On a Connect stream, only the send with the string fails.
-// Interceptors of the host program still see what kind of message a stream
+// Interceptors of the application still see what kind of message a stream
 // receives.
 func TestRequest_NotUTF8(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -83,8 +83,8 @@ func TestRequest_NotUTF8(t *testing.T) {
 	})
 }
 
-// TestRequest_ManySends: a frame with too many sends is refused before they are
-// decoded, which would need far more memory than the frame.
+// TestRequest_ManySends: a frame with too many sends is rejected before they
+// are decoded, which would need far more memory than the frame.
 func TestRequest_ManySends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -109,7 +109,7 @@ func TestRequest_ManySends(t *testing.T) {
 				t.Error("a megabyte of empty sends is accepted")
 			}
 		}); allocs > 100 {
-			t.Errorf("the refusal needs %.0f allocations", allocs)
+			t.Errorf("the rejection needs %.0f allocations", allocs)
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 // responseBytesPerSecond is the rate at which an account receives unary
 // responses above [guard.SmallMessageBytes]. The account may receive the bytes
-// of responseBurst at once.
+// of responseBurst without waiting.
 const responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
 
 // countResponse applies the limits for large responses to the response of a
@@ -35,9 +35,9 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 	return s.delayResponse(ctx, size)
 }
 
-// delayResponse waits while the large responses of a user exceed their rate.
-// Responses are encoded and compressed outside of the turns for reads, so this
-// work could otherwise occupy all processors.
+// delayResponse waits while the large responses of a user exceed their rate
+// limit. Responses are encoded and compressed outside of the fair queue for
+// reads, so this work could otherwise occupy all CPUs.
 func (s *Service) delayResponse(ctx context.Context, size int) error {
 	caller := rateKey(ctx)
 	if isLocal(ctx) || caller.Account == 0 {

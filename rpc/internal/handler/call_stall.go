@@ -8,14 +8,14 @@ import (
 	"example.com/chat/rpc/internal/httpcall"
 )
 
-// A stalled node still answers calls, but it receives no new log entries, or
+// A stalled node still serves calls, but it receives no new log entries, or
 // cannot pass changes on to the leader. Its clients would wait without noticing
-// the problem, so the node sends them to other nodes: it refuses changes and
+// the problem, so the node sends them to other nodes: it rejects changes and
 // the reads that would have to wait, and it ends its streams. The other reads
 // continue to work, because the other nodes may be stalled too.
 
 // errStalled sends a client to another node. Its text names no nodes, because
-// strangers can receive it.
+// unauthenticated clients can receive it.
 var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node",
 	chaterr.ErrNoLeader)
 
@@ -44,7 +44,7 @@ func (s *Service) checkStall(ctx context.Context) error {
 const closesPerSecond, closeBurst = 500, 2000
 
 // closeConnIfStalled closes the HTTP connection of a call after the response,
-// if the node is stalled or refuses calls. Behind a TCP load balancer, only a
+// if the node is stalled or rejects calls. Behind a TCP load balancer, only a
 // new connection reaches another node, and a web page cannot make its browser
 // open a new connection. gRPC clients reconnect by themselves.
 func (s *Service) closeConnIfStalled(ctx context.Context) {

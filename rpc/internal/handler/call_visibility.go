@@ -11,10 +11,10 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// rejectionLifetime is how long a stream omits the events of a refused room
-// before it asks the Authorizer again. The time is short, because the host
-// program may have refused a new room only because it did not know the room
-// yet.
+// rejectionLifetime is how long a stream omits the events of a rejected room
+// before it asks the Authorizer again. The time is short, because the
+// application may have rejected a new room only because it did not know the
+// room yet.
 const rejectionLifetime = time.Second
 
 // maxBatchActions is the largest number of actions in one call of the
@@ -22,10 +22,10 @@ const rejectionLifetime = time.Second
 const maxBatchActions = 1000
 
 // visibility asks the Authorizer which rooms and users the results of a call
-// may contain, and caches the answers for rooms. A nil *visibility hides
+// may contain, and caches the decisions for rooms. A nil *visibility hides
 // nothing.
 //
-// It calls the host program, which may be slow, so no view may be open during
+// It calls the application, which may be slow, so no view may be open during
 // its use. After an error it hides everything, and Err returns the error.
 type visibility struct {
 	service *Service
@@ -91,7 +91,7 @@ func roomNumber(id string) uint64 {
 	return room
 }
 
-// roomOfEvent returns the room whose refusal hides an event, or 0. The event
+// roomOfEvent returns the room whose rejection hides an event, or 0. The event
 // that ends the caller's own membership is never hidden, so that clients
 // discard the room.
 func (v *visibility) roomOfEvent(e *state.Event) uint64 {
@@ -103,8 +103,8 @@ func (v *visibility) roomOfEvent(e *state.Event) uint64 {
 
 // omitHiddenRooms deletes the items of hidden rooms from a slice, and returns
 // the slice. roomOf returns the room or thread of an item, or 0 for an item
-// that is never hidden. The host program is asked at once about all rooms for
-// which v has no answer. The caller must check v.Err.
+// that is never hidden. The application is asked in one call about all rooms
+// for which v has no answer. The caller must check v.Err.
 func omitHiddenRooms[T any](ctx context.Context, v *visibility, items []T, roomOf func(T) uint64) []T {
 	if v == nil {
 		return items
@@ -122,8 +122,8 @@ func omitHiddenRooms[T any](ctx context.Context, v *visibility, items []T, roomO
 	return slices.DeleteFunc(items, func(item T) bool { return v.err != nil || v.rooms[roomOf(item)].hidden })
 }
 
-// decideRooms asks the host program about rooms and threads, which may occur
-// several times. It stores the answers in v.rooms, or sets v.err.
+// decideRooms asks the application about rooms and threads, which may occur
+// several times. It stores the decisions in v.rooms, or sets v.err.
 func (v *visibility) decideRooms(ctx context.Context, rooms []uint64) {
 	var actions []Action
 	var actionOf map[uint64]int // a thread shares the action of its parent
@@ -160,7 +160,7 @@ func (v *visibility) decideRooms(ctx context.Context, rooms []uint64) {
 }
 
 // omitHiddenUsers is like omitHiddenRooms for the users whose names nameOf
-// returns. method is the Method of the actions. The answers are not cached.
+// returns. method is the Method of the actions. The decisions are not cached.
 func omitHiddenUsers[T any](ctx context.Context, v *visibility, method string, items []T, nameOf func(T) string) []T {
 	if v == nil {
 		return items
@@ -178,7 +178,7 @@ func omitHiddenUsers[T any](ctx context.Context, v *visibility, method string, i
 	return shown
 }
 
-// askAuthorizer returns for each action whether the host program allows it.
+// askAuthorizer returns for each action whether the application allows it.
 // After an error, it returns nil.
 func (v *visibility) askAuthorizer(ctx context.Context, actions []Action) []bool {
 	allowed := make([]bool, 0, len(actions))
@@ -206,13 +206,13 @@ func (v *visibility) askBatch(ctx context.Context, actions []Action) (allowed []
 		return err
 	})
 	if v.err == nil && len(allowed) != len(actions) {
-		v.err = fmt.Errorf("the BatchAuthorizer has returned %d answers for %d actions: want one for each action",
+		v.err = fmt.Errorf("the BatchAuthorizer has returned %d results for %d actions: want one for each action",
 			len(allowed), len(actions))
 	}
 	return allowed
 }
 
-// forgetRooms discards the cached answers of the Authorizer, so that it is
+// forgetRooms discards the cached decisions of the Authorizer, so that it is
 // asked again.
 func (v *visibility) forgetRooms() {
 	if v != nil {

@@ -213,7 +213,7 @@ func TestJoinRoom_CreatedMeanwhile(t *testing.T) {
 }
 
 // TestVisibility_Presence: an open stream stops reporting a user whom the
-// Authorizer has begun to refuse.
+// Authorizer has begun to reject.
 func TestVisibility_Presence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -245,7 +245,7 @@ func TestVisibility_KnownRoom(t *testing.T) {
 	}
 }
 
-// TestBatchAuthorizer: the host program decides about a page in one call. If it
+// TestBatchAuthorizer: the application decides about a page in one call. If it
 // fails or miscounts, the call fails and reveals nothing.
 func TestBatchAuthorizer(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())

@@ -43,7 +43,7 @@ func toOwnAccount(a state.Account) *chatpb.Account {
 		Privacy: &chatpb.Privacy{
 			HidePresence:      a.Privacy.HidePresence,
 			HideReadMarkers:   a.Privacy.HideReadMarkers,
-			RefuseNewContacts: a.Privacy.RefuseNewContacts,
+			RejectNewContacts: a.Privacy.RejectNewContacts,
 		},
 	}
 }
@@ -148,7 +148,7 @@ func toStateRules(r *chatpb.Rules) *state.Rules {
 	if r.Retention != nil {
 		retention := r.Retention.AsDuration().Milliseconds()
 		if retention == 0 && r.Retention.AsDuration() != 0 {
-			// A retention of 0 would mean forever. The validation refuses 1.
+			// A retention of 0 would mean forever. The validation rejects 1.
 			retention = 1
 		}
 		out.RetentionMs = &retention
@@ -298,8 +298,8 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 }
 
 // ToSinkEvent converts an event of the state to the form that a sink of the
-// host program receives. The result has the cursor of the event, and the
-// current room if e has one.
+// application receives. The result has the cursor of the event, and the current
+// room if e has one.
 func ToSinkEvent(e *state.SinkEvent) *chatpb.Event {
 	out := toEvent(&e.Event, e.Cursor.String())
 	if e.Kind.Private() {

@@ -39,7 +39,7 @@ const (
 	maxFrameOutcomes = 512
 
 	// closeTimeout limits how long a stream continues after its session has
-	// ended or the node has begun to refuse calls. In this time, the accepted
+	// ended or the node has begun to reject calls. In this time, the accepted
 	// sends can finish, and the caller can read their outcomes.
 	closeTimeout = 5 * time.Second
 
@@ -50,15 +50,15 @@ const (
 
 	// failuresPerSecond is the rate at which the sends of one account may fail
 	// on a node before its streams pause. The failures of failureBurst may
-	// happen at once. A stream whose maxInFlight sends have all failed thus
+	// happen in a burst. A stream whose maxInFlight sends have all failed thus
 	// pauses for less than a second, which is within the timeout of clients.
 	failuresPerSecond = 2000
 	failureBurst      = 2 * time.Second
 )
 
 // connectStream is one Connect stream. Beside its handler, it has the
-// goroutines readFrames and writeFrames, and those of hostSends while the host
-// program is asked about messages.
+// goroutines readFrames and writeFrames, and those of hostSends while the
+// application is asked about messages.
 //
 // Recv and Send may block until the handler returns. Therefore the handler
 // calls neither Recv nor Send, and remains able to end the stream of a caller
@@ -74,7 +74,7 @@ type connectStream struct {
 	sendClosed chan struct{} // closed after CloseSend
 	lastNumber uint64        // number of the last send; only for readFrames
 
-	// hostSends asks the host program about messages. A slow answer does not
+	// hostSends asks the application about messages. A slow answer does not
 	// delay the other messages of the stream.
 	hostSends fanout.RunQueue
 
@@ -135,7 +135,7 @@ func (c *connectStream) runAndCancel(run func() error) {
 }
 
 // waitForEnd returns the error with which the stream ends. When the session
-// ends or the node refuses calls, the stream has closeTimeout to write the
+// ends or the node rejects calls, the stream has closeTimeout to write the
 // outcomes of accepted sends.
 func (c *connectStream) waitForEnd() error {
 	session := c.options.Hub.Watch(c.caller)
@@ -157,7 +157,7 @@ func (c *connectStream) waitForEnd() error {
 			sendClosed, sendClosedTimeout = nil, time.After(readTimeout)
 		case <-sendClosedTimeout:
 			return errNotReading
-		case <-c.options.Failed: // clients repeat the unanswered sends on another node
+		case <-c.options.Failed: // clients retry the unacknowledged sends on another node
 			return chaterr.ErrFault
 		case <-c.ctx.Done():
 			return context.Cause(c.ctx)
@@ -178,7 +178,7 @@ func (c *connectStream) checkSession() error {
 	return c.Service.checkSession(c.ctx, c.caller)
 }
 
-// startClosing makes the stream refuse new sends with err. The stream ends with
+// startClosing makes the stream reject new sends with err. The stream ends with
 // err when the outcomes of all earlier sends are written.
 func (c *connectStream) startClosing(err error) {
 	c.mu.Lock()
@@ -222,8 +222,8 @@ func (c *connectStream) readFrames() error {
 }
 
 // pauseAfterFailures waits while the sends of the account fail faster than
-// failuresPerSecond. A refused send does not wait for the log, so a caller that
-// repeats refused sends at once could otherwise occupy all processors.
+// failuresPerSecond. A rejected send does not wait for the log, so a caller
+// that retries rejected sends immediately could otherwise occupy all CPUs.
 func (c *connectStream) pauseAfterFailures() error {
 	for {
 		wait := c.failedCalls.Wait(rateKey(c.ctx))
@@ -241,9 +241,10 @@ func (c *connectStream) pauseAfterFailures() error {
 }
 
 // handleFrame submits the sends of a frame, and does not wait for their
-// results. Each send gets an outcome, also if it is refused.
+// results. Each send gets an outcome, also if it is rejected.
 func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
-	// An empty frame counts as a failure, because no other rate limits it.
+	// An empty frame counts as a failure, because no other rate limit covers
+	// it.
 	if len(frame.Sends) == 0 {
 		c.failedCalls.CountN(rateKey(c.ctx), 1)
 	}
@@ -298,7 +299,7 @@ func (c *connectStream) submit(ctx context.Context, commands []*state.Command, c
 	}
 }
 
-// needsHost reports whether functions or rules of the host program decide about
+// needsHost reports whether functions or rules of the application decide about
 // a message before it is sent.
 func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 	o := s.options
@@ -306,10 +307,10 @@ func (s *Service) needsHost(r *chatpb.SendRequest) bool {
 		(o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
 }
 
-var errGoexit = errors.New("a function of the host program has called runtime.Goexit")
+var errGoexit = errors.New("a function of the application has called runtime.Goexit")
 
 // handleHostSend makes sure that a send gets an outcome, even if a function of
-// the host program panics or ends the goroutine, as t.Fatal does.
+// the application panics or ends the goroutine, as t.Fatal does.
 func (c *connectStream) handleHostSend(ctx context.Context, call sendCall, req *chatpb.SendRequest) {
 	err := errGoexit
 	defer func() {
@@ -320,7 +321,7 @@ func (c *connectStream) handleHostSend(ctx context.Context, call sendCall, req *
 	err = c.runWithRecover(connectMethod, func() error { return c.authorizeAndSubmit(ctx, call, req) })
 }
 
-// authorizeAndSubmit asks the host program about a message and submits it.
+// authorizeAndSubmit asks the application about a message and submits it.
 // Unless it returns an error, the outcome is queued later.
 func (c *connectStream) authorizeAndSubmit(ctx context.Context, call sendCall, req *chatpb.SendRequest) error {
 	ctx, err := c.authorizeByHost(ctx, chatpb.MessageService_Send_FullMethodName, req)
@@ -344,7 +345,7 @@ func (c *connectStream) authorizeAndSubmit(ctx context.Context, call sendCall, r
 var errNotReading = fmt.Errorf("%w: the caller sends messages and does not read their outcomes", chaterr.ErrOverloaded)
 
 // waitForReader waits while the stream has too many unwritten outcomes. Without
-// this wait, the outcomes of refused sends could use any amount of memory. It
+// this wait, the outcomes of rejected sends could use any amount of memory. It
 // returns errNotReading if the caller reads nothing for readTimeout.
 func (c *connectStream) waitForReader() error {
 	for {
@@ -413,7 +414,7 @@ func (c *connectStream) writeFrames() error {
 		case <-c.ctx.Done():
 			return nil
 		}
-		runtime.Gosched() // more outcomes usually follow at once
+		runtime.Gosched() // more outcomes usually follow immediately
 		outcomes, closeErr := c.takeOutcomes()
 		if closeErr != nil {
 			return closeErr
@@ -437,7 +438,7 @@ func (c *connectStream) allowRetries(outcomes []*chatpb.SendOutcome) {
 	for _, o := range outcomes {
 		if codes.Code(o.GetFailure().GetCode()) == codes.Unauthenticated &&
 			errors.Is(c.retryIfHostUser(c.ctx, chaterr.ErrUnauthenticated), errAuthenticateAgain) {
-			failure := httpcall.ToFailure(grpcerr.NameHostRefusal(errAuthenticateAgain))
+			failure := httpcall.ToFailure(grpcerr.NameHostRejection(errAuthenticateAgain))
 			o.Outcome = &chatpb.SendOutcome_Failure{Failure: failure}
 		}
 	}

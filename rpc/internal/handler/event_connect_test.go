@@ -127,7 +127,7 @@ func (h *testHost) roomTexts(u testUser, room uint64) (texts []string) {
 }
 
 // TestConnect_Sends: every send has an outcome, which is a receipt or the error
-// that a unary Send would have returned. A refused send does not affect the
+// that a unary Send would have returned. A rejected send does not affect the
 // others.
 func TestConnect_Sends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -193,9 +193,9 @@ func TestConnect_Sends(t *testing.T) {
 	})
 }
 
-// TestConnect_Window: a stream refuses sends beyond maxInFlight at once, and a
-// node refuses sends for which it has no room. The other sends succeed. Written
-// outcomes make room for further sends.
+// TestConnect_Window: a stream rejects sends beyond maxInFlight immediately,
+// and a node rejects sends for which it has no room. The other sends succeed.
+// Written outcomes make room for further sends.
 func TestConnect_Window(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -255,8 +255,8 @@ func TestConnect_CloseSendTimeout(t *testing.T) {
 	})
 }
 
-// TestConnect_Burst: a caller that sends many times maxInFlight at once gets an
-// outcome for each send, even if it reads slowly.
+// TestConnect_Burst: a caller that sends many times maxInFlight in a burst gets
+// an outcome for each send, even if it reads slowly.
 func TestConnect_Burst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -285,9 +285,8 @@ func TestConnect_Burst(t *testing.T) {
 }
 
 // TestConnect_Failures: the node reads slowly from an account whose sends fail,
-// also on new streams. Without a pause, the refusals would occupy all
-// processors, and the cluster would lose its leader. Other accounts do not
-// wait.
+// also on new streams. Without a pause, the rejections would occupy all CPUs,
+// and the cluster would lose its leader. Other accounts do not wait.
 func TestConnect_Failures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -421,7 +420,7 @@ func TestConnect_SessionEnds(t *testing.T) {
 }
 
 // TestConnect_Drain: when a node drains, accepted sends get their outcomes,
-// later sends are refused with DRAINING, and the stream ends. It also ends if
+// later sends are rejected with DRAINING, and the stream ends. It also ends if
 // outcomes do not come or are not read.
 func TestConnect_Drain(t *testing.T) {
 	for name, tt := range map[string]struct {

@@ -28,10 +28,10 @@ const (
 // watchedUser is a user whose presence a caller has asked for.
 type watchedUser struct {
 	name string
-	// account is 0 if the user has no account yet, or is refused.
+	// account is 0 if the user has no account yet, or is rejected.
 	account uint64
 
-	// refused is true if the Authorizer has refused the user when the call
+	// rejected is true if the Authorizer has rejected the user when the call
 	// began.
 	rejected bool
 
@@ -233,7 +233,7 @@ func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser)
 		viewer := viewerOf(ctx, v)
 		for _, u := range users {
 			u.isStale = false
-			if u.mustAsk { // the Authorizer has just refused
+			if u.mustAsk { // the Authorizer has just rejected
 				continue
 			}
 			p, err := s.readPresence(v, viewer, u.account)

@@ -18,7 +18,7 @@ const (
 	maxSignalBytes = 1024
 
 	// signalsPerSecond is the rate at which one account may send signals
-	// through one node. The signals of signalBurst may be sent at once.
+	// through one node. The signals of signalBurst may be sent in a burst.
 	signalsPerSecond, signalBurst = 10, 5 * time.Second
 )
 
@@ -50,8 +50,9 @@ func checkSignal(r *chatpb.SendSignalRequest) error {
 	return checkSize("data", string(r.Data), maxSignalBytes)
 }
 
-// takeSignalRate counts a signal against the rate of the caller, or returns a
-// [chaterr.RateError]. The rate does not apply to the host program.
+// takeSignalRate counts a signal against the rate limit of the caller, or
+// returns a [chaterr.RateError]. The rate limit does not apply to the
+// application.
 func (s *Service) takeSignalRate(ctx context.Context) error {
 	if isLocal(ctx) {
 		return nil

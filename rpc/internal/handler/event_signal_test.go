@@ -155,7 +155,8 @@ func TestPresence_Flapping(t *testing.T) {
 }
 
 // TestPresence_HostileWatcher: the streams of an account that watches many
-// users read only in the turns of this account, and do not delay others.
+// users read only in this account's share of the fair queue, and do not delay
+// others.
 func TestPresence_HostileWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -173,7 +174,7 @@ func TestPresence_HostileWatcher(t *testing.T) {
 				streams = append(streams, h.subscribeFor(time.Second, session, &chatpb.SubscribeRequest{PresenceUsers: names}))
 			}
 		}
-		for range maxAccountReads { // occupy the turns of the account
+		for range maxAccountReads { // occupy the account's share of the fair queue
 			go func() {
 				_ = h.reads.Do(t.Context(), mallory.Account, func() error { <-t.Context().Done(); return nil })
 			}()
@@ -233,7 +234,7 @@ func TestPresence_SlowDrain(t *testing.T) {
 	})
 }
 
-// TestPresence_IdleCost: a silent account causes no log entry, and no frames
+// TestPresence_IdleCost: an idle account causes no log entry, and no frames
 // besides the heartbeats.
 func TestPresence_IdleCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -249,7 +250,8 @@ func TestPresence_IdleCost(t *testing.T) {
 
 // TestPresence_LargeRoom: a large room has no events for the joins of others,
 // but a presence still begins and ends with the shared room. If it ended only
-// with its next change, the watcher would learn when a stranger disconnects.
+// with its next change, the watcher would learn when a user who shares no room
+// disconnects.
 func TestPresence_LargeRoom(t *testing.T) {
 	state.SetTestMemberEventLimit(1)
 	defer state.SetTestMemberEventLimit(0)

@@ -22,7 +22,7 @@ func (s eventService) OpenSocket(ctx context.Context) (serving context.Context, 
 	return s.servingContext(ctx), s.users.endCall
 }
 
-// Identify implements [httpcall.SocketService]. A refusal is the normal case,
+// Identify implements [httpcall.SocketService]. A rejection is the normal case,
 // so Identify neither logs nor counts it.
 func (s eventService) Identify(ctx context.Context) error {
 	return grpcerr.ToStatus(s.runWithRecover("Authenticator", func() error {
@@ -51,7 +51,7 @@ var errParked = errors.New("the stream waits without a goroutine")
 // borrows a goroutine of the hub for each wake-up, until everything is sent.
 func (s *eventStream) tryDetach(ctx context.Context) bool {
 	call, ok := httpcall.From[httpcall.SocketCall](ctx)
-	if !ok || s.users.beginCall() != nil { // after a refusal, the stream ends at once
+	if !ok || s.users.beginCall() != nil { // after a rejection, the stream ends immediately
 		return false
 	}
 	end := call.Detach()

@@ -23,14 +23,14 @@ import (
 )
 
 const (
-	// heartbeatInterval is the time after which a silent stream sends a frame
+	// heartbeatInterval is the time after which an idle stream sends a frame
 	// without events. HTTP/2 pings cannot replace these frames, because a
 	// server with default options closes connections that ping so often.
 	heartbeatInterval = 5 * time.Second
 
 	// heartbeatSlot is the time by which a heartbeat may be early. All
 	// heartbeats of a slot are sent together, because waking the process for
-	// each heartbeat costs much processor time.
+	// each heartbeat costs much CPU time.
 	heartbeatSlot = 100 * time.Millisecond
 
 	// minStreamTime is how long a new stream continues on a stalled node.
@@ -64,8 +64,8 @@ const (
 	maxCursorBytes = 256
 
 	// sessionCheckInterval is the time between two checks whether the session
-	// of a stream has expired. A logout ends the stream at once, but there is
-	// no event for the expiry of a session.
+	// of a stream has expired. A logout ends the stream immediately, but there
+	// is no event for the expiry of a session.
 	sessionCheckInterval = time.Minute
 )
 
@@ -261,7 +261,7 @@ type eventStream struct {
 
 // setStartPosition sets s.position to the position of a cursor, or to the end
 // of the applied log if the cursor is empty. If the cursor is newer than the
-// state of this node, it waits for that state. It refuses the cursor of another
+// state of this node, it waits for that state. It rejects the cursor of another
 // cluster, because that wait might never succeed.
 func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) error {
 	if err := s.setPositionToNow(); err != nil || cursorText == "" {
@@ -340,7 +340,7 @@ func (s *eventStream) setUpSubscription(ctx context.Context) error {
 }
 
 // sendStored sends the stored events after s.position. It sends at least one
-// frame, which may be empty, so that the client gets a cursor at once.
+// frame, which may be empty, so that the client gets a cursor immediately.
 func (s *eventStream) sendStored(ctx context.Context) error {
 	var backlog state.Backlog
 	for more := true; more; {
@@ -476,7 +476,7 @@ func (s *eventStream) sendReady(ctx context.Context, batches []*fanout.Batch, no
 }
 
 // checkCaller repeats the checks of the caller once in sessionCheckInterval. It
-// checks the session, discards the answers of the Authorizer, and looks for
+// checks the session, discards the decisions of the Authorizer, and looks for
 // watched users who have got an account since the last check.
 func (s *eventStream) checkCaller(ctx context.Context, now time.Time) error {
 	if now.Sub(s.lastSessionCheck) < sessionCheckInterval {

@@ -350,8 +350,8 @@ func TestSubscribe_Left(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Heartbeats: the first frame comes at once and has a cursor. A
-// silent stream sends a frame with the server time every heartbeatInterval.
+// TestSubscribe_Heartbeats: the first frame comes immediately and has a cursor.
+// An idle stream sends a frame with the server time every heartbeatInterval.
 func TestSubscribe_Heartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -386,8 +386,8 @@ func TestSubscribe_Heartbeats(t *testing.T) {
 	})
 }
 
-// TestSubscribe_Cursors: a stream accepts valid cursors, and refuses others at
-// once or after catchUpTimeout.
+// TestSubscribe_Cursors: a stream accepts valid cursors, and rejects others
+// immediately or after catchUpTimeout.
 func TestSubscribe_Cursors(t *testing.T) {
 	for name, tt := range map[string]struct {
 		from     string
@@ -460,7 +460,7 @@ func TestSubscribe_Limit(t *testing.T) {
 }
 
 // TestSession_CutOff: a node without a leader accepts session tokens for an
-// hour. Then it ends the streams, and refuses calls until it has a leader
+// hour. Then it ends the streams, and rejects calls until it has a leader
 // again.
 func TestSession_CutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -33,8 +33,9 @@ type Bucket interface {
 	Open(ctx context.Context, key string) (io.ReadSeekCloser, error)
 }
 
-// fileService implements raftchat.v1.FileService. Its methods are in file_upload.go,
-// file_download.go and file_url.go, and file_transfer.go has the limits of its streams.
+// fileService implements raftchat.v1.FileService. Its methods are in
+// file_upload.go, file_download.go and file_url.go, and file_transfer.go has
+// the limits of its streams.
 type fileService struct {
 	chatpb.UnsafeFileServiceServer
 	*Service
@@ -50,8 +51,8 @@ func toFileAttachment(f state.File) *chatpb.Attachment {
 }
 
 // describeStoredFiles replaces what a sender claims about stored files by their
-// records, so that the host program decides about the facts. It leaves the
-// files that the caller cannot read, which the state refuses.
+// records, so that the application decides about the facts. It leaves the files
+// that the caller cannot read, which the state rejects.
 func (s *Service) describeStoredFiles(ctx context.Context, attachments []*chatpb.Attachment) error {
 	uris := make([]string, len(attachments))
 	for i, a := range attachments {
@@ -101,7 +102,7 @@ func (s *Service) findFiles(ctx context.Context, uris []string) (files []state.F
 }
 
 // cleanFileName returns a name as a label, and without a path of any system. It
-// leaves a name that is too long to clean, which the handler refuses.
+// leaves a name that is too long to clean, which the handler rejects.
 func cleanFileName(name string) string {
 	if len(name) > maxRawLabelBytes {
 		return name
@@ -115,7 +116,7 @@ func cleanFileName(name string) string {
 
 const (
 	// electionTime is how long a new transfer waits for a leader. Browsers do
-	// not repeat the request of an <img>.
+	// not retry the request of an <img>.
 	electionTime = 3 * time.Second
 
 	// electionPause is the time between two attempts of repeatForLeader.

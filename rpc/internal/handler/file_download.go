@@ -32,7 +32,7 @@ func (s fileService) DownloadFile(
 		return grpcerr.Invalid("uri", "does not begin with %s; load other URIs yourself", state.FileScheme)
 	}
 	err := s.runTransfer(stream.Context(), s.downloads, downloadMethod, func(t *transfer) error {
-		if err := t.pass(0); err != nil { // so that refused downloads have a rate, too
+		if err := t.pass(0); err != nil { // so that rejected downloads have a rate limit, too
 			return err
 		}
 		if err := s.waitForNewestState(t.ctx); err != nil {
@@ -73,7 +73,7 @@ type download struct {
 }
 
 // checkAccess reads the record of the file, if the session of the caller is
-// active, and if the state and the host program let the caller read the file.
+// active, and if the state and the application let the caller read the file.
 func (d *download) checkAccess() error {
 	d.lastCheck = time.Now()
 	caller := callerFromContext(d.ctx)
@@ -115,7 +115,7 @@ func (d *download) checkAgain() error {
 
 // authorizeDownload asks an Authorizer, which may be nil, whether the caller
 // may download a file. For the file of a message, it also asks whether the
-// caller may list the messages of the room. So the rules of a host program for
+// caller may list the messages of the room. So the rules of an application for
 // messages apply to their files, even if it knows nothing about files.
 func (s *Service) authorizeDownload(
 	ctx context.Context, f state.File, authorizer func(context.Context, Action) error,
@@ -181,7 +181,7 @@ func (d *download) send(offset int64) error {
 		d.corruptionLog.Do(func() {
 			d.log.Error("the bucket has lost or changed a file", zap.String("file", d.file.ID), zap.Error(err))
 		})
-		return chaterr.ErrFileDamaged
+		return chaterr.ErrFileCorrupt
 	}
 	return err
 }
@@ -189,7 +189,7 @@ func (d *download) send(offset int64) error {
 var errOtherContent = errors.New("the object has another size or hash than the file")
 
 // sendContent sends a part of the object. If the part is the whole file, it
-// checks the hash before the last frame, so that a damaged file never arrives
+// checks the hash before the last frame, so that a corrupt file never arrives
 // completely. For other parts, only the size of the object can be checked.
 func (d *download) sendContent(offset, length int64) error {
 	object, err := d.options.Bucket.Open(d.ctx, state.FileKeyPrefix+d.file.ID)

@@ -36,7 +36,7 @@ func (h *testHost) beginUpload(ctx context.Context, user testUser) uploadClient 
 	return stream
 }
 
-// sendUploadFrame leaves a refusal to CloseAndRecv.
+// sendUploadFrame leaves a rejection to CloseAndRecv.
 func (h *testHost) sendUploadFrame(stream uploadClient, frame *chatpb.UploadFileRequest) {
 	h.t.Helper()
 	if err := stream.Send(frame); err != nil && !errors.Is(err, io.EOF) {
@@ -116,8 +116,8 @@ func (r slowReservations) Propose(ctx context.Context, c *state.Command) (*state
 	}
 }
 
-// TestUpload_CanceledReservation: an upload that is canceled at once uses no
-// quota, and causes no further command if its reservation is refused.
+// TestUpload_CanceledReservation: an upload that is canceled immediately uses
+// no quota, and causes no further command if its reservation is rejected.
 func TestUpload_CanceledReservation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

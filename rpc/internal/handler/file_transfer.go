@@ -33,20 +33,20 @@ const (
 	accessCheckInterval = 5 * time.Second
 
 	// fileBytesPerCPU is the rate in bytes per second at which files pass
-	// through a node, for each of its processors. Go has no priorities, so
-	// without a limit, each step of a message would wait behind the hashing and
-	// copying of files. The profile files of examples/bench measures that.
+	// through a node, for each of its CPUs. Go has no priorities, so without a
+	// limit, each step of a message would wait behind the hashing and copying
+	// of files. The profile files of examples/bench measures that.
 	fileBytesPerCPU = 32 << 20
 
-	// fileBurstBytes may pass at once.
+	// fileBurstBytes may pass in a burst.
 	fileBurstBytes = 256 << 10
 
-	// minFrameCost is the least number of bytes with which a frame counts in
-	// that rate, so that tiny frames cannot keep the processors busy.
+	// minFrameCost is the least number of bytes with which a frame counts
+	// against that rate limit, so that tiny frames cannot keep the CPUs busy.
 	minFrameCost = 16 << 10
 )
 
-var errTooManyTransfers = fmt.Errorf("%w: too many files are being transferred; transfer fewer at once",
+var errTooManyTransfers = fmt.Errorf("%w: too many files are being transferred; transfer fewer at a time",
 	chaterr.ErrOverloaded)
 
 // transfers are the uploads or the downloads of a node. They are safe for
@@ -77,8 +77,9 @@ func (s *Service) Transfers() (uploads, downloads Transfers) {
 		Transfers{int(s.downloads.running.Load()), s.downloads.bytes.Load()}
 }
 
-// filePacer keeps the rate of fileBytesPerCPU. Accounts take turns, so a
-// small photo does not wait behind the many large files of another account.
+// filePacer keeps the rate of fileBytesPerCPU. Accounts are served round-robin,
+// so a small photo does not wait behind the many large files of another
+// account.
 type filePacer struct {
 	turns *limit.FairQueue[uint64] // by turnKey
 	bytes *rate.Limiter
@@ -147,8 +148,8 @@ func (s *Service) runTransfer(ctx context.Context, kind *transfers, method strin
 	return err
 }
 
-// endAfterRejection gives a transfer closeTimeout to finish, which is enough for
-// a photo. Clients repeat larger transfers on another node.
+// endAfterRejection gives a transfer closeTimeout to finish, which is enough
+// for a photo. Clients retry larger transfers on another node.
 func (t *transfer) endAfterRejection(reason error) {
 	if errors.Is(reason, chaterr.ErrDraining) {
 		select {

@@ -133,7 +133,7 @@ func (u *upload) receiveDescription() error {
 	return err
 }
 
-// authorize asks the host program about the file.
+// authorize asks the application about the file.
 func (u *upload) authorize() error {
 	_, err := u.authorizeByHost(u.ctx, u.method, &chatpb.UploadFileRequest{
 		Name: u.file.Name, SizeBytes: uint64(u.file.Size), MediaType: u.file.MediaType, RoomId: u.roomID,
@@ -178,7 +178,7 @@ func (u *upload) store() error {
 		return putErr
 	}
 	u.file.SHA256 = u.hash.Sum(nil)
-	// Otherwise a false type would evade the rules of the host program.
+	// Otherwise a false type would evade the rules of the application.
 	if verified.Type != u.file.MediaType {
 		u.file.MediaType = verified.Type
 		if err := u.authorize(); err != nil {
@@ -191,12 +191,13 @@ func (u *upload) store() error {
 	})
 }
 
-// proposeFor proposes a command whose repetition changes nothing, and waits up
-// to limit for a leader.
+// proposeFor proposes an idempotent command, and waits up to limit for a
+// leader.
 //
 // The end of the call does not end an attempt. Otherwise the command of abandon
 // could overtake the reservation, which would then use quota for a day. And a
-// client could cause that command, which has no rate, without a reservation.
+// client could cause that command, which has no rate limit, without a
+// reservation.
 func (u *upload) proposeFor(limit time.Duration, payload proto.Message) error {
 	return repeatForLeader(u.ctx, limit, func() error {
 		_, err := u.proposeCommand(context.WithoutCancel(u.ctx), "", payload)
@@ -211,7 +212,7 @@ func (u *upload) abandon() {
 	defer cancel()
 	if err := repeatForLeader(ctx, abandonTime, func() error {
 		c := newOwnCommand(state.Actor{}, &state.AbandonFiles{Ids: []string{u.file.ID}})
-		_, err := u.options.Replica.Propose(ctx, c) // the state never refuses it
+		_, err := u.options.Replica.Propose(ctx, c) // the state never rejects it
 		return err
 	}); err != nil {
 		u.logUnstored("end of a failed upload", callerFromContext(ctx).Account, err)
@@ -260,7 +261,7 @@ func (u *upload) receiveFrame() (*chatpb.UploadFileRequest, error) {
 // checkAgain fails soon after the end of the session, because the file could
 // not be confirmed any more. A slow upload of a disabled account would
 // otherwise keep its place for hours. The Authenticator is not asked, because
-// an upload may take longer than a token of the host program lasts.
+// an upload may take longer than a token of the application lasts.
 func (u *upload) checkAgain() error {
 	if time.Since(u.lastCheck) < accessCheckInterval {
 		return nil

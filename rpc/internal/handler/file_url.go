@@ -132,10 +132,10 @@ func (s fileService) BatchGetFileURLs(
 	return &chatpb.BatchGetFileURLsResponse{Urls: urls}, err
 }
 
-// signFileURLs returns the URLs of the files that the host program lets the
-// caller download. It asks about each file, because the host program may refuse
+// signFileURLs returns the URLs of the files that the application lets the
+// caller download. It asks about each file, because the application may reject
 // a single one. The further questions are the same for all files of a room, so
-// it does not repeat them after they were allowed.
+// it does not retry them after they were allowed.
 func (s *Service) signFileURLs(ctx context.Context, files []state.File) (urls []*chatpb.FileURL, err error) {
 	type place struct {
 		access         state.FileAccess
@@ -157,7 +157,7 @@ func (s *Service) signFileURLs(ctx context.Context, files []state.File) (urls []
 				Uri: state.FileScheme + f.ID, Url: fmt.Sprintf("files/%s?token=%s", f.ID, grants[p].sign(f.URLKey)),
 				ExpireTime: timestamppb.New(grants[p].expiry),
 			})
-		} else if isTemporary(err) { // a refusal only omits the file
+		} else if isTemporary(err) { // a rejection only omits the file
 			return nil, err
 		}
 	}
@@ -174,7 +174,7 @@ func (s *Service) newFileGrant(ctx context.Context, f state.File) fileGrant {
 }
 
 // authorizeWithoutValues calls the Authorizer with a context that has no
-// values. An Authorizer that relies on a value may panic, which is a refusal.
+// values. An Authorizer that relies on a value may panic, which is a rejection.
 func (s *Service) authorizeWithoutValues(ctx context.Context, a Action) (err error) {
 	if s.options.Authorizer == nil { // another node has signed the URL
 		return nil

@@ -28,7 +28,7 @@ import (
 )
 
 // FuzzParseID: an ID has only one spelling, apart from the case of an operation
-// ID. Otherwise a caller could evade a host program that compares IDs.
+// ID. Otherwise a caller could evade an application that compares IDs.
 func FuzzParseID(f *testing.F) {
 	for _, s := range []string{
 		"", "r1", "r01", "r0", "r", "r+1", "1", "s1", "s01", "r18446744073709551616",

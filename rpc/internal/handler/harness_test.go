@@ -30,7 +30,8 @@ import (
 	"example.com/chat/rpc/internal/presence"
 )
 
-// fakeReplica applies commands to a real state at once, without replication.
+// fakeReplica applies commands to a real state immediately, without
+// replication.
 type fakeReplica struct {
 	t     testing.TB
 	db    *pebble.DB
@@ -239,7 +240,7 @@ func (r *fakeReplica) newSession(account uint64) testUser {
 	return testUser{state.Actor{Account: account, Session: s.Session}, token}
 }
 
-// testHost is a host program: a gRPC server with the services of this package.
+// testHost is an application: a gRPC server with the services of this package.
 type testHost struct {
 	*fakeReplica
 	*Service

@@ -69,9 +69,9 @@ func (s *Service) Health() healthpb.HealthServer {
 	return healthServer{s.health.own, s.health.shutdowns, limit.NewShares[netip.Prefix](maxWatches)}
 }
 
-// ReportHealth makes the node report its status to a health server of the host
-// program as well. It sets the services that [Service.Health] lists, except the
-// service "", which belongs to the host program.
+// ReportHealth makes the node report its status to a health server of the
+// application as well. It sets the services that [Service.Health] lists, except
+// the service "", which belongs to the application.
 func (s *Service) ReportHealth(server *health.Server) {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
@@ -80,7 +80,7 @@ func (s *Service) ReportHealth(server *health.Server) {
 }
 
 // UpdateHealth reports to all health servers whether the node can serve
-// clients, and whether it leads. While calls are refused, it reports neither.
+// clients, and whether it leads. While calls are rejected, it reports neither.
 //
 // The node must call UpdateHealth regularly, because Subscribe streams learn of
 // a stall only in this way; see [Options.Stall].

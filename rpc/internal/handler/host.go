@@ -231,8 +231,8 @@ func requestedKey(req any) string {
 
 // findRequestedRoom returns the caller's room that a request names by its key,
 // or 0. Clients know a key before its room exists, and often use it right after
-// the host program has created the room through another node. So a key counts
-// as unknown only after this node has the newest state.
+// the application has created the room through another node. So a key counts as
+// unknown only after this node has the newest state.
 func (s *Service) findRequestedRoom(ctx context.Context, req any) (room uint64, err error) {
 	key := requestedKey(req)
 	if key == "" {

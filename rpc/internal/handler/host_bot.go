@@ -11,7 +11,7 @@ import (
 	"example.com/chat/rpc/internal/text"
 )
 
-// EnsureBot creates the account of a bot of the host program, or makes an
+// EnsureBot creates the account of a bot of the application, or makes an
 // existing account that bot, and returns the account. The name must be one of
 // [Options.ReservedNames]. An empty displayName keeps that of the account.
 //

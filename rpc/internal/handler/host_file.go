@@ -33,7 +33,7 @@ func (s hostService) ReadFile(ctx context.Context, r *adminpb.ReadFileRequest) (
 	data := make([]byte, min(file.Size-int64(r.Offset), filePartBytes))
 	err := s.readObject(ctx, state.FileKeyPrefix+id, int64(r.Offset), data)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		err = chaterr.ErrFileDamaged
+		err = chaterr.ErrFileCorrupt
 	}
 	return &adminpb.ReadFileResponse{Attachment: toFileAttachment(file), Data: data}, err
 }
@@ -52,7 +52,7 @@ func (s *Service) readObject(ctx context.Context, key string, offset int64, data
 }
 
 // explainUploader adds the rule for the files of a post to NO_SUCH_FILE. The
-// host program can read such a file, so the reason alone would mislead.
+// application can read such a file, so the reason alone would mislead.
 func explainUploader(err error) error {
 	if !errors.Is(err, chaterr.ErrNoSuchFile) {
 		return err

@@ -81,7 +81,7 @@ func (l *LocalServer) Dial(ctx context.Context, user string) (net.Conn, error) {
 	}
 }
 
-// Invoke calls a unary method of raftchat.admin.v1 as the host program.
+// Invoke calls a unary method of raftchat.admin.v1 as the application.
 //
 // If ctx has already ended, Invoke makes no call and returns the cause of ctx.
 // Other errors wrap a sentinel of package chaterr. If the call fails without a
@@ -158,7 +158,7 @@ func localUser(ctx context.Context) (string, bool) {
 	return addr.user, ok
 }
 
-// isLocal reports whether the host program itself makes a call.
+// isLocal reports whether the application itself makes a call.
 func isLocal(ctx context.Context) bool {
 	_, ok := localUser(ctx)
 	return ok

@@ -66,7 +66,7 @@ var (
 )
 
 // isID reports whether the name of an account is an ID that users must not see.
-// The host program has chosen its reserved names for users to read.
+// The application has chosen its reserved names for users to read.
 func (s *Service) isID(name string) bool {
 	return s.options.Authenticator != nil && name != "" && !s.IsReservedName(name)
 }

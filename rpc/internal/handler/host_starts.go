@@ -13,7 +13,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-var errHostStarts = fmt.Errorf("%w: only the host program starts conversations; use a room that you have",
+var errHostStarts = fmt.Errorf("%w: only the application starts conversations; use a room that you have",
 	chaterr.ErrNotAllowed)
 
 // mayNotStartConversations reports whether [Options.HostStartsConversations]
@@ -27,8 +27,8 @@ func (s *Service) mayNotStartConversations(ctx context.Context) bool {
 }
 
 // checkStartsNoConversation enforces [Options.HostStartsConversations] for a
-// request. A stranger and a user who does not exist get the same error, so that
-// the error does not reveal the users of the host program.
+// request. A user who shares no room and one who does not exist get the same
+// error, so that the error does not reveal the users of the application.
 func (s *Service) checkStartsNoConversation(ctx context.Context, req any) error {
 	if !s.mayNotStartConversations(ctx) {
 		return nil
@@ -54,7 +54,7 @@ func (s *Service) checkStartsNoConversation(ctx context.Context, req any) error 
 	if s.withView(check) == nil {
 		return nil
 	}
-	// The host program may have started the conversation through another node.
+	// The application may have started the conversation through another node.
 	return cmp.Or(s.waitLinearizable(ctx), s.withViewInTurn(ctx, check))
 }
 

@@ -17,18 +17,17 @@ import (
 	"example.com/chat/rpc/internal/text"
 )
 
-// Identity is a user of the host program. chat.Identity describes the fields.
+// Identity is a user of the application. chat.Identity describes the fields.
 type Identity struct{ ID, DisplayName, AvatarURI string }
 
-// A host user is a user whom the host program authenticates, either with
+// A host user is a user whom the application authenticates, either with
 // [Options.Authenticator] or by creating a client within the process. Such a
 // user has an ordinary account, which the user's first call creates, and acts
 // in the [state.Account.HostSession]. So the user can continue on any node
 // without a command in the log, and read there without a leader.
 
 // identifyByHost returns the host user who makes a call. byHost is false if the
-// host program does not authenticate the call, so that the caller needs a
-// token.
+// application does not authenticate the call, so that the caller needs a token.
 func (s *Service) identifyByHost(ctx context.Context) (user Identity, byHost bool, err error) {
 	if id, ok := localUser(ctx); ok {
 		return Identity{ID: id}, true, nil
@@ -48,7 +47,7 @@ func (s *Service) identifyByHost(ctx context.Context) (user Identity, byHost boo
 	return user, true, err
 }
 
-// isIdentifiedByHost reports whether the host program authenticates a call.
+// isIdentifiedByHost reports whether the application authenticates a call.
 func (s *Service) isIdentifiedByHost(ctx context.Context) bool {
 	return isLocal(ctx) || s.options.Authenticator != nil
 }
@@ -71,10 +70,10 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 	}); err != nil {
 		return state.Actor{}, err
 	}
-	// The host program itself can read as a disabled user.
+	// The application itself can read as a disabled user.
 	if a.ID == 0 || s.isRegistered(a) || a.Disabled && (!local || access != accessRead) {
-		// The first calls of a user take turns, or each would add a command to
-		// the log.
+		// The first calls of a user run one at a time, or each would add a
+		// command to the log.
 		if err := s.firstCalls.Do(ctx, name, func() (err error) {
 			a, err = s.ensureEnabledAccount(ctx, user, !local)
 			return err
@@ -90,7 +89,7 @@ func hostActor(a state.Account) state.Actor {
 	return state.Actor{Account: a.ID, Session: a.HostSession}
 }
 
-// ensureEnabledAccount is like ensureHostAccount, but refuses an account that
+// ensureEnabledAccount is like ensureHostAccount, but rejects an account that
 // is disabled in the newest state.
 func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
 	a, err := s.ensureHostAccount(ctx, user, authenticated)
@@ -110,14 +109,14 @@ func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authe
 func (s *Service) checkHostName(id string, local bool) (string, error) {
 	name, err := s.accountName("user", id)
 	if err == nil && !local && s.IsReservedName(name) {
-		return "", fmt.Errorf("%w: the host program has reserved the name %q for itself; use another account",
+		return "", fmt.Errorf("%w: the application has reserved the name %q for itself; use another account",
 			chaterr.ErrNotAllowed, name)
 	}
 	return name, err
 }
 
 // checkHostUser asks the Authenticator again who the caller is. It returns an
-// error if the Authenticator refuses the caller, or if it names a user who does
+// error if the Authenticator rejects the caller, or if it names a user who does
 // not own this account. It does not store the profile: the credentials of a
 // stream are old, and would undo each change once a minute.
 func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
@@ -135,7 +134,7 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	return err
 }
 
-// errAuthenticateAgain makes clients repeat a call, or resume a subscription.
+// errAuthenticateAgain makes clients retry a call, or resume a subscription.
 var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
 	"the caller must be authenticated again; repeat the call, or subscribe with the last cursor")
 
@@ -153,7 +152,7 @@ func (s *Service) retryIfHostUser(ctx context.Context, err error) error {
 	}
 	caller := callerFromContext(ctx)
 	a, readErr := s.accountByID(caller.Account)
-	// If the session is still active, the host program itself has refused.
+	// If the session is still active, the application itself has rejected.
 	if readErr != nil || a.Name == "" || a.Disabled || a.HostSession == caller.Session {
 		return err
 	}
@@ -161,7 +160,7 @@ func (s *Service) retryIfHostUser(ctx context.Context, err error) error {
 }
 
 // isRegistered reports whether an account belongs to a user who has registered
-// it with a password. The host program must not act as that user.
+// it with a password. The application must not act as that user.
 func (s *Service) isRegistered(a state.Account) bool {
 	return a.ID != 0 && s.options.Authenticator == nil && a.PasswordHash != auth.NoPassword
 }
@@ -172,13 +171,13 @@ func (s *Service) findHostAccount(name string) (state.Account, error) {
 	a, err := s.accountByName(name)
 	if err == nil && s.isRegistered(a) {
 		return state.Account{}, fmt.Errorf(
-			"%w: %q was registered with a password, so the host program needs another name", chaterr.ErrNameTaken, name)
+			"%w: %q was registered with a password, so the application needs another name", chaterr.ErrNameTaken, name)
 	}
 	return a, err
 }
 
 // ensureHostAccount returns the account of a host user, and creates the account
-// if necessary. Before it creates or refuses an account, it checks the newest
+// if necessary. Before it creates or rejects an account, it checks the newest
 // state.
 //
 // authenticated is true if the Authenticator has returned the user, which
@@ -217,13 +216,13 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 		return a, err
 	}
 	if a, err = s.findHostAccount(name); err == nil && a.ID == 0 {
-		err = chaterr.ErrUnauthenticated // the account was deleted at once
+		err = chaterr.ErrUnauthenticated // the account was deleted immediately
 	}
 	return a, err
 }
 
-// lookUpHostUser returns the user of the host program with an ID. It returns
-// the zero Identity if there is none, or if [Options.LookupUser] is nil.
+// lookUpHostUser returns the user of the application with an ID. It returns the
+// zero Identity if there is none, or if [Options.LookupUser] is nil.
 func (s *Service) lookUpHostUser(ctx context.Context, id string) (user Identity, err error) {
 	if s.options.LookupUser == nil {
 		return Identity{}, nil
@@ -245,7 +244,7 @@ func (s *Service) lookUpHostUser(ctx context.Context, id string) (user Identity,
 // ensureTargetAccount creates the account of the host user whom a change names,
 // so that others can send messages to a user who has never made a call.
 //
-// An unknown user is no error here. The state refuses such a change itself,
+// An unknown user is no error here. The state rejects such a change itself,
 // unless the change is a retry, which must get its first result.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.LookupUser == nil {
@@ -268,7 +267,7 @@ func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 }
 
 // targetName returns the canonical name of the other user whom a request names.
-// It is empty if there is none, or if the handler will refuse the name.
+// It is empty if there is none, or if the handler will reject the name.
 func (s *Service) targetName(req any) (name string) {
 	switch r := req.(type) {
 	case interface{ GetTarget() *chatpb.Target }:

@@ -61,9 +61,9 @@ func canonicalName(field, name string) (string, error) {
 }
 
 // accountName returns the name of the account that a field of a request means.
-// With an Authenticator, that is the value itself, because only the host
-// program knows which IDs are the same user. Otherwise it is the canonicalName.
-// For an invalid value, accountName returns an empty string and an error.
+// With an Authenticator, that is the value itself, because only the application
+// knows which IDs are the same user. Otherwise it is the canonicalName. For an
+// invalid value, accountName returns an empty string and an error.
 func (s *Service) accountName(field, value string) (string, error) {
 	if s.options.Authenticator == nil {
 		return canonicalName(field, value)

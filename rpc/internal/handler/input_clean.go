@@ -10,8 +10,8 @@ import (
 // cleanRequest cleans the labels, texts and reactions of a request in place.
 // Every field that a user writes for other users to read belongs here.
 //
-// A filter of the host program could be evaded with characters that are removed
-// after its check. So a request is cleaned before the host program or a handler
+// A filter of the application could be evaded with characters that are removed
+// after its check. So a request is cleaned before the application or a handler
 // sees it. The result depends only on the request, and a retry thus leads to
 // the same command.
 func cleanRequest(req any) {
@@ -72,14 +72,14 @@ func cleanContent(body *string, attachments []*chatpb.Attachment) {
 }
 
 func cleanChoices(choices []string) {
-	for i := range min(len(choices), state.MaxChoices) { // the handler refuses more
+	for i := range min(len(choices), state.MaxChoices) { // the handler rejects more
 		cleanLabels(&choices[i])
 	}
 }
 
 func cleanAttachments(attachments []*chatpb.Attachment) {
 	if len(attachments) > state.MaxAttachments {
-		return // the handler refuses the message
+		return // the handler rejects the message
 	}
 	for _, a := range attachments {
 		if a != nil {
@@ -89,7 +89,7 @@ func cleanAttachments(attachments []*chatpb.Attachment) {
 }
 
 // maxRawLabelBytes limits the work of cleaning a label. A longer label stays as
-// it is, and its handler refuses it for its size.
+// it is, and its handler rejects it for its size.
 const maxRawLabelBytes = 2 * state.MaxTopic
 
 // cleanLabels cleans fields of one line. It skips nil, which is an optional

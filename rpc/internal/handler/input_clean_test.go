@@ -47,7 +47,7 @@ func TestCleanRequest(t *testing.T) {
 	}
 }
 
-// TestSend_PastedText: harmless parts do not refuse a message. The host program
+// TestSend_PastedText: harmless parts do not reject a message. The application
 // sees the text that is stored, and a retry is recognized.
 func TestSend_PastedText(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())

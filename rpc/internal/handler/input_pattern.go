@@ -56,7 +56,7 @@ func (p *matchPage[T]) finish(next string, omitHidden func([]T) []T) (results []
 		return p.matches, next, nil
 	}
 	// The first matches usually fill the page. If they are hidden, doubling the
-	// step keeps the number of questions to the host program small.
+	// step keeps the number of questions to the application small.
 	for from, step := 0, p.size; from < len(p.matches); from, step = from+step, 2*step {
 		for _, match := range omitHidden(slices.Clone(p.matches[from:min(from+step, len(p.matches))])) {
 			if results = append(results, match); !p.hasRoomAfter(match, len(results)) {

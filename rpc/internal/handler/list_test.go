@@ -149,8 +149,8 @@ func (r *fakeReplica) createDirectRooms(u testUser, n int) {
 	}
 }
 
-// TestReads_Cancelled: searches take turns, and end when their callers
-// disconnect, also while they wait.
+// TestReads_Cancelled: searches wait in a fair queue, and end when their
+// callers disconnect, also while they wait.
 func TestReads_Cancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -37,7 +37,7 @@ func (s *Service) draftSendCommand(ctx context.Context, r *chatpb.SendRequest) (
 	return s.draftCommand(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
 }
 
-// botField returns a field of a request that only the host program and bots may
+// botField returns a field of a request that only the application and bots may
 // set, or "" if the request has none.
 func botField(r *chatpb.SendRequest) string {
 	switch {
@@ -51,7 +51,7 @@ func botField(r *chatpb.SendRequest) string {
 	return ""
 }
 
-// explainSendError adds the next step to the refusal of a message with such a
+// explainSendError adds the next step to the rejection of a message with such a
 // field.
 func explainSendError(r *chatpb.SendRequest, err error) error {
 	field := botField(r)
@@ -59,7 +59,7 @@ func explainSendError(r *chatpb.SendRequest, err error) error {
 		return err
 	}
 	return explain(err, chaterr.ErrNotAllowed,
-		"only the host program and its bots that may send here can set "+field+"; omit this field")
+		"only the application and its bots that may send here can set "+field+"; omit this field")
 }
 
 // newSendCommand validates a request and returns its command.
@@ -207,7 +207,7 @@ func (s messageService) ListMessages(
 }
 
 // ignoreMissingAccount returns nil instead of ErrNoSuchUser if the target is a
-// user of the host program who has no account yet. It returns other errors
+// user of the application who has no account yet. It returns other errors
 // unchanged.
 func (s *Service) ignoreMissingAccount(ctx context.Context, target *chatpb.Target, err error) error {
 	if errors.Is(err, chaterr.ErrNoSuchUser) {

@@ -9,7 +9,7 @@ import (
 )
 
 // withScanView is like withViewInTurn, but for calls that read thousands of
-// messages. These calls have separate turns on half of the processors, so that
+// messages. These calls have a separate fair queue on half of the CPUs, so that
 // lists never wait behind them.
 func (s *Service) withScanView(ctx context.Context, read func(*state.View) error) error {
 	return s.scans.Do(ctx, turnKey(ctx), func() error { return s.withCancelableView(ctx, read) })

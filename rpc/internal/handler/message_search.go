@@ -24,7 +24,7 @@ const (
 	searchCacheBytes = 64 << 20
 
 	// maxSearchTime is the time after which a page of a search gets no further
-	// work. Clients try another node if they have no answer after 2 seconds.
+	// work. Clients try another node if they have no response after 2 seconds.
 	maxSearchTime = time.Second
 )
 
@@ -115,7 +115,7 @@ func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (in
 }
 
 // findAllowedRooms asks the Authorizer about each room that the next page of a
-// search would read, and returns the answers by room ID. It returns nil if no
+// search would read, and returns the decisions by room ID. It returns nil if no
 // Authorizer applies to the call.
 func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from search.Cursor) (map[uint64]bool, error) {
 	visibility := s.newVisibility(ctx)

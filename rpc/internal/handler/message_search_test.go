@@ -42,7 +42,7 @@ func TestSearchMessages_Highlights(t *testing.T) {
 }
 
 // TestSearchMessages_Authorizer: a search in all rooms omits a room that the
-// host program refuses, with its threads.
+// application rejects, with its threads.
 func TestSearchMessages_Authorizer(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")

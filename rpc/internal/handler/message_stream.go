@@ -65,7 +65,7 @@ func newAppendPayload(r *chatpb.AppendMessageRequest) (*state.AppendMessage, err
 
 // checkStreamedText validates a piece of a streamed message, which may be
 // empty. Cleaning would move the offsets of the writer, so a text that needs
-// cleaning is refused.
+// cleaning is rejected.
 func checkStreamedText(piece string) error {
 	if err := checkSize("text", piece, state.MaxText); err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 	"example.com/chat/rpc/internal/auth"
 )
 
-// newBot creates a bot of the host program, and a session.
+// newBot creates a bot of the application, and a session.
 func (h *testHost) newBot(name string) testUser {
 	h.t.Helper()
 	account := h.mustPropose(state.Actor{}, &state.AdminUpdateAccount{Name: name, Create: true, Kind: state.Bot}).Account
@@ -184,7 +184,7 @@ func TestStopMessage(t *testing.T) {
 }
 
 // TestSend_StreamKeepsText: neither cleaning nor BeforeCommit moves the offsets
-// of a writer. The host program can still change the rest, and refuse.
+// of a writer. The application can still change the rest, and reject.
 func TestSend_StreamKeepsText(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	bot := h.newBot("bot")
@@ -209,7 +209,7 @@ func TestSend_StreamKeepsText(t *testing.T) {
 	}
 }
 
-// TestAppendPost: the host program streams a message without a sender.
+// TestAppendPost: the application streams a message without a sender.
 func TestAppendPost(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")

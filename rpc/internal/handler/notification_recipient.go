@@ -119,7 +119,7 @@ func (s *Service) RemovePushToken(ctx context.Context, user, token string) error
 	// The command is idempotent, so it is retried during a change of the
 	// leader.
 	for start := time.Now(); ; {
-		_, err = s.options.Replica.Propose(ctx, c) // the state never refuses it
+		_, err = s.options.Replica.Propose(ctx, c) // the state never rejects it
 		isRetryable := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
 		if !isRetryable || time.Since(start) > pushTokenRetryTime || !wait.Sleep(ctx, 100*time.Millisecond) {
 			return err

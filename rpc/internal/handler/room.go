@@ -182,9 +182,9 @@ func checkEndBan(endBan bool, role chatpb.MemberRole) error {
 
 func (s roomService) JoinRoom(ctx context.Context, r *chatpb.JoinRoomRequest) (*chatpb.JoinRoomResponse, error) {
 	id, err := s.resolveRoomID(ctx, r)
-	// The host program was asked about the room that had this name at that
-	// time. Refuse the call if the name has moved to another room since, or if
-	// it had no room.
+	// The application was asked about the room that had this name at that time.
+	// Reject the call if the name has moved to another room since, or if it had
+	// no room.
 	if call := hostCallFromContext(ctx); call != nil && call.action.RoomID != formatRoomID(id) {
 		err = cmp.Or(call.rejection, err, chaterr.ErrNoSuchRoom)
 	}

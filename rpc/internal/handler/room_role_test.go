@@ -148,8 +148,8 @@ func setRoleCall(user string, role chatpb.MemberRole) func(context.Context, *tes
 	}
 }
 
-// wantRejection returns the status for a caller whose role does not allow a call,
-// or OK.
+// wantRejection returns the status for a caller whose role does not allow a
+// call, or OK.
 func (c roomCall) wantRejection(name string, kind state.RoomKind, role state.Role) (codes.Code, string) {
 	switch {
 	case kind == state.PrivateRoom && role < state.RoleInvited:

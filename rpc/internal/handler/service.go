@@ -1,16 +1,16 @@
-// Package handler implements the handlers of the gRPC services: raftchat.v1, which
-// clients call, and AdminService of raftchat.admin.v1.
+// Package handler implements the handlers of the gRPC services: raftchat.v1,
+// which clients call, and AdminService of raftchat.admin.v1.
 //
 // # The path of a call
 //
 // [Service] wraps each method, so that every call takes the same steps:
 //   - Service authenticates the caller, and waits until the node has the state
 //     that the call asks for (call_caller.go, call_consistency.go).
-//   - The host program can refuse the call (call_action.go).
+//   - The application can reject the call (call_action.go).
 //   - The handler validates the request, proposes a command or reads the
 //     replicated state, and converts the result. Handlers are in the file of
 //     their noun, such as message.go and room.go.
-//   - Service removes from the response what the host program hides, and
+//   - Service removes from the response what the application hides, and
 //     converts an error to a gRPC status (call_visibility.go, service.go).
 //
 // The checks of a handler give quick and precise errors. The state can change
@@ -74,9 +74,10 @@ const (
 	// because clients give up on a node after two seconds.
 	failurePause, maxFailurePause = 25 * time.Millisecond, time.Second
 
-	// unaryFailureCost is the weight of a failed unary call in that rate. A
-	// failed send on a stream has the weight 1. A call that exceeds a rate has
-	// rateFailureCost, because it may have gone to the leader and back.
+	// unaryFailureCost is the weight of a failed unary call against that rate
+	// limit. A failed send on a stream has the weight 1. A call that exceeds a
+	// rate limit has rateFailureCost, because it may have gone to the leader
+	// and back.
 	unaryFailureCost, rateFailureCost = 10, 100
 
 	// maxAccountReads is the number of lists and searches that run for one
@@ -289,8 +290,8 @@ func New(o Options) *Service {
 	}
 }
 
-// Register registers the services of raftchat.v1 on a server of the host
-// program. Each method authenticates its callers itself, so the host program
+// Register registers the services of raftchat.v1 on a server of the
+// application. Each method authenticates its callers itself, so the application
 // needs no interceptor for that.
 //
 // The host's own interceptors run before the authentication. A stream
@@ -333,7 +334,7 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 }
 
 // wrapUnary adds the steps that all unary methods have in common. The
-// interceptor of the host program runs around these steps.
+// interceptor of the application runs around these steps.
 func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.MethodDesc {
 	intercept := func(
 		ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
@@ -369,7 +370,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			) (any, error) {
 				next := func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) }
 				resp, err := interceptWithoutSecrets(ctx, hostInterceptor, req, info, next)
-				return resp, grpcerr.NameHostRefusal(err)
+				return resp, grpcerr.NameHostRejection(err)
 			}
 		}
 		return desc.Handler(srv, ctx, func(req any) error {
@@ -419,8 +420,8 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 }
 
 // pauseFailedCall delays the error of a call if too many calls of the account
-// or its pool have failed. A caller who repeats refused calls at once could
-// otherwise occupy all processors. With a fixed pause, more concurrent calls
+// or its pool have failed. A caller who retries rejected calls immediately
+// could otherwise occupy all CPUs. With a fixed pause, more concurrent calls
 // would get more attempts, so the errors wait in one queue. Calls that succeed
 // do not pause here.
 func (s *Service) pauseFailedCall(ctx context.Context, err error) {
@@ -499,7 +500,7 @@ func (s requestStream) RecvMsg(req any) error {
 // singleRequestStream is a stream with one request, which the generated code
 // receives before it calls the handler. The stream authorizes its caller after
 // that, as a unary call does. Otherwise the time of the Authenticator would
-// make it a slow call, and most clients of a failed node would be refused.
+// make it a slow call, and most clients of a failed node would be rejected.
 type singleRequestStream struct {
 	grpc.ServerStream
 	authorize func() (grpc.ServerStream, error)
@@ -520,8 +521,8 @@ func (s *singleRequestStream) RecvMsg(req any) error {
 }
 
 // handleCall runs the handler of a call and converts its error to a gRPC
-// status. After Refuse, it refuses all calls except those of status methods. A
-// panic becomes an error too, because the process belongs to the host program
+// status. After Reject, it rejects all calls except those of status methods. A
+// panic becomes an error too, because the process belongs to the application
 // and must not crash.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
 	s.closeConnIfStalled(ctx)
@@ -556,7 +557,7 @@ func (s *Service) runWithRecover(method string, run func() error) (err error) {
 
 // toStatus converts an error to a gRPC status, and logs it if it is unexpected.
 func (s *Service) toStatus(method string, err error) error {
-	statusErr := grpcerr.NameHostRefusal(grpcerr.ToStatus(publicError(err)))
+	statusErr := grpcerr.NameHostRejection(grpcerr.ToStatus(publicError(err)))
 	s.options.CountError(cmp.Or(grpcerr.Reason(statusErr), gstatus.Code(statusErr).String()))
 	if grpcerr.Reason(statusErr) == grpcerr.Internal && !errors.Is(err, errPanic) {
 		s.log.Error("call failed with an unexpected error", zap.String("method", method), zap.Error(err))
@@ -564,8 +565,8 @@ func (s *Service) toStatus(method string, err error) error {
 	return statusErr
 }
 
-// explain adds a cause and the next step to a refusal of the state, which is a
-// bare sentinel. It returns other errors unchanged.
+// explain adds a cause and the next step to a rejection of the state, which is
+// a bare sentinel. It returns other errors unchanged.
 func explain(err, sentinel error, text string) error {
 	//nolint:errorlint // A wrapped error has an explanation already.
 	if err == sentinel {
@@ -598,9 +599,9 @@ func (s *Service) withView(read func(*state.View) error) error {
 // fails if the caller has lost access while the call waited, and the reads of
 // the view fail when ctx ends.
 //
-// Long reads on all processors could delay the heartbeats of a leader until it
-// loses its leadership. Therefore the goroutine yields the processor after
-// every hundred reads.
+// Long reads on all CPUs could delay the heartbeats of a leader until it loses
+// its leadership. Therefore the goroutine yields the CPU after every hundred
+// reads.
 func (s *Service) withCancelableView(ctx context.Context, read func(*state.View) error) error {
 	return s.withView(func(v *state.View) error {
 		if err := s.requireAccess(ctx, v); err != nil {
@@ -617,9 +618,10 @@ func (s *Service) withCancelableView(ctx context.Context, read func(*state.View)
 	})
 }
 
-// withViewInTurn is withCancelableView for lists and searches. Accounts take
-// turns, so that one account cannot occupy all processors. read must not call
-// functions of the host program, because a slow function would hold the turn.
+// withViewInTurn is withCancelableView for lists and searches. Accounts are
+// served round-robin, so that one account cannot occupy all CPUs. read must not
+// call functions of the application, because a slow function would hold the
+// turn.
 func (s *Service) withViewInTurn(ctx context.Context, read func(*state.View) error) error {
 	return s.reads.Do(ctx, turnKey(ctx), func() error { return s.withCancelableView(ctx, read) })
 }

@@ -89,7 +89,7 @@ func TestRegister_AllMethods(t *testing.T) {
 	}
 }
 
-// TestMethods_Rejected: all methods except five refuse callers without a
+// TestMethods_Rejected: all methods except five reject callers without a
 // session, before they have any effect. So does a method that is not in
 // methodAccess.
 func TestMethods_Rejected(t *testing.T) {
@@ -113,7 +113,7 @@ func TestMethods_Rejected(t *testing.T) {
 		}
 		wantStatus(t, "Subscribe", err, codes.Unauthenticated, "UNAUTHENTICATED")
 		if h.Applied() != before {
-			t.Error("a refused call proposed a command")
+			t.Error("a rejected call proposed a command")
 		}
 		if _, err := h.authenticateCall(t.Context(), "/raftchat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
 			t.Errorf("a method that is not in methodAccess: got %v", err)
@@ -188,8 +188,8 @@ func TestHandleCall_HidesCause(t *testing.T) {
 	})
 }
 
-// TestInterceptors: interceptors of the host program run before authentication,
-// see the errors that the caller gets, and can refuse a call or change its
+// TestInterceptors: interceptors of the application run before authentication,
+// see the errors that the caller gets, and can reject a call or change its
 // context.
 func TestInterceptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -206,7 +206,7 @@ func TestInterceptors(t *testing.T) {
 				if len(md.Get("barred")) > 0 {
 					return nil, grpcerr.ToStatus(chaterr.ErrOverloaded)
 				}
-				// the host program takes the token from a cookie
+				// the application takes the token from a cookie
 				if token := md.Get("cookie"); len(token) > 0 {
 					ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(authorizationKey, "Bearer "+token[0]))
 				}
@@ -308,8 +308,8 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// TestFault: when the node fails, all streams end at once with FAULT, even if
-// they have sends in flight. GracefulStop need not wait for them.
+// TestFault: when the node fails, all streams end immediately with FAULT, even
+// if they have sends in flight. GracefulStop need not wait for them.
 func TestFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -390,7 +390,7 @@ func TestLevels(t *testing.T) {
 				if v := header.Get(indexKey); err == nil && (len(v) != 1 || v[0] != "3") {
 					t.Errorf("the answer has %s %q, want 3", indexKey, v)
 				}
-				// GetStatus always answers at once.
+				// GetStatus always responds immediately.
 				start = time.Now()
 				st, err := chatpb.NewClusterServiceClient(h.conn).GetStatus(ctx, &chatpb.GetStatusRequest{})
 				if known := name != "no such session"; err != nil || time.Since(start) != 0 || (len(st.Servers) > 0) != known {
@@ -454,8 +454,8 @@ func TestAuthenticate_BeforeWait(t *testing.T) {
 	})
 }
 
-// TestAuthenticate_SessionEndedDuringWait: a call is refused if its session has
-// ended in the state that it waits for.
+// TestAuthenticate_SessionEndedDuringWait: a call is rejected if its session
+// has ended in the state that it waits for.
 func TestAuthenticate_SessionEndedDuringWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())

@@ -36,7 +36,7 @@ type SharedFrame struct {
 
 // sharedFrames finds a SharedFrame by the address of its frame. There is no
 // direct way: a codec gets no context, and a wrapper around the frame would
-// break the interceptors of the host program. If two frames have the same slot,
+// break the interceptors of the application. If two frames have the same slot,
 // the older frame is encoded for each remaining stream. The pointers are weak,
 // so that the table keeps no messages in memory.
 var sharedFrames [1021]atomic.Pointer[weak.Pointer[SharedFrame]]

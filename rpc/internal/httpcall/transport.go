@@ -1,6 +1,6 @@
-// Package httpcall has what the handlers of package rpc and the transports of
-// package web need from each other beyond the interfaces of gRPC. Neither
-// package imports the other one.
+// Package httpcall has what the gRPC handlers and the transports of package web
+// need from each other beyond the interfaces of gRPC. Neither package imports
+// the other one.
 package httpcall
 
 import (
@@ -34,7 +34,7 @@ type SocketCall interface {
 
 	// Detach lets a stream continue after its handler has returned nil, so that
 	// an idle stream needs no goroutine. The stream lasts until end is called
-	// with its status. Detach returns nil if an interceptor of the host program
+	// with its status. Detach returns nil if an interceptor of the application
 	// waits for the handler, which must then run until the stream ends.
 	Detach() (end func(error))
 }
@@ -77,7 +77,7 @@ type SocketService interface {
 	// OpenSocket makes Drain wait for a socket, because an http.Server forgets
 	// a hijacked connection. serving ends when the node rejects users or the
 	// server shuts down, with the reason as its cause. The socket must then
-	// answer its calls, close, and call release once.
+	// respond to its calls, close, and call release once.
 	OpenSocket(handshake context.Context) (serving context.Context, release func())
 
 	// Identify asks only the Authenticator about a call. It returns nil if the
@@ -93,7 +93,7 @@ func ToFailure(err error) *chatpb.Failure {
 	f := &chatpb.Failure{
 		Code:    int32(s.Code()),
 		Reason:  grpcerr.Reason(err),
-		Message: strings.ToValidUTF8(s.Message(), "\ufffd"), // the text of the host program may be anything
+		Message: strings.ToValidUTF8(s.Message(), "\ufffd"), // the text of the application may be anything
 	}
 	if delay := grpcerr.RetryDelay(err); delay > 0 {
 		f.RetryDelay = durationpb.New(delay)

@@ -26,13 +26,13 @@ const (
 	statusTimeout = time.Second
 	// connectTimeout limits an attempt to connect to a server.
 	connectTimeout = 2 * time.Second
-	// answerTimeout limits the call in which a server checks its connections.
-	answerTimeout = connectTimeout + time.Second
+	// responseTimeout limits the call in which a server checks its connections.
+	responseTimeout = connectTimeout + time.Second
 )
 
 // leaderStatus returns the status of the leader. A removed or new node does not
 // know the leader, so this node asks all nodes that gossip sees. If no leader
-// answers, the result is the status of this node or, if this node has not
+// responds, the result is the status of this node or, if this node has not
 // joined a cluster, that of a member, which may know why it cannot join.
 func (r *Reporter) leaderStatus(ctx context.Context) cluster.Status {
 	o := r.options
@@ -203,7 +203,7 @@ func collectFindings(
 	var mu sync.Mutex
 	answered := map[string]bool{}
 	all := forEach(servers, func(s nodeinfo.Server) []cluster.Finding {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 		defer cancel()
 		findings, err := diagnose(ctx, s)
 		if err != nil {
@@ -228,7 +228,7 @@ func collectFindings(
 			f = cluster.Warning(cluster.SecretsDiffer, "", f.Text,
 				"give all nodes the same secret, and restart those that had another one")
 		} else if !answered[f.Node] && failedConnections[f.Node] == len(answered) {
-			if slices.ContainsFunc(known, namesSilentVoters) {
+			if slices.ContainsFunc(known, namesUnresponsiveVoters) {
 				continue
 			}
 			f = cluster.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
@@ -242,9 +242,9 @@ func collectFindings(
 	return sortByUrgency(findings)
 }
 
-// namesSilentVoters reports whether a finding already says which voters are
+// namesUnresponsiveVoters reports whether a finding already says which voters are
 // down.
-func namesSilentVoters(f cluster.Finding) bool {
+func namesUnresponsiveVoters(f cluster.Finding) bool {
 	return f.Code == cluster.NoQuorum || f.Code == cluster.NoFailureTolerated
 }
 

@@ -95,7 +95,7 @@ func (m *monitor) ObserveLogWrite(d time.Duration) {
 func (m *monitor) Update(leader string, term uint64, now time.Time) {
 	p := m.process.Load()
 	if (now.Sub(p.read) >= processInterval || p.lowDisk != m.lowDisk()) && !m.reading.Swap(true) {
-		go m.readProcess(now) // ends when the disk answers
+		go m.readProcess(now) // ends when the disk responds
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -164,7 +164,7 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 		add(cluster.LowDisk, true, "add space: enlarge the disk, or delete other files on it; deleting large rooms "+
 			"or shortening the retention cannot be undone, takes minutes, and may free too little",
 			"%s has %d MiB of free disk space, which is %d %%: "+
-				"if most voters have so little, the cluster refuses new messages",
+				"if most voters have so little, the cluster rejects new messages",
 			m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
 	}
 	if m.slowDisk != "" {
@@ -178,7 +178,7 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 	if left := p.certificate.time.Sub(m.now); !p.certificate.time.IsZero() && left < certificateNotice {
 		text := fmt.Sprintf("expires in %d days", left/(24*time.Hour))
 		if left <= 0 {
-			text = "has expired, and other nodes refuse new connections"
+			text = "has expired, and other nodes reject new connections"
 		}
 		if p.certificate.authority == "" {
 			add(cluster.CertificateExpires, left <= 0,

@@ -84,7 +84,7 @@ func TestMonitor(t *testing.T) {
 			} else {
 				m.Update("", 0, time.Now())
 			}
-			synctest.Wait() // until the disk has answered
+			synctest.Wait() // until the disk has responded
 			got := ""
 			for _, f := range m.Findings() {
 				got += string(f.Code) + " " + f.Text
@@ -109,8 +109,8 @@ func TestMonitor_Descriptors(t *testing.T) {
 	}
 }
 
-// TestMonitor_DiskHangs: a disk that does not answer blocks neither the updates
-// nor the findings.
+// TestMonitor_DiskHangs: a disk that does not respond blocks neither the
+// updates nor the findings.
 func TestMonitor_DiskHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answer := make(chan struct{})

@@ -8,10 +8,10 @@ import (
 	"example.com/chat/internal/base/chaterr"
 )
 
-// probeOtherCluster is called when a seed or a server refuses this node because
-// it belongs to another cluster. Anybody could have sent that refusal, since it
-// is not authenticated. So the node calls addr again without a cluster ID, and
-// records what the authenticated answer says.
+// probeOtherCluster is called when a seed or a server rejects this node because
+// it belongs to another cluster. Anybody could have sent that rejection, since
+// it is not authenticated. So the node calls addr again without a cluster ID,
+// and records what the authenticated response says.
 func (r *Reporter) probeOtherCluster(ctx context.Context, addr string) {
 	other, err := r.options.Peers.Tunnels.ProbeAnyCluster(ctx, addr)
 	if err == nil && other.ClusterID != "" && other.ClusterID != r.options.Machine.Dir.Cluster().ID {
@@ -37,9 +37,10 @@ func (r *Reporter) recordOtherCluster(other otherCluster) {
 	r.updateRejection()
 }
 
-// updateRejection makes the node refuse clients while their messages would reach
-// the wrong place: while the node is removed from its cluster, or belongs to
-// the wrong one of two clusters. When the reason ends, so does the refusal.
+// updateRejection makes the node reject clients while their messages would
+// reach the wrong place: while the node is removed from its cluster, or belongs
+// to the wrong one of two clusters. When the reason ends, so does the
+// rejection.
 func (r *Reporter) updateRejection() {
 	r.rejectionMu.Lock()
 	defer r.rejectionMu.Unlock()

@@ -49,7 +49,7 @@ type Options struct {
 
 // Reporter collects what the parts of a node know into its readiness, its
 // status, its findings and its metrics. It is safe for concurrent use. Its only
-// goroutine reads the free disk space, and ends when the disk answers.
+// goroutine reads the free disk space, and ends when the disk responds.
 type Reporter struct {
 	options    Options
 	createTime time.Time
@@ -75,7 +75,7 @@ func NewReporter(o Options) *Reporter {
 		monitor:    newMonitor(o.NodeID, m.Dir.Space, m.Jobs.Disk.Low, o.PeerTLS),
 		log:        newFindingLog(o.Logger.Named("diagnosis")),
 		finders: []func() []cluster.Finding{
-			m.Replica.Findings, m.Jobs.Comparison.Findings, m.Bucket.Findings, m.Backup.Findings,
+			m.Replica.Findings, m.Jobs.ConsistencyCheck.Findings, m.Bucket.Findings, m.Backup.Findings,
 		},
 	}
 	m.Replica.OnLogWrite(r.monitor.ObserveLogWrite)
@@ -106,7 +106,7 @@ func (r *Reporter) Update(now time.Time) {
 // Status returns the state of the node and its cluster. It does not block.
 func (r *Reporter) Status() cluster.Status {
 	o := r.options
-	comparison, known := o.Machine.Replica.Comparison(), o.Membership.Status()
+	comparison, known := o.Machine.Replica.Consistency(), o.Membership.Status()
 	s := cluster.Status{
 		NodeID: o.NodeID, ClusterID: o.Machine.Dir.Cluster().ID, Leader: o.Machine.Replica.Leader(), Role: cluster.Follower,
 		Term: o.Machine.Replica.Term(), Committed: o.Machine.Replica.Committed(), Applied: o.Machine.Replica.Applied(),
@@ -143,7 +143,7 @@ func toServer(s membership.ServerStatus) cluster.Server {
 	}
 	return cluster.Server{
 		ID: s.ID, Address: s.Address, Role: role,
-		Leaving: s.Leaving, Alive: s.Alive, LastAnswer: s.LastAnswer, Lag: s.Lag,
+		Leaving: s.Leaving, Alive: s.Alive, LastResponse: s.LastResponse, Lag: s.Lag,
 	}
 }
 

@@ -45,7 +45,7 @@ func (r *Reporter) RegisterReadOnly(server grpc.ServiceRegistrar) {
 	adminpb.RegisterClusterServiceServer(server, service{reporter: r})
 }
 
-// Invoke calls a method of ClusterService for the host program, and returns
+// Invoke calls a method of ClusterService for the application, and returns
 // false if the service has no such method. It runs the handler directly. A gRPC
 // call would reduce each error to one reason, and would discard the partial
 // status that a handler returns when ctx ends.
@@ -75,7 +75,7 @@ type service struct {
 	adminpb.UnsafeClusterServiceServer
 	reporter *Reporter
 	identify Identify // nil if the callers may only read
-	isLocal  bool     // the caller is the host program
+	isLocal  bool     // the caller is the application
 }
 
 var _ adminpb.ClusterServiceServer = service{}
@@ -133,11 +133,11 @@ func (s service) TransferLeadership(
 }
 
 var errReadOnly = fmt.Errorf("%w: accounts cannot change the servers of the cluster; "+
-	"use the host program, or a tool with the credentials of the nodes", chaterr.ErrNotAllowed)
+	"use the application, or a tool with the credentials of the nodes", chaterr.ErrNotAllowed)
 
 // runOnLeader executes a call that changes the cluster. Operators may call any
 // node, but only the leader can make the change. So the leader runs change, and
-// every other node forwards req and receives the leader's answer in resp.
+// every other node forwards req and receives the leader's response in resp.
 func (s service) runOnLeader(
 	ctx context.Context, method string, req, resp any, change func(by nodeinfo.Operator) error,
 ) (err error) {
@@ -164,8 +164,8 @@ func (s service) runOnLeader(
 }
 
 // callingOperator returns the operator who makes a call, and whether another
-// node has forwarded the call. Any client can send metadata, and the host
-// program may pass on the context of such a client. So only the metadata of
+// node has forwarded the call. Any client can send metadata, and the
+// application may pass on the context of such a client. So only the metadata of
 // callers with the credentials of the nodes counts.
 func (s service) callingOperator(ctx context.Context) (by nodeinfo.Operator, forwarded bool) {
 	if s.identify == nil {
@@ -178,7 +178,7 @@ func (s service) callingOperator(ctx context.Context) (by nodeinfo.Operator, for
 	return by, false
 }
 
-// forward calls a method of ClusterService on another node. That node answers
+// forward calls a method of ClusterService on another node. That node responds
 // by itself and calls no third node, so that two nodes that each take the other
 // for the leader cannot pass a call back and forth.
 func (r *Reporter) forward(ctx context.Context, to nodeinfo.Server, by nodeinfo.Operator, method string, req, resp any) error {

@@ -41,26 +41,26 @@ type ownCluster struct {
 }
 
 // otherCluster describes a contact with a node of another cluster that has the
-// same name and secret. If neither CallsAsServer nor Answered is true, a
-// stranger may have replayed a recorded handshake. Such a contact only causes a
+// same name and secret. If neither CallsAsServer nor Answered is true, an
+// attacker may have replayed a recorded handshake. Such a contact only causes a
 // finding.
 type otherCluster struct {
 	ID, NodeID string
 	// CallsAsServer is true if the raft of the other node has called this node.
 	// The configuration of the other cluster then has this node's ID.
 	CallsAsServer bool
-	// Answered is true if the other node has answered at Address, which belongs
-	// to a seed or a server of this node. Servers is then the number of servers
-	// in the other cluster.
+	// Answered is true if the other node has responded at Address, which
+	// belongs to a seed or a server of this node. Servers is then the number of
+	// servers in the other cluster.
 	Answered bool
 	Address  string
 	Servers  int
 }
 
-// splitBrain decides whether a node refuses clients because of another
-// cluster with the same name. If both clusters served clients, an operator
-// would later have to discard the messages of one cluster. The zero value is
-// ready for concurrent use.
+// splitBrain decides whether a node rejects clients because of another cluster
+// with the same name. If both clusters served clients, an operator would later
+// have to discard the messages of one cluster. The zero value is ready for
+// concurrent use.
 type splitBrain struct {
 	mu       sync.Mutex // guards the fields below
 	finding  cluster.Finding
@@ -93,7 +93,7 @@ func (s *splitBrain) Record(own ownCluster, other otherCluster) {
 }
 
 // selectReaction decides how a node reacts to a contact with another cluster.
-// refusing says whether the node refuses clients already. reason and fix are
+// rejecting says whether the node rejects clients already. reason and fix are
 // the texts of the finding.
 func selectReaction(own ownCluster, other otherCluster, rejecting bool) (r reaction, reason, fix string) {
 	// An operator may read the finding on either node, so the texts never say
@@ -110,7 +110,7 @@ func selectReaction(own ownCluster, other otherCluster, rejecting bool) (r react
 	})
 	// A returning node may know only one node of the cluster that has replaced
 	// its own. If that one node fails, the returning node must not begin to
-	// serve clients. So it refuses them until its restart.
+	// serve clients. So it rejects them until its restart.
 	replaced, undo := rejectDuringContact, "stop all nodes of OTHER's cluster instead, which loses its newer messages"
 	if replacesServer && other.Servers > 1 && own.Uptime < returnTime {
 		replaced, undo = rejectUntilRestart, undo+", and restart OWN"
@@ -169,8 +169,8 @@ func (s *splitBrain) Findings() []cluster.Finding {
 	return []cluster.Finding{s.finding}
 }
 
-// Refusal returns an error that wraps chaterr.ErrOtherCluster while the node
-// must refuse clients.
+// Rejection returns an error that wraps chaterr.ErrOtherCluster while the node
+// must reject clients.
 func (s *splitBrain) Rejection() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,12 +25,12 @@ func TestSplitBrain_TestOfBackup(t *testing.T) {
 		var s splitBrain
 		s.Record(own, other)
 		if err := s.Rejection(); (err != nil) != (name == "replaced") {
-			t.Errorf("%s: the refusal is %v", name, err)
+			t.Errorf("%s: the rejection is %v", name, err)
 		}
 	}
 }
 
-// A node that returns to a working successor continues to refuse clients
+// A node that returns to a working successor continues to reject clients
 // without contact. A recovery by mistake has no such effect.
 func TestSplitBrain_ContactEnds(t *testing.T) {
 	for _, tt := range []struct {
@@ -49,7 +49,7 @@ func TestSplitBrain_ContactEnds(t *testing.T) {
 			otherCluster{ID: tt.id, NodeID: "n1", Answered: true, Address: "n1:1", Servers: tt.servers})
 		s.time = s.time.Add(-splitBrainTime)
 		if err := s.Rejection(); (err != nil) != tt.rejects {
-			t.Errorf("%+v: the refusal is %v", tt, err)
+			t.Errorf("%+v: the rejection is %v", tt, err)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func TestSplitBrain_FormedAlone(t *testing.T) {
 		s.Record(ownCluster{ID: "new", NodeID: "n1", Servers: []nodeinfo.Server{{ID: "n1"}}, FormedAlone: true, Applied: applied},
 			otherCluster{ID: "old", NodeID: "n2", CallsAsServer: true})
 		if err := s.Rejection(); (err != nil) != rejects {
-			t.Errorf("with %d entries, the refusal is %v", applied, err)
+			t.Errorf("with %d entries, the rejection is %v", applied, err)
 		}
 		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "Delete nothing") || !strings.Contains(fix, "stop all nodes of n2's cluster") {
 			t.Errorf("with %d entries, the advice is %q", applied, fix)

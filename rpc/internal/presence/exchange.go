@@ -142,9 +142,9 @@ func (e *Exchange) Close() {
 	e.goroutines.Wait()
 }
 
-// Connect counts a new stream of an account on this node. p is [nodeinfo.Away] or
-// [nodeinfo.Online]. Call [Exchange.Disconnect] with the same p when the stream
-// ends.
+// Connect counts a new stream of an account on this node. p is [nodeinfo.Away]
+// or [nodeinfo.Online]. Call [Exchange.Disconnect] with the same p when the
+// stream ends.
 func (e *Exchange) Connect(account uint64, p nodeinfo.Presence) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

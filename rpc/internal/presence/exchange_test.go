@@ -26,7 +26,7 @@ type testNode struct {
 	*Exchange
 	other                  *testNode
 	applied                atomic.Uint64
-	rejects                atomic.Bool  // it refuses streams
+	rejects                atomic.Bool  // it rejects streams
 	attempts, open, frames atomic.Int64 // of its streams to the other node
 }
 
@@ -89,7 +89,7 @@ func expect[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// A silent account costs one frame, also if it resumes its stream. Without
+// An idle account costs one frame, also if it resumes its stream. Without
 // accounts, there is no stream.
 func TestExchange_IdleCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -126,8 +126,8 @@ func TestExchange_LeaveAfterFailover(t *testing.T) {
 	})
 }
 
-// A node that refuses streams causes few calls and no growing queue. When it
-// accepts them again, it gets all accounts at once.
+// A node that rejects streams causes few calls and no growing queue. When it
+// accepts them again, it gets all accounts in one call.
 func TestExchange_RejectingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newPair(t)

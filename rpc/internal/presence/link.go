@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// The pause between two streams to a server doubles from minPause to
+	// The backoff between two streams to a server doubles from minPause to
 	// maxPause. maxPause is well below FailoverTime, so that a new stream
 	// arrives before the accounts of this node appear offline.
 	minPause, maxPause = 100 * time.Millisecond, 4 * time.Second
@@ -36,7 +36,7 @@ type link struct {
 	server   nodeinfo.Server
 	cancel   context.CancelFunc
 	queued   chan struct{} // one slot; there may be something to send
-	retryNow chan struct{} // one slot; ends the pause after a stream
+	retryNow chan struct{} // one slot; ends the backoff after a stream
 
 	// exchange.mu guards the fields below. changed has the accounts whose
 	// presence the stream still has to send, and is nil without a stream.

@@ -65,14 +65,15 @@ func (t *presenceTable) add(account uint64, p nodeinfo.Presence) {
 }
 
 // removalsPerYield is the number of delayed removals after which the streams
-// that they have woken may run. Otherwise all streams would wake at once.
+// that they have woken may run. Otherwise all streams would wake
+// simultaneously.
 const removalsPerYield = 16
 
 // remove undoes add for each of the connections after a delay, which may be 0.
 //
 // All of them share one timer. With a timer for each, the thousands of users of
-// a failed node would start as many goroutines at once, and the heartbeats of
-// raft would wait behind them.
+// a failed node would start as many goroutines simultaneously, and the
+// heartbeats of raft would wait behind them.
 func (t *presenceTable) remove(delay time.Duration, conns ...connection) {
 	var last []connection
 	for _, c := range conns {
@@ -112,8 +113,8 @@ func (t *presenceTable) finishRemoval(c connection) {
 	}
 }
 
-// replace changes the presence of one connection at once. Offline stands for no
-// connection.
+// replace changes the presence of one connection immediately. Offline stands
+// for no connection.
 func (t *presenceTable) replace(account uint64, from, to nodeinfo.Presence) {
 	if to != nodeinfo.Offline {
 		t.add(account, to)

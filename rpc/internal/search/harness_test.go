@@ -52,7 +52,7 @@ func newTestState(t testing.TB) *testState {
 }
 
 // apply applies commands in one entry, and returns the first result. They may
-// be refused.
+// be rejected.
 func (s *testState) apply(a state.Actor, payloads ...proto.Message) *state.Result {
 	var commands []*state.Command
 	for _, payload := range payloads {

@@ -273,7 +273,7 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 // accounts.
 func (s *pageSearch) yieldMessage(room, seq uint64) {
 	s.budget -= 4 * lookupCost
-	// A refusal only omits the message, and the view keeps all other errors.
+	// A rejection only omits the message, and the view keeps all other errors.
 	_, _ = s.view.Messages(s.Account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
 		if !s.yield(m) {
 			s.budget, s.extensions = 0, 0

@@ -1,4 +1,4 @@
-// Package sink delivers committed events to the sinks of the host program. Only
+// Package sink delivers committed events to the sinks of the application. Only
 // the leader delivers, and the position of each sink is part of the replicated
 // state, so that the next leader continues there. DESIGN.md of package
 // internal/state describes how the events and the positions are stored.
@@ -31,7 +31,7 @@ const (
 	stopTimeout = 2 * time.Second
 )
 
-// Sink is a sink of the host program. The type Sink of package chat describes
+// Sink is a sink of the application. The type Sink of package chat describes
 // MaxLag and Deliver.
 type Sink struct {
 	Name    string
@@ -133,9 +133,9 @@ func (r *Runner) Register(ctx context.Context) error {
 }
 
 // Drain stops the delivery. It lets the current calls of Deliver finish and
-// commits the positions of the sinks, so that the next leader repeats no event.
-// When ctx ends, Drain cancels the calls instead, and the next leader may
-// repeat events.
+// commits the positions of the sinks, so that the next leader redelivers no
+// event. When ctx ends, Drain cancels the calls instead, and the next leader
+// may redeliver events.
 func (r *Runner) Drain(ctx context.Context) {
 	if ctx.Err() != nil {
 		r.cancel() // before a worker can commit its position

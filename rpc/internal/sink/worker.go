@@ -19,7 +19,7 @@ const (
 	// deliverTimeout is the time after which the context of that call ends.
 	maxEvents, deliverTimeout = 256, time.Minute
 
-	// The pause after a failure doubles from minPause to maxPause.
+	// The backoff after a failure doubles from minPause to maxPause.
 	minPause, maxPause = 100 * time.Millisecond, time.Minute
 
 	// commitInterval is the shortest time between two commits of the position

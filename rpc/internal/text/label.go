@@ -22,7 +22,7 @@ func CleanText(s string) string { return control.Clean(s) }
 // nor an emoji needs. Line ends and tabs become spaces, and spaces at the ends
 // are removed. A label without a visible character becomes empty.
 //
-// A label that is not UTF-8 is returned unchanged, and the caller must refuse
+// A label that is not UTF-8 is returned unchanged, and the caller must reject
 // it.
 func CleanLabel(s string) string {
 	if !utf8.ValidString(s) {

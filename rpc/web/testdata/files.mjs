@@ -56,7 +56,7 @@ await bob.files.stream(file.uri).cancel();
 
 // A proxy changes the content, or refuses its size.
 const changeContent = async (url, init) => new Response("other", await fetch(url, init));
-await assert.rejects(connect("bob", { fetch: changeContent }).files.download(file.uri), { reason: "FILE_DAMAGED" });
+await assert.rejects(connect("bob", { fetch: changeContent }).files.download(file.uri), { reason: "FILE_CORRUPT" });
 const refuse = async () => new Response("<h1>too large</h1>", { status: 413 });
 await assert.rejects(connect("bob", { fetch: refuse }).files.upload(new Blob([])), { reason: "FILE_TOO_LARGE" });
 const huge = new Blob(Array(40).fill(new Blob([content])));

@@ -63,7 +63,7 @@ func toServerObjects(s cluster.Status) (objects []serverObject) {
 		if v.ID == s.Leader {
 			role = cluster.Leader.String()
 		}
-		objects = append(objects, serverObject{v.ID, v.Address, role, v.Leaving, v.Alive, v.LastAnswer, v.Lag})
+		objects = append(objects, serverObject{v.ID, v.Address, role, v.Leaving, v.Alive, v.LastResponse, v.Lag})
 	}
 	slices.SortFunc(objects, func(a, b serverObject) int { return cmp.Compare(a.ID, b.ID) })
 	return objects

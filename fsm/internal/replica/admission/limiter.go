@@ -34,9 +34,9 @@ type Limiter struct {
 }
 
 const (
-	// minChangesPerSecond is the rate of each kind of change, unless the rate
-	// of messages is higher. The burst lets an account make one change in each
-	// of its active rooms.
+	// minChangesPerSecond is the rate limit for each kind of change, unless the
+	// limit for messages is higher. The burst lets an account make one change
+	// in each of its active rooms.
 	minChangesPerSecond = 50
 	changeBurst         = state.MaxActiveRooms / minChangesPerSecond * time.Second
 
@@ -46,9 +46,9 @@ const (
 	extraBytesPerChange = 5 << 10
 
 	// Even a command without an effect stores the ID of its operation for a
-	// day. For an account that stores too much, the rate of each kind of change
-	// is therefore divided by slowdown. The burst stays the same, and commands
-	// that free space do not count.
+	// day. For an account that stores too much, the rate limit for each kind of
+	// change is therefore divided by slowdown. The burst stays the same, and
+	// commands that free space do not count.
 	slowdown = 500
 )
 
@@ -87,8 +87,8 @@ func NewLimiter(r Rates, view func() (*state.View, error)) *Limiter {
 	return l
 }
 
-// SetUsageLimit makes the Limiter refuse new data of accounts that store this
-// many bytes or more, because the disks of the cluster are low. 0 refuses all
+// SetUsageLimit makes the Limiter reject new data of accounts that store this
+// many bytes or more, because the disks of the cluster are low. 0 rejects all
 // accounts, and [math.MaxInt64] none. It reports whether that is a change.
 func (l *Limiter) SetUsageLimit(bytes int64) (changed bool) { return l.usageLimit.Swap(bytes) != bytes }
 
@@ -165,21 +165,21 @@ func (l *Limiter) checkRates(p *Proposal) error {
 	return nil
 }
 
-// caller returns the key for the rates of messages, which count for each room
-// if the account is a bot.
+// caller returns the key for the rate limits of messages, which count for each
+// room if the account is a bot.
 func caller(c *state.Command) limit.Caller {
 	return limit.Caller{Account: c.Account, Pool: c.Pool, Room: c.RateRoom}
 }
 
-// callerByKindAndRoom returns the key for the rate of changes. The slow rate
-// protects the disks, and so does not count for each room.
+// callerByKindAndRoom returns the key for the rate limit for changes. The
+// reduced rate limit protects the disks, and so does not count for each room.
 func callerByKindAndRoom(c *state.Command) limit.Caller {
 	key := callerByKind(c)
 	key.Room = c.RateRoom
 	return key
 }
 
-// callerByKind gives each kind of command its own rate, so that no other
+// callerByKind gives each kind of command its own rate limit, so that no other
 // command can keep an account from logging out, blocking or deleting.
 func callerByKind(c *state.Command) limit.Caller {
 	return limit.Caller{Account: c.Account, Pool: c.Pool, Kind: int32(c.Kind)}
@@ -211,7 +211,7 @@ func (l *Limiter) CountResults(batch []*Proposal, results []*state.Result) {
 }
 
 // countNamedRoom counts a public or private room. The room does not count after
-// all if the command turns out to be a retry, or if the state refuses the
+// all if the command turns out to be a retry, or if the state rejects the
 // command.
 func (l *Limiter) countNamedRoom(p *Proposal) error {
 	account, done := p.Command.Account, p.Done
@@ -241,7 +241,7 @@ func (l *Limiter) countDirectRoom(account uint64, name []byte) error {
 	defer func() { _ = v.Close() }() // the view is only read
 	id, err := v.DirectRoom(account, string(name))
 	if err != nil {
-		return nil // there is no such account, so the state refuses the command
+		return nil // there is no such account, so the state rejects the command
 	}
 	if id == 0 {
 		if err := l.countRoom(account); err != nil {

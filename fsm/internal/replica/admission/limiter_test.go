@@ -29,7 +29,7 @@ func countAdmitted(a *Limiter, c *state.Command) (n int) {
 	return n
 }
 
-// TestLimiter_AllCommands: each command of an account has a rate, which
+// TestLimiter_AllCommands: each command of an account has a rate limit, which
 // bounds its bytes and the messages that it names. No other command keeps the
 // account from logging out.
 func TestLimiter_AllCommands(t *testing.T) {
@@ -124,8 +124,8 @@ func TestLimiter_StoresTooMuch(t *testing.T) {
 	}
 }
 
-// TestLimiter_Pool: the accounts of a pool together have twice the rate of one
-// account, and one of them cannot use that up.
+// TestLimiter_Pool: the accounts of a pool together have twice the rate limit
+// of one account, and one of them cannot use that up.
 func TestLimiter_Pool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewLimiter(Rates{MessagesPerSecond: 10}, noView)
@@ -135,14 +135,15 @@ func TestLimiter_Pool(t *testing.T) {
 				t.Errorf("account %d: want %d messages", c.Account, want)
 			}
 			if c.Pool = 0; countAdmitted(a, c) != 50-want {
-				t.Errorf("account %d has paid for refused messages", c.Account)
+				t.Errorf("account %d has paid for rejected messages", c.Account)
 			}
 		}
 	})
 }
 
-// TestLimiter_Bot: a bot has its rate in each room, however it names the room.
-// A flood in one room leaves the others alone, and all rooms have a limit.
+// TestLimiter_Bot: a bot has its rate limit in each room, however it names the
+// room. A flood in one room leaves the others alone, and all rooms have a
+// limit.
 func TestLimiter_Bot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := NewLimiter(Rates{MessagesPerSecond: 10}, noView)
@@ -201,7 +202,7 @@ func TestQueue_Pool(t *testing.T) {
 		c := &state.Command{Account: account, Pool: pool, Payload: make([]byte, 16<<10)}
 		q.Push(&Proposal{Command: c, Done: func(o Outcome) {
 			if pool == 0 {
-				t.Errorf("the other account is refused: %v", o.Err)
+				t.Errorf("the other account is rejected: %v", o.Err)
 			}
 		}})
 	}

@@ -2,10 +2,10 @@
 // order.
 //
 // All accounts share one log, so one account that sends without a pause could
-// delay or crowd out all others. On each node, a [Queue] therefore lets the
-// accounts take turns and joins their commands into batches, one for each log
-// entry. On the leader, a [Limiter] then refuses the commands of accounts that
-// exceed their rates. DESIGN.md gives the reasons for the rules.
+// delay or crowd out all others. On each node, a [Queue] therefore serves the
+// accounts round-robin and joins their commands into batches, one for each log
+// entry. On the leader, a [Limiter] then rejects the commands of accounts that
+// exceed their rate limits. DESIGN.md gives the reasons for the rules.
 package admission
 
 import (
@@ -39,15 +39,15 @@ type Proposal struct {
 	Done func(Outcome)
 
 	// Queued and Dequeued are the times of [Queue.Push] and [Queue.NextBatch].
-	// Dequeued stays zero if the queue refuses the proposal.
+	// Dequeued stays zero if the queue rejects the proposal.
 	Queued, Dequeued time.Time
 
 	// Queue.Push sets the fields below.
 	size      int // of the encoded command, in bytes
 	extraWork int // state.Cost minus 1
 
-	// isRestricted is true if the Limiter has admitted the command at the slow
-	// rate, because the disks are low.
+	// isRestricted is true if the Limiter has admitted the command at the
+	// reduced rate limit, because the disks are low.
 	isRestricted bool
 }
 
@@ -69,11 +69,11 @@ func (p *Proposal) cost() int { return p.size + (1+p.extraWork)*(maxBatchBytes/M
 
 // SplitBatch divides the batch of a follower into calls to the leader.
 //
-// The leader answers a call only when all its commands are done, and it serves
-// the accounts in turns. A busy account would thus hold back everyone else in
-// the same call. So each account that uses more than an eighth of a log entry
-// has its own part in large, and all other accounts share small. forwarded has
-// the proposals that another node has already forwarded.
+// The leader responds to a call only when all its commands are done, and it
+// serves the accounts round-robin. A busy account would thus hold back everyone
+// else in the same call. So each account that uses more than an eighth of a log
+// entry has its own part in large, and all other accounts share small.
+// forwarded has the proposals that another node has already forwarded.
 func SplitBatch(batch []*Proposal) (forwarded, small []*Proposal, large map[uint64][]*Proposal) {
 	costs := map[uint64]int{}
 	for _, p := range batch {

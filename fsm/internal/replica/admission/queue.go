@@ -21,11 +21,11 @@ const (
 // Queue holds commands until they are proposed. It is safe for concurrent use.
 //
 // An account with thousands of waiting commands must not delay other accounts,
-// so the senders take turns (deficit round robin). The commands of one sender
-// stay in order.
+// so the queue serves the senders by deficit round-robin. The commands of one
+// sender stay in order.
 //
 // Without a limit, all clients of an overloaded node would wait for seconds. If
-// too many commands wait, the queue therefore refuses the newest command of the
+// too many commands wait, the queue therefore rejects the newest command of the
 // sender with the largest share. A sender's only waiting command is never
 // removed.
 type Queue struct {
@@ -41,8 +41,8 @@ type Queue struct {
 	pendingCount int  // number of all proposals without an outcome
 	closed       bool
 
-	// first and last are the ends of a linked list in the order of the turns.
-	// It has the senders with waiting proposals, unless they are paused.
+	// first and last are the ends of a linked list in round-robin order. It has
+	// the senders with waiting proposals, unless they are paused.
 	first, last *senderQueue
 
 	// inFlight is the number of proposals that NextBatch has returned and that
@@ -235,7 +235,7 @@ func (q *Queue) removeFirstTurnLocked() {
 // them to [Queue.Finish] or [Queue.Fail].
 //
 // It returns nil while fewer commands wait than are in flight, unless they fill
-// an entry. A single command is therefore proposed at once, and under load,
+// an entry. A single command is therefore proposed immediately, and under load,
 // entries are large without a timer.
 func (q *Queue) NextBatch() (batch []*Proposal) {
 	q.mu.Lock()
@@ -277,7 +277,8 @@ func (q *Queue) Pause(part []*Proposal) {
 	for _, p := range s.waiting {
 		q.ready.subtract(p)
 	}
-	// Remove the sender from the turns. All other senders keep their order.
+	// Remove the sender from the round-robin list. All other senders keep their
+	// order.
 	for other, last := q.first, q.last; other != nil; other = q.first {
 		q.removeFirstTurnLocked()
 		if other != s {
@@ -335,7 +336,7 @@ func (q *Queue) Pending() int {
 	return q.pendingCount
 }
 
-// Close refuses the waiting proposals and all further proposals with
+// Close rejects the waiting proposals and all further proposals with
 // [chaterr.ErrClosed].
 func (q *Queue) Close() {
 	q.mu.Lock()

@@ -19,7 +19,7 @@ func newProposal(account uint64, size int, errs *[]error) *Proposal {
 	return &Proposal{Command: c, Done: func(o Outcome) { *errs = append(*errs, o.Err) }}
 }
 
-// TestQueue_Limits checks that a full queue refuses the newest proposals of the
+// TestQueue_Limits checks that a full queue rejects the newest proposals of the
 // account with the largest share.
 func TestQueue_Limits(t *testing.T) {
 	var attacker, user []error
@@ -38,23 +38,23 @@ func TestQueue_Limits(t *testing.T) {
 		q.Push(newProposal(1, 10, &attacker))
 	}
 	if got := rejected(); got != [2]int{2, 0} || q.senders[sender{party: 1}].waiting[0] != first {
-		t.Errorf("refused %v", got)
+		t.Errorf("rejected %v", got)
 	}
 	q.Push(newProposal(2, 10, &user), newProposal(2, 10, &user))
 	if got := rejected(); got != [2]int{4, 0} {
-		t.Errorf("the user needs two places: refused %v", got)
+		t.Errorf("the user needs two places: rejected %v", got)
 	}
 	q.Push(newProposal(2, 10, &user))
 	if got := rejected(); got != [2]int{4, 1} {
-		t.Errorf("both have the same share: refused %v", got)
+		t.Errorf("both have the same share: rejected %v", got)
 	}
 	q.Push(newProposal(2, 5001, &user))
 	if got := rejected(); got != [2]int{4, 2} {
-		t.Errorf("one command is larger than the queue: refused %v", got)
+		t.Errorf("one command is larger than the queue: rejected %v", got)
 	}
 	q.Push(newProposal(3, 4900, &user))
 	if got := rejected(); got != [2]int{4, 3} {
-		t.Errorf("too many bytes: refused %v", got)
+		t.Errorf("too many bytes: rejected %v", got)
 	}
 	if batch := q.NextBatch(); len(batch) != 5 || batch[0] != first || q.pendingCount != 5 {
 		t.Errorf("took %d of %d pending", len(batch), q.pendingCount)

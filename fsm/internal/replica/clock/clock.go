@@ -4,10 +4,10 @@
 // The wall clock of one machine is not good enough for that. The time of the
 // log never goes back, and a deletion cannot be undone, so a leader whose clock
 // is years ahead would end all sessions and delete all messages that have a
-// retention. The time of the cluster is therefore the latest time that the
-// clocks of a majority of the voters have reached. The leader measures it at
-// its election and every minute, and advances it with its monotonic clock.
-// DESIGN.md goes through the cases.
+// retention. The cluster time is therefore the latest time that the clocks of a
+// majority of the voters have reached. The leader measures it at its election
+// and every minute, and advances it with its monotonic clock. DESIGN.md goes
+// through the cases.
 package clock
 
 import (

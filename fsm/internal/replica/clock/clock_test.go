@@ -23,7 +23,7 @@ const (
 	roundTrip = 20 * time.Millisecond
 	day       = 24 * time.Hour
 	year      = 365 * day
-	// silent stands for the clock of a voter that does not answer.
+	// silent stands for the clock of a voter that does not respond.
 	silent = time.Duration(math.MinInt64)
 )
 
@@ -61,7 +61,7 @@ func (f *fakeCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
 	return append(servers, nodeinfo.Server{ID: "non-voter"}), 0, nil
 }
 
-// probe answers after a round trip. Voters with higher IDs answer later.
+// probe responds after a round trip. Voters with higher IDs respond later.
 func (f *fakeCluster) probe(ctx context.Context, id, _ string) (nodeinfo.Info, error) {
 	i, err := strconv.Atoi(id)
 	if err != nil {
@@ -184,7 +184,7 @@ func TestClock_Run(t *testing.T) {
 		f.setClocks(day, day, day) // all machines were suspended
 		time.Sleep(2 * heartbeat)
 		expectAhead(t, c, day)
-		f.setClocks(day, day-time.Minute, day) // the first answer is a little behind
+		f.setClocks(day, day-time.Minute, day) // the first response is a little behind
 		time.Sleep(measureInterval + 2*heartbeat)
 		expectAhead(t, c, day)
 		f.setClocks(day, 0, 0)
@@ -193,9 +193,9 @@ func TestClock_Run(t *testing.T) {
 	})
 }
 
-// One of three voters is silent, and the clock of another one jumps back. The
-// log is too old to prove that clock wrong. The leader keeps its time, because
-// it would otherwise refuse operation IDs as coming from the future.
+// One of three voters is unresponsive, and the clock of another one jumps back.
+// The log is too old to prove that clock wrong. The leader keeps its time,
+// because it would otherwise reject operation IDs as coming from the future.
 func TestClock_FollowerJumpsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(0, 0, 0)

@@ -84,7 +84,7 @@ func (c *Clock) timeOfOnlyVoter(wall time.Time) (_ time.Time, expiryLag time.Dur
 }
 
 // readClocks returns what the clocks of the voters showed at the moment of m,
-// the earliest first. It omits the voters that do not answer in time.
+// the earliest first. It omits the voters that do not respond in time.
 func (c *Clock) readClocks(
 	ctx context.Context, m measurement, others []nodeinfo.Server, voters int, hurry bool,
 ) (clocks []time.Time) {
@@ -112,7 +112,7 @@ func (c *Clock) readClocks(
 }
 
 // readClock returns what the clock of a server showed at the moment of m, or
-// zero if the server does not answer.
+// zero if the server does not respond.
 func (c *Clock) readClock(ctx context.Context, m measurement, s nodeinfo.Server) time.Time {
 	info, err := c.options.Probe(ctx, s.ID, s.Address)
 	if err != nil {
@@ -157,7 +157,8 @@ func majorityAgrees(clocks []time.Time, majority int) bool {
 	return false
 }
 
-// withinMaxError reports whether two times differ by at most [nodeinfo.MaxClockError].
+// withinMaxError reports whether two times differ by at most
+// [nodeinfo.MaxClockError].
 func withinMaxError(a, b time.Time) bool { return a.Sub(b).Abs() <= nodeinfo.MaxClockError }
 
 // storeExpiryLimit stores the time of the last log entry for as long as the

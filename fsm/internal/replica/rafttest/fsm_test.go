@@ -130,7 +130,8 @@ type sink struct {
 func (s *sink) ID() string  { return s.meta.ID }
 func (*sink) Cancel() error { return nil }
 
-// Close makes the snapshot durable and tells the storage, as package fsm does.
+// Close makes the snapshot durable and tells the storage, as package store
+// does.
 func (s *sink) Close() error {
 	n := s.store.node
 	s.meta.Size = int64(s.Len())

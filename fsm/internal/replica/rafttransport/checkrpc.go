@@ -75,7 +75,7 @@ func checkEntries(r *raft.AppendEntriesRequest) error {
 }
 
 // checkConfiguration requires an encoded configuration with at least one voter
-// and without duplicates. It also refuses data on which
+// and without duplicates. It also rejects data on which
 // [raft.DecodeConfiguration] panics.
 func checkConfiguration(data []byte) (err error) {
 	defer func() {

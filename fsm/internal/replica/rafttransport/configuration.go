@@ -10,10 +10,10 @@ import (
 
 // A server uses a configuration as soon as its log has it. Suppose that only
 // the server that loses its vote receives that entry, and the leader fails. The
-// other servers still need its vote, but it refuses, because its log is longer.
-// It could be elected itself (raft thesis, section 4.2.2), but hashicorp/raft
-// lets no server campaign that has no vote. Three of four voters would thus
-// have no leader until the fourth returns.
+// other servers still need its vote, but it denies the vote, because its log is
+// longer. It could be elected itself (raft thesis, section 4.2.2), but
+// hashicorp/raft lets no server campaign that has no vote. Three of four voters
+// would thus have no leader until the fourth returns.
 //
 // So a server receives a configuration in which it has no vote only after that
 // configuration is committed. The commit does not depend on such a server.

@@ -6,11 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An idle cluster uses processor time only for the messages of raft. The leader
-// sends each follower a heartbeat every tenth to fifth of the heartbeat
-// timeout, and an empty message with the commit index every one to two
-// CommitTimeouts. Transport delays both kinds of messages, so that raft sends
-// fewer of them. It never answers such a message in the place of a follower.
+// An idle cluster uses CPU time only for the messages of raft. The leader sends
+// each follower a heartbeat every tenth to fifth of the heartbeat timeout, and
+// an empty message with the commit index every one to two CommitTimeouts.
+// Transport delays both kinds of messages, so that raft sends fewer of them. It
+// never responds to such a message in the place of a follower.
 
 const (
 	// heartbeatDelayDivisor determines the longest delay of a heartbeat, which
@@ -75,8 +75,9 @@ func (t *Transport) forgetFollower(id raft.ServerID) {
 }
 
 // delayEmptyMessage waits until a message without entries should be sent. It
-// returns at once if the message tells the follower something new. Otherwise it
-// waits until the leader has a new entry, but at most for maxEmptyDelay.
+// returns immediately if the message tells the follower something new.
+// Otherwise it waits until the leader has a new entry, but at most for
+// maxEmptyDelay.
 func (t *Transport) delayEmptyMessage(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	hasNews := t.hasNewsLocked(id, req)
@@ -94,11 +95,11 @@ func (t *Transport) delayEmptyMessage(id raft.ServerID, req *raft.AppendEntriesR
 	}
 }
 
-// hasNewsLocked reports whether a message without entries must be sent at once.
-// That is so if the follower has not yet confirmed the previous entry and the
-// commit index of the message, or if the leader has newer entries. It is also
-// so within CommitTimeout of the last response, because a leadership transfer
-// may be waiting for such a message.
+// hasNewsLocked reports whether a message without entries must be sent
+// immediately. That is so if the follower has not yet confirmed the previous
+// entry and the commit index of the message, or if the leader has newer
+// entries. It is also so within CommitTimeout of the last response, because a
+// leadership transfer may be waiting for such a message.
 func (t *Transport) hasNewsLocked(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
 	p := t.followers[id]
 	return p == nil || p.term != req.Term || p.match != lastEntry(req) || p.confirmedCommit < req.LeaderCommitIndex ||

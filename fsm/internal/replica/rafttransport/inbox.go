@@ -14,8 +14,8 @@ import (
 //
 //   - Raft receives only valid requests; see checkRPC.
 //   - Raft receives one request at a time, and the inbox looks at raft's state
-//     only after raft has answered the previous request. So no other request
-//     can invalidate a check while the checked request waits.
+//     only after raft has responded to the previous request. So no other
+//     request can invalidate a check while the checked request waits.
 //   - A follower never goes back: it neither stores entries that its snapshot
 //     contains, nor installs a snapshot that its log or its state contains.
 //
@@ -89,7 +89,7 @@ func (i *inbox) handle(request any, data io.Reader) (any, error) {
 	return i.deliver(request, data)
 }
 
-// deliver waits until raft has answered all earlier requests, adapts the
+// deliver waits until raft has responded to all earlier requests, adapts the
 // request to raft's state, and returns raft's response.
 func (i *inbox) deliver(request any, data io.Reader) (any, error) {
 	if !i.acquire(i.slot) {
@@ -146,7 +146,7 @@ func (i *inbox) callRaft(request any, data io.Reader) (any, error) {
 // would lose its lease whenever the followers of its quorum write for longer
 // than the lease.
 //
-// The inbox answers only in the current term, and only on a follower. The
+// The inbox responds only in the current term, and only on a follower. The
 // response comes from atomic fields of raft and changes nothing, unlike raft's
 // own fast path (hashicorp/raft#695). Raft still receives a copy of the
 // heartbeat, to reset its election timer; at most one copy waits.

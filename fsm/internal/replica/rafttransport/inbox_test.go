@@ -147,7 +147,7 @@ func TestInbox_Divergence(t *testing.T) {
 				} else if err := next.trans.AppendEntries(raft.ServerID(old.id), raft.ServerAddress(old.id), req, new(raft.AppendEntriesResponse)); err != nil {
 					t.Fatal(err)
 				}
-				// refused, or written in the wrong term
+				// rejected, or written in the wrong term
 				_ = old.raft.Apply([]byte("x"), time.Second).Error()
 				last, err := old.logs.LastIndex()
 				if err != nil {
@@ -272,7 +272,7 @@ func TestInbox_LostLeader(t *testing.T) {
 	}
 }
 
-// The inbox answers only heartbeats of the current term, and only on a
+// The inbox responds only to heartbeats of the current term, and only on a
 // follower.
 func TestInbox_Heartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -307,7 +307,7 @@ func TestInbox_Heartbeats(t *testing.T) {
 	})
 }
 
-// checkRPC refuses calls on which raft would panic.
+// checkRPC rejects calls on which raft would panic.
 func TestCheckRPC(t *testing.T) {
 	good := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "x"}, {ID: "b", Address: "y", Suffrage: raft.Nonvoter}}})
 	conf := func(s ...raft.Server) []byte { return raft.EncodeConfiguration(raft.Configuration{Servers: s}) }

@@ -35,7 +35,7 @@ const (
 	MaxAppendEntries = 128
 )
 
-// Network carries messages between nodes. It may delay, lose, repeat and
+// Network carries messages between nodes. It may delay, lose, duplicate and
 // reorder them. It must offer neither a pipeline nor a fast path for
 // heartbeats, which would bypass the outbox and the inbox.
 type Network interface {

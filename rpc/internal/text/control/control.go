@@ -19,7 +19,7 @@ import (
 // the escape sequences of terminals, such as colors, are removed as a whole.
 //
 // A text that needs no change costs no allocation. A text that is not UTF-8 is
-// returned unchanged, and the caller must refuse it.
+// returned unchanged, and the caller must reject it.
 func Clean(s string) string {
 	if !mayHaveControl(s) || !utf8.ValidString(s) {
 		return s

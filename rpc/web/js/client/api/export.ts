@@ -46,7 +46,7 @@ export async function exportZip(client: Client, o?: CallOptions): Promise<Blob> 
     try {
       entries.set(`files/${uri.split(":")[1]}-${safeName}`, await client.files.download(uri, { signal: o?.signal }));
     } catch (err) {
-      if (!["NO_SUCH_FILE", "FILE_DAMAGED", "NO_BUCKET"].includes(reason(err))) throw err;
+      if (!["NO_SUCH_FILE", "FILE_CORRUPT", "NO_BUCKET"].includes(reason(err))) throw err;
       missing.push(`${uri}: ${(err as Error).message}\n`);
     }
   }

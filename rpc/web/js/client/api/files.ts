@@ -135,7 +135,7 @@ export class Files {
   }
 
   /**
-   * download returns the content of a file. It fails with FILE_DAMAGED if the
+   * download returns the content of a file. It fails with FILE_CORRUPT if the
    * content does not have the SHA-256 of the upload.
    *
    * The Blob has no type, because a URL of createObjectURL has the origin of

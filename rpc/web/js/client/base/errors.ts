@@ -101,7 +101,7 @@ export function toFailure(err: unknown): Failure {
   const e = ConnectError.from(err);
   const named = e.findDetails(ErrorInfoSchema).find((i) => i.domain === "chat")?.reason;
   const delay = e.findDetails(RetryInfoSchema)[0]?.retryDelay;
-  const byHost = named === "HOST_REFUSED";
+  const byHost = named === "HOST_REJECTED";
   return {
     error: new ChatError(named && !byHost ? named : codeName(e.code), e.rawMessage || codeName(e.code), err),
     errorClass: named ? (reasonClasses[named] ?? "refused") : "outcomeUnknown",

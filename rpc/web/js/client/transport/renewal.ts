@@ -80,7 +80,7 @@ export class TokenSource {
         throw new TypeError("its result is not a string of printable ASCII");
       return token;
     } catch (err) {
-      throw noToken(timeout.signal.aborted ? new Error(`no answer within ${tokenTimeout / 1000} seconds`) : err);
+      throw noToken(timeout.signal.aborted ? new Error(`no response within ${tokenTimeout / 1000} seconds`) : err);
     } finally {
       clearTimeout(timer);
     }
@@ -114,7 +114,7 @@ export class AttemptTokens {
     this.#isRefused = false;
     if (mustRenew || !this.#source.token) {
       await untilAborted(this.#source.renew(), signal).catch((err) => {
-        throw signal.aborted ? noToken("no answer yet") : err;
+        throw signal.aborted ? noToken("no response yet") : err;
       });
     }
     if (mustRenew) this.#renewTime = Date.now();

@@ -7,7 +7,7 @@ import { SharedSignals } from "./sharedsignals.ts";
 import { SignalRequest } from "../base/signals.ts";
 import { sleep } from "../base/sleep.ts";
 import { heartbeatTimeout, type SubscriptionOptions } from "./subscription.ts";
-import { answerTimeout } from "./transport.ts";
+import { responseTimeout } from "./transport.ts";
 
 /** Post is what the tab with the connection sends to the other tabs. */
 interface Post {
@@ -161,7 +161,7 @@ export class SharedStream {
       const post = this.#queue.shift();
       if (post) return post;
       if (this.#error) throw this.#error;
-      if ((await this.#waitForPost(pinged ? answerTimeout : heartbeatTimeout)) || this.#isConnected) {
+      if ((await this.#waitForPost(pinged ? responseTimeout : heartbeatTimeout)) || this.#isConnected) {
         pinged = false;
       } else if (pinged) {
         this.#lockRequest.abort();

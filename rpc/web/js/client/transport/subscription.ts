@@ -6,7 +6,7 @@ import { AttemptTokens, type TokenSource } from "./renewal.ts";
 import type { SignalRequest } from "../base/signals.ts";
 import { onReturn } from "../base/sleep.ts";
 import { StreamSource } from "./streamsource.ts";
-import { answerTimeout, maxAnswerTimeout, type FailoverTransport } from "./transport.ts";
+import { responseTimeout, maxResponseTimeout, type FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
 
 /**
@@ -97,7 +97,7 @@ async function* readStreams(
   let cursor = o.cursor ?? "";
   let accepted = !!o.wasAccepted; // by any node
   // This is the time that the next stream has for its first frame.
-  let timeout = answerTimeout;
+  let timeout = responseTimeout;
   let polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime
   // This is the node that has ended the last working stream with NO_LEADER,
   // until the client tries that node again.
@@ -132,7 +132,7 @@ async function* readStreams(
         t.session.updateFromFrame(frame);
         accepted = true;
         leaderless = undefined;
-        timeout = answerTimeout;
+        timeout = responseTimeout;
         limited.update(false);
         tokens?.markAccepted();
         cursor = frame.cursor;
@@ -169,7 +169,7 @@ async function* readStreams(
       if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
       if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
       if (!firstFrameTime && watchdog.timedOut) {
-        timeout = Math.min(2 * timeout, maxAnswerTimeout);
+        timeout = Math.min(2 * timeout, maxResponseTimeout);
         polls = true;
       }
       t.endpoints.markFailed(endpoint, errorClass === "notDone");

@@ -155,7 +155,7 @@ export async function download(
       reportProgress(o, (transfer.position = end), Math.max(size, end));
     }
     if (bytesToHex(hash.digest()) !== wantHash)
-      throw new ChatError("FILE_DAMAGED", "the content of the file differs from its upload; tell an operator");
+      throw new ChatError("FILE_CORRUPT", "the content of the file differs from its upload; tell an operator");
   });
 }
 

@@ -18,10 +18,10 @@ const callTimeout = 30_000;
 /**
  * The milliseconds that a node has to answer a call before the client tries
  * another node. The time doubles after each node that does not answer, up to
- * maxAnswerTimeout.
+ * maxResponseTimeout.
  */
-export const answerTimeout = 2_000;
-export const maxAnswerTimeout = 10_000;
+export const responseTimeout = 2_000;
+export const maxResponseTimeout = 10_000;
 const minOverloadDelay = 200;
 
 /**
@@ -101,12 +101,12 @@ export class FailoverTransport implements Transport {
     const { request, size } = this.#createRequest(method.input, init, changesState);
     if (this.exposed && hasCredentials(method, request)) throw tlsRequired(this.exposed);
     // For this method, the node waits for servers that do not answer.
-    const timeout = method.name === "Diagnose" ? maxAnswerTimeout : answerTimeout;
+    const timeout = method.name === "Diagnose" ? maxResponseTimeout : responseTimeout;
     const call = { signal, timeoutMs, header, timeout, changesState, replacesSession: replacesSession(method) };
     return this.tryNodes(call, async (endpoint, attempt) => {
       // A large answer on a slow link shows its progress only over HTTP. So a
       // call that has had a timeout uses no socket.
-      const sockets = attempt.watchdog.timeout === answerTimeout ? [...endpoint.sockets] : [];
+      const sockets = attempt.watchdog.timeout === responseTimeout ? [...endpoint.sockets] : [];
       const socket = sockets.find((s) => s.accepts(method, size, attempt.headers));
       const answer = await socket?.call(method, request, attempt).catch((err) => {
         if (toFailure(err).error.reason !== "HTTP_REQUIRED") throw err; // This socket accepts no more calls.
@@ -137,7 +137,7 @@ export class FailoverTransport implements Transport {
     let lastError: ChatError | undefined;
     let furthest = 0; // position of the transfer
     const denied = new Streak();
-    const maxTimeout = transfer ? maxStallTimeout : maxAnswerTimeout;
+    const maxTimeout = transfer ? maxStallTimeout : maxResponseTimeout;
     for (let timeout = call.timeout, isFirst = true; ; isFirst = false) {
       try {
         if (tokens) token = await tokens.next(ended);
@@ -202,7 +202,7 @@ export class FailoverTransport implements Transport {
         this.endpoints.markFailed(endpoint, failure.errorClass === "notDone");
         if (watchdog.timedOut) {
           timeout = Math.min(2 * timeout, maxTimeout);
-          this.endpoints.checkStreams(endpoint, answerTimeout);
+          this.endpoints.checkStreams(endpoint, responseTimeout);
         }
         pause = this.endpoints.waitForRetry(ended);
       }

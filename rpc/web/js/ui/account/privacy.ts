@@ -37,7 +37,7 @@ export async function editProfile(from: Element) {
     },
     checkbox("hidePresence", "profilePresence", "profilePresenceHint"),
     checkbox("hideReadMarkers", "profileMarkers", "profileMarkersHint"),
-    checkbox("refuseNewContacts", "profileContacts", "profileContactsHint"),
+    checkbox("rejectNewContacts", "profileContacts", "profileContactsHint"),
   ];
   const text = account.avatarFromHost || !session.limits?.storesFiles ? "" : html`<chat-own-avatar></chat-own-avatar>`;
   ask(root, { title: t("profileTitle"), text, fields, action: t("save") }, (values) => {
