@@ -91,7 +91,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// runCurl runs the lines of curl in the guide, which send a file to bob. It
+// runCurl runs the commands of howto/curl.md, which send a file to bob. It
 // uses a single node, which has a bucket without a flag.
 func (s *shell) runCurl() {
 	s.t.Helper()
@@ -106,7 +106,7 @@ call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "pas
 call Register alice; call Register bob
 TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 `
-	for _, b := range readBlocks(s.t, guide) {
+	for _, b := range readBlocks(s.t, "examples/docs/howto/curl.md") {
 		if b.language == "sh" && strings.Contains(b.text, "$API") {
 			script += b.text
 		}

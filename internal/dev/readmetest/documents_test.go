@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -21,16 +22,26 @@ func trackedFiles(t *testing.T, patterns ...string) []string {
 	return strings.Fields(string(out))
 }
 
+// readProse returns a document without its blocks of code.
+func readProse(t *testing.T, document string) string {
+	t.Helper()
+	return regexp.MustCompile("(?ms)^ *```.*?^ *```$").ReplaceAllString(readDocument(t, document), "")
+}
+
+// linkTarget matches the target of an inline link, of a link definition, and of
+// an HTML attribute.
+var linkTarget = regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +|\b(?:href|src|srcset)=")([^\s)"]+)`)
+
 // readLinks returns the targets of the links in a document that stay inside the
 // repository. Each target is a path from the root, and may have an anchor.
 func readLinks(t *testing.T, document string) (targets []string) {
 	t.Helper()
-	prose := regexp.MustCompile("(?ms)^```.*?^```$").ReplaceAllString(readDocument(t, document), "")
-	for _, m := range regexp.MustCompile(`\]\(([^) ]+)\)`).FindAllStringSubmatch(prose, -1) {
+	prose := regexp.MustCompile("`[^`\n]*`").ReplaceAllString(readProse(t, document), "code")
+	for _, m := range linkTarget.FindAllStringSubmatch(prose, -1) {
 		switch target := m[1]; {
 		case strings.HasPrefix(target, "#"):
 			targets = append(targets, document+target)
-		case !strings.Contains(target, "://"):
+		case !strings.Contains(target, ":"):
 			targets = append(targets, path.Join(path.Dir(document), target))
 		}
 	}
@@ -38,11 +49,16 @@ func readLinks(t *testing.T, document string) (targets []string) {
 }
 
 // readAnchors returns the anchors that GitHub gives the headings of a document.
+// GitHub numbers the repetitions of a heading.
 func readAnchors(t *testing.T, document string) (anchors []string) {
 	t.Helper()
-	punctuation := regexp.MustCompile(`[^\w -]`)
-	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(readDocument(t, document), -1) {
-		anchors = append(anchors, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
+	punctuation, seen := regexp.MustCompile(`[^\w -]`), map[string]int{}
+	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(readProse(t, document), -1) {
+		anchor := strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")
+		if seen[anchor]++; seen[anchor] > 1 {
+			anchor += "-" + strconv.Itoa(seen[anchor]-1)
+		}
+		anchors = append(anchors, anchor)
 	}
 	return anchors
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -22,7 +23,7 @@ const (
 	standalone = "examples/standalone/README.md"
 	operations = "examples/standalone/OPERATIONS.md"
 	promises   = "internal/e2e/README.md"
-	guide      = "examples/README.md"
+	tutorial   = "examples/docs/tutorial.md"
 	guard      = "rpc/internal/guard/DESIGN.md"
 )
 
@@ -104,10 +105,10 @@ func checkNamedTests(t *testing.T, document string) {
 	}
 }
 
-// TestReadme_Formatted compares the Go of the README and of the guide with the
-// output of gofmt.
+// TestReadme_Formatted compares the Go of the README, of the tutorial and of
+// the snippet pages with the output of gofmt.
 func TestReadme_Formatted(t *testing.T) {
-	for _, b := range append(readBlocks(t, readme), readBlocks(t, guide)...) {
+	for _, b := range slices.Concat(readBlocks(t, readme), readBlocks(t, tutorial), readSnippets(t)) {
 		if b.language != "go" {
 			continue
 		}

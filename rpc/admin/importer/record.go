@@ -1,5 +1,5 @@
 // Package importer imports the messages of another chat from a file. It reads
-// lines of JSON and the ZIP export of Slack, as examples/README.md describes.
+// lines of JSON and the ZIP export of Slack; see examples/docs/howto/import.md.
 //
 // A reader turns the file into records, a checker compares each message with
 // the earlier ones, and [Import] sends the messages in batches. The cluster

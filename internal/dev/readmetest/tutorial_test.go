@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,13 +21,33 @@ import (
 // program has the content of each file of a program.
 type program map[string]string
 
-// followGuide creates and changes files as the guide tells its reader. It
+// snippetPages are the how-to guides whose blocks of Go continue the program of
+// the tutorial.
+var snippetPages = []string{
+	"go-client", "grpc-server", "hooks", "interceptors", "own-port", "shutdown", "sinks", "stream-answers", "testing",
+}
+
+// readSnippets returns the blocks of Go in the snippetPages.
+func readSnippets(t *testing.T) (snippets []block) {
+	t.Helper()
+	for _, page := range snippetPages {
+		blocks := readBlocks(t, "examples/docs/howto/"+page+".md")
+		blocks = slices.DeleteFunc(blocks, func(b block) bool { return b.language != "go" })
+		if len(blocks) == 0 {
+			t.Errorf("howto/%s.md has no block of Go", page)
+		}
+		snippets = append(snippets, blocks...)
+	}
+	return snippets
+}
+
+// followTutorial creates and changes files as the tutorial tells its reader. It
 // returns the program as it is at the end of each chapter, and the pieces of Go
 // that belong to no file.
-func followGuide(t *testing.T) (chapters []program, pieces []string) {
+func followTutorial(t *testing.T) (chapters []program, pieces []string) {
 	t.Helper()
 	files := program{}
-	for chapter := range strings.SplitSeq(readDocument(t, guide), "\n## ") {
+	for chapter := range strings.SplitSeq(readDocument(t, tutorial), "\n## ") {
 		before := maps.Clone(files)
 		for _, b := range parseBlocks(chapter) {
 			switch {
@@ -102,46 +123,49 @@ func writeFile(t *testing.T, name, text string) {
 	}
 }
 
-// TestGuide_Compiles compiles the program of each chapter, and each other piece
-// of Go as the body of a function. testdata/guide.go declares the names that
-// these pieces take for granted.
-func TestGuide_Compiles(t *testing.T) {
-	chapters, pieces := followGuide(t)
+// TestTutorial_Compiles compiles the program of each chapter. It compiles each
+// other piece of Go, also of the README and the snippetPages, as the body of a
+// function. testdata/snippets.go declares the names that these pieces use.
+func TestTutorial_Compiles(t *testing.T) {
+	chapters, pieces := followTutorial(t)
 	for _, p := range chapters {
 		for name, text := range p { // only a package main is linked, which is slow
 			p[name] = strings.Replace(text, "package main\n", "package shop\n", 1)
 		}
 	}
 	pieces = append(pieces, findBlock(t, "go", "node.Register("), findBlock(t, "go", "client.Dial("))
-	source := readDocument(t, "internal/dev/readmetest/testdata/guide.go")
+	for _, b := range readSnippets(t) {
+		pieces = append(pieces, b.text)
+	}
+	source := readDocument(t, "internal/dev/readmetest/testdata/snippets.go")
 	for _, piece := range pieces {
 		source += fmt.Sprintf("\nfunc _() error {\n%sreturn err\n}\n", piece)
 	}
 	build(t, append(chapters, program{"pieces.go": source}))
 }
 
-// TestGuide_FirstProgram keeps the first program short.
-func TestGuide_FirstProgram(t *testing.T) {
-	chapters, _ := followGuide(t)
+// TestTutorial_FirstProgram keeps the first program short.
+func TestTutorial_FirstProgram(t *testing.T) {
+	chapters, _ := followTutorial(t)
 	text := chapters[0]["main.go"]
 	if lines, imports := strings.Count(text, "\n"), strings.Count(text, module); lines > 35 || imports != 1 {
 		t.Errorf("got %d lines and %d packages of chat, want at most 35 and 1", lines, imports)
 	}
 }
 
-// TestGuide_Runs starts three nodes of the final program. A buyer places an
+// TestTutorial_Runs starts three nodes of the final program. A buyer places an
 // order, asks with a file, and loses her node. The seller then reads the card,
 // the file and the answer of the bot on another node.
-func TestGuide_Runs(t *testing.T) {
+func TestTutorial_Runs(t *testing.T) {
 	heavy.Only(t)
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
-	chapters, _ := followGuide(t)
+	chapters, _ := followTutorial(t)
 	shop := chapters[len(chapters)-1]
 	shop["main.go"] = s.replacePorts(shop["main.go"])
 	build(t, []program{shop}, "-ldflags=-s -w", "-o", filepath.Join(s.dir, "shop"))
 	writeFile(t, filepath.Join(s.dir, "data", "cluster.secret"), strings.Repeat("secret", 6))
 	defer func() { s.kill(len(s.nodes)) }()
-	for _, line := range regexp.MustCompile(`(?m)^NODE=.*`).FindAllString(readDocument(t, guide), -1) {
+	for _, line := range regexp.MustCompile(`(?m)^NODE=.*`).FindAllString(readDocument(t, tutorial), -1) {
 		c := exec.Command("sh", "-c", "exec env "+s.replacePorts(line))
 		c.Dir, c.Stderr = s.dir, t.Output()
 		if err := c.Start(); err != nil {
@@ -164,7 +188,7 @@ func TestGuide_Runs(t *testing.T) {
 	s.fetch("sam", "GET", ":8003/chat/files/"+id, "", "^tea$")
 }
 
-// fetch repeats a request of a user of the shop until it succeeds and its
+// fetch retries a request of a user of the shop until it succeeds and its
 // response matches a pattern. It returns the last group of the match.
 func (s *shell) fetch(user, method, portAndPath, body, pattern string) string {
 	s.t.Helper()

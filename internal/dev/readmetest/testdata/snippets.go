@@ -1,0 +1,44 @@
+// Package snippets receives the pieces of Go from the README and examples/docs.
+package snippets
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/grpc"
+
+	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// These names stand for the program of the reader.
+var (
+	ctx         context.Context
+	err         error
+	t           *testing.T
+	options     chat.Options
+	node        *chat.Node
+	server      *grpc.Server
+	listener    net.Listener
+	stopping    chan struct{}
+	tlsConfig   *tls.Config
+	password    string
+	c, bot      *client.Client
+	modelOutput io.Reader
+	message     client.Message
+	cardNumber  *regexp.Regexp
+	userOf      func(context.Context) (chat.Identity, error)
+	isCustomer  func(user string) bool
+	mayRead     func(context.Context, []chat.Action) ([]bool, error)
+	sendMail    func(user string, e chat.Event) error
+)
