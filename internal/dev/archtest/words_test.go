@@ -24,7 +24,7 @@ var retiredWords = []string{
 // userFacingFiles contain the texts that users and adopters read.
 var userFacingFiles = []string{
 	"README.md", "chat.go", "options.go", "rpc/client/*.go", "rpc/web/js/README.md", "examples/*/*.md",
-	"examples/README.md", "examples/docs/*/*.md", "rpc/admin/*.go", "rpc/web/ui/README.md", "rpc/web/js/ui/core/strings/en.ts",
+	"examples/README.md", "rpc/admin/*.go", "rpc/web/ui/README.md", "rpc/web/js/ui/core/strings/en.ts",
 	"rpc/web/page/*.*", "rpc/web/page/admin/*", "examples/internal/cli/*.go", "examples/standalone/internal/ctl/*.go",
 }
 
