@@ -163,7 +163,7 @@ picture:
 smoke:
 	$(GO) run ./examples/standalone --smoke
 
-# sizes prints the table "Size of a program" of examples/bench/RESULTS.md.
+# sizes prints the table "Size of a program" of examples/docs/reference/benchmarks.md.
 sizes:
 	@echo '| program | other modules | MiB | stripped, MiB |'; echo '|---|---|---|---|'
 	@set -e; out=$$(mktemp); trap 'rm -f $$out' EXIT; mib() { wc -c < $$out | awk '{ printf "%.1f", $$1 / 2^20 }'; }; \

@@ -32,7 +32,7 @@ type comparison struct {
 	profiles []harness.Profile // with the values of the flags
 
 	// These are the values of the flags.
-	before, texts, s3, save, dir, cpuProfiles string
+	before, texts, s3, save, document, dir, cpuProfiles string
 
 	out      io.Writer
 	progress progress

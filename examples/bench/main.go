@@ -8,8 +8,8 @@
 //	go run ./examples/bench -texts lines.txt -save /tmp/results all
 //	go run ./examples/bench -only chat -n 256 -cpuprofile /tmp/cpu send
 //
-// RESULTS.md has the published figures with their commands. DESIGN.md describes
-// the parts, and how to add a profile.
+// examples/docs/reference/benchmarks.md has the published figures with their
+// commands. DESIGN.md describes the parts, and how to add a profile.
 package main
 
 import (
@@ -70,7 +70,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
 	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
 	set.StringVar(&c.s3, "s3", "", "`URL` of a bucket for the profiles files and backup; their objects stay there")
-	set.StringVar(&c.save, "save", "", "`directory` whose results.csv, RESULTS.md and charts get the results")
+	set.StringVar(&c.save, "save", "", "`directory` whose results.csv and charts get the results")
+	set.StringVar(&c.document, "document", "", "Markdown `file` for the tables of -save (default: "+documentName+" there)")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
@@ -88,6 +89,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return nil, flag.ErrHelp
 	case err != nil:
 		return nil, fmt.Errorf("%w; see -h", err)
+	case c.document != "" && c.save == "":
+		return nil, errors.New("-document needs -save")
 	case *warm < 0 || *duration < 0 || *repetitions < 0:
 		return nil, errors.New("-warm, -for and -reps must be positive")
 	}

@@ -41,18 +41,19 @@ func TestFormatProfile_Medians(t *testing.T) {
 }
 
 // TestSaveResults_Merge expects that a second run replaces only the results
-// that it repeats, and keeps the prose of the document.
+// that it repeats, and that the document keeps its prose and gets no details.
 func TestSaveResults_Merge(t *testing.T) {
 	dir := t.TempDir()
-	document := filepath.Join(dir, documentName)
+	document := filepath.Join(t.TempDir(), "page.md")
 	if err := os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, run := range [][]result{
 		{{series: series{"import", 1, "chat", "a"}, value: 1}, {series: series{"import", 2, "chat", "gone"}, value: 2}},
 		{{series: series{"import", 2, "chat", "a"}, value: 3}, {series: series{"import", 2, "chat", "b"}, value: 4}},
+		{{series: series{"import", 3, "chat", "a, allocations"}, value: 5}},
 	} {
-		c := &comparison{save: dir}
+		c := &comparison{save: dir, document: document}
 		if err := c.loadResults(); err != nil {
 			t.Fatal(err)
 		}

@@ -3,17 +3,19 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"example.com/chat/examples/bench/internal/harness"
 )
 
 // These are files in the directory of -save.
-const resultsName, documentName = "results.csv", "RESULTS.md"
+const resultsName, documentName = "results.csv", "benchmarks.md"
 
 // loadResults reads the results of earlier runs from the directory of -save.
 func (c *comparison) loadResults() (err error) {
@@ -28,7 +30,7 @@ func (c *comparison) loadResults() (err error) {
 }
 
 // saveResults writes all results to the directory of -save, and updates the
-// tables in its document, and the charts.
+// charts, and the tables in the document.
 func (c *comparison) saveResults() error {
 	if c.save == "" {
 		return nil
@@ -36,14 +38,15 @@ func (c *comparison) saveResults() error {
 	if err := c.results.write(filepath.Join(c.save, resultsName)); err != nil {
 		return err
 	}
-	name := filepath.Join(c.save, documentName)
+	name := cmp.Or(c.document, filepath.Join(c.save, documentName))
 	data, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	document := replaceTable(string(data), "targets", formatTargets(c.results))
+	published := slices.DeleteFunc(slices.Clone(c.results), isDetail)
 	for _, p := range harness.Profiles {
-		document = replaceTable(document, p.Name, formatProfile(p, c.results))
+		document = replaceTable(document, p.Name, formatProfile(p, published))
 		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
 			svg := chart.draw(p, c.results.of(p.Name))
 			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
@@ -52,6 +55,12 @@ func (c *comparison) saveResults() error {
 		}
 	}
 	return os.WriteFile(name, []byte(document), 0o644)
+}
+
+// isDetail reports whether a result matters only to those who optimize the
+// library. The document omits such results.
+func isDetail(r result) bool {
+	return strings.HasSuffix(r.figure, ", allocations") || strings.HasSuffix(r.figure, ", reads and writes")
 }
 
 // replaceTable puts a table between the comments <!-- name --> and <!-- end -->

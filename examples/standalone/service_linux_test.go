@@ -30,7 +30,7 @@ func findInFile(t *testing.T, name, pattern string) string {
 	return string(match[1])
 }
 
-// TestService runs the command of chat.service with the node.json of the guide.
+// TestService runs the command of chat.service with the node.json of deploy.md.
 // The node must survive SIGHUP, and systemd must start the node again after a
 // crash, but not after wrong usage.
 func TestService(t *testing.T) {
@@ -52,7 +52,7 @@ func TestService(t *testing.T) {
 		t.Errorf("wrong usage: exit code %d, want %s: %s", code, noRestart, out)
 	}
 
-	nodeJSON := local.Replace(findInFile(t, "README.md", `(?m)^({"id".*)`))
+	nodeJSON := local.Replace(findInFile(t, "../../docs/howto/deploy.md", `(?m)^({"id".*)`))
 	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(nodeJSON), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -199,7 +199,7 @@ func (c countingConn) Read(b []byte) (int, error) {
 }
 
 // TestStream_Cost measures an answer of 1,000 tokens and 4.6 kB at 50 tokens a
-// second. RESULTS.md of the benchmark has the figures.
+// second. examples/docs/reference/benchmarks.md has the figures.
 func TestStream_Cost(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -17,8 +17,8 @@ type Finding struct {
 }
 
 // Code is the kind of a [Finding]. The meaning of a code never changes, but
-// later versions can add codes. The operators' guide,
-// examples/standalone/OPERATIONS.md, has the remedy for each code.
+// later versions can add codes. examples/docs/reference/findings.md has the
+// remedy for each code.
 type Code string
 
 // Findings about the quorum.

@@ -1,4 +1,4 @@
-# Three nodes for Kubernetes 1.30 or later. README.md describes the steps. Set the image before you apply this file.
+# Three nodes for Kubernetes 1.30 or later. examples/docs/howto/deploy.md has the steps. Set the image before you apply this file.
 apiVersion: v1
 kind: Service # for clients and the Ingress: selects the nodes that are ready
 metadata: {name: chat}

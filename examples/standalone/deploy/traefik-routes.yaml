@@ -1,4 +1,4 @@
-# traefik before three nodes, for its file provider. README.md describes the steps.
+# traefik before three nodes, for its file provider. examples/docs/howto/proxy.md has the steps.
 tls:
   certificates: [{certFile: /etc/chat/proxy.pem, keyFile: /etc/chat/proxy.pem}]
 http:

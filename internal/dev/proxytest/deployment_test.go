@@ -23,6 +23,7 @@ import (
 
 const (
 	deployDir = "../../../examples/standalone/deploy"
+	howto     = "../../docs/howto/" // from deployDir
 	// waitTimeout limits each wait. It is no assertion on speed.
 	waitTimeout = time.Minute
 )
@@ -107,9 +108,9 @@ func (d *deployment) readExample(name string) string {
 	return d.localize.Replace(string(text))
 }
 
-// findInGuide returns the first group of a pattern.
+// findInGuide returns the first group of a pattern in deploy.md or proxy.md.
 func (d *deployment) findInGuide(pattern string) string {
-	match := regexp.MustCompile(pattern).FindStringSubmatch(d.readExample("README.md"))
+	match := regexp.MustCompile(pattern).FindStringSubmatch(d.readExample(howto+"deploy.md") + d.readExample(howto+"proxy.md"))
 	if match == nil {
 		d.t.Fatalf("the guide does not contain %s", pattern)
 	}
@@ -120,10 +121,9 @@ func (d *deployment) writeFile(name, text string) {
 	must(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
 }
 
-// createCertificate writes proxy.pem with the command for tests in the
-// operators' guide.
+// createCertificate writes proxy.pem with the command for tests in tls.md.
 func (d *deployment) createCertificate() {
-	command := regexp.MustCompile("openssl req [^`]+").FindString(d.readExample("../OPERATIONS.md"))
+	command := regexp.MustCompile("openssl req [^`]+").FindString(d.readExample(howto + "tls.md"))
 	cmd := exec.Command("sh", "-c", strings.TrimSpace(command)+" && cat cert.pem key.pem")
 	cmd.Dir = d.dir
 	pem, err := cmd.Output()

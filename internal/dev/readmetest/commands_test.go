@@ -36,7 +36,7 @@ type shell struct {
 }
 
 // TestCommands runs the commands in the blocks of the language sh, first those
-// of the README of examples/standalone, then those of the operators' guide.
+// that start standalone and its client, then those of the operators' pages.
 func TestCommands(t *testing.T) {
 	heavy.Only(t) // TestTools of examples/standalone runs most of these commands, too
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
@@ -47,7 +47,7 @@ func TestCommands(t *testing.T) {
 	}
 	s.runCurl()
 	servers := ""
-	for _, b := range readBlocks(t, standalone) {
+	for _, b := range readHowtos(t, "standalone", "terminal") {
 		if b.language == "text" {
 			s.chat(servers, b.text)
 		}
@@ -73,13 +73,16 @@ func TestCommands(t *testing.T) {
 		}
 	}
 	var commands []string
-	for _, b := range readBlocks(t, operations) {
+	for _, b := range readHowtos(t, operatorPages...) {
+		if b.file != "" {
+			writeFile(t, filepath.Join(s.dir, b.file), b.text)
+		}
 		if b.language == "sh" {
 			commands = append(commands, strings.Split(strings.TrimSpace(b.text), "\n")...)
 		}
 	}
 	if len(commands) < 25 {
-		t.Errorf("the operators' guide has %d commands", len(commands))
+		t.Errorf("the operators' pages have %d commands", len(commands))
 	}
 	// These tools end the cluster that the other commands need, so they run
 	// last, in this order.
@@ -118,8 +121,8 @@ TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 	}
 }
 
-// operate runs a command of the operators' guide, in the situation that the
-// guide describes.
+// operate runs a command of the operators' pages, in the situation that its
+// page describes.
 func (s *shell) operate(line string) {
 	s.t.Helper()
 	switch {

@@ -91,7 +91,7 @@ func TestDocuments_Reachable(t *testing.T) {
 	}
 	for _, want := range append(trackedFiles(t, "*.md", ":!*/testdata/*"),
 		"rpc/internal/handler/message.go", "internal/state/message.go", "internal/state/DESIGN.md#records",
-		"examples/standalone/OPERATIONS.md#remove-a-server", "examples/standalone/OPERATIONS.md#server_lags",
+		"examples/docs/howto/servers.md", "examples/docs/reference/findings.md#server_lags",
 	) {
 		if !slices.Contains(reached, want) {
 			t.Errorf("%s is more than two links away from the README", want)

@@ -13,6 +13,24 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
+const findings = "examples/docs/reference/findings.md"
+
+// operatorPages are the how-to pages with the tasks of an operator. The
+// commands of each page continue with the cluster of the previous page.
+var operatorPages = []string{
+	"tools", "troubleshoot", "servers", "upgrade", "bucket", "backup", "restore", "recover",
+	"secret", "tls", "import", "accounts", "moderate", "monitor", "capacity",
+}
+
+// readHowtos returns the blocks of the how-to pages with these names.
+func readHowtos(t *testing.T, names ...string) (blocks []block) {
+	t.Helper()
+	for _, name := range names {
+		blocks = append(blocks, readBlocks(t, "examples/docs/howto/"+name+".md")...)
+	}
+	return blocks
+}
+
 // findAll returns the first group of each match of a pattern.
 func findAll(pattern, text string) (groups []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
@@ -21,63 +39,74 @@ func findAll(pattern, text string) (groups []string) {
 	return groups
 }
 
-// TestOperations_Findings checks that the operators' guide has a section with a
-// remedy for each finding code, a link to that section, and no section for a
-// code that does not exist.
+// TestOperations_Findings checks that the reference has a section with a remedy
+// for each finding code, a link to that section, and no section for a code that
+// does not exist.
 func TestOperations_Findings(t *testing.T) {
 	codes := findAll(`(?m)^\t\w+ +Code = "(\w+)"`, readDocument(t, "membership/cluster/finding.go"))
 	if len(codes) < 30 {
 		t.Fatalf("found only the codes %q", codes)
 	}
-	guide := readDocument(t, operations)
+	page := readDocument(t, findings)
 	for _, code := range codes {
-		_, rest, found := strings.Cut(guide, "\n### "+code+"\n")
-		if section, _, _ := strings.Cut(rest, "\n#"); !found || !strings.Contains(section, "**What to do.**") {
-			t.Errorf("%s has no section ### %s that says what to do", operations, code)
+		_, rest, found := strings.Cut(page, "\n## "+code+"\n")
+		if section, _, _ := strings.Cut(rest, "\n#"); !found || !strings.Contains(section, "**Next step.**") {
+			t.Errorf("%s has no section ## %s with a next step", findings, code)
 		}
-		if !strings.Contains(guide, "["+code+"](#") {
-			t.Errorf("the table of findings in %s lacks %s", operations, code)
+		if !strings.Contains(page, "["+code+"](#") {
+			t.Errorf("the table of findings in %s lacks %s", findings, code)
 		}
 	}
-	for _, code := range findAll(`(?m)^### ([A-Z_]+)$`, guide) {
+	for _, code := range findAll(`(?m)^## ([A-Z_]+)$`, page) {
 		if !slices.Contains(codes, code) {
-			t.Errorf("%s explains %s, which is no finding code", operations, code)
+			t.Errorf("%s explains %s, which is no finding code", findings, code)
 		}
 	}
 }
 
-// TestOperations_Anchors checks that each link to a section of the operators'
-// guide names a heading.
-func TestOperations_Anchors(t *testing.T) {
-	guide := readDocument(t, operations)
-	var anchors []string
-	for _, heading := range findAll(`(?m)^#+ (.*)$`, guide) {
-		anchors = append(anchors, strings.ReplaceAll(strings.ToLower(heading), " ", "-"))
+// TestOperations_Configuration checks that the reference names each option, and
+// each flag of a node.
+func TestOperations_Configuration(t *testing.T) {
+	source := readDocument(t, "options.go")
+	fields := func(name string) []string {
+		return findAll(`(?m)^\t(\w+) `, findAll(`(?s)\ntype `+name+` struct (.*?)\n}`, source)[0])
 	}
-	links := findAll(`\]\(#([^)]+)\)`, guide)
-	links = append(links, findAll(`OPERATIONS.md#([^)]+)\)`, readDocument(t, readme)+readDocument(t, standalone))...)
-	for _, link := range links {
-		if !slices.Contains(anchors, link) {
-			t.Errorf("%s has no heading for #%s", operations, link)
+	flags := findAll(`(?s)\nstandalone node \[flags\](.*?)\nExamples`, readDocument(t, "examples/docs/reference/commands.md"))
+	names := slices.Concat(fields("Options"), fields("WebOptions"), fields("Limits"), findAll(`(?m)^ {6}(--[a-z-]+)`, flags[0]))
+	if len(names) < 50 {
+		t.Fatalf("found only the names %q", names)
+	}
+	page := readDocument(t, "examples/docs/reference/configuration.md")
+	for _, name := range names {
+		if name != "Test" && !regexp.MustCompile("[`.]"+name+"[`.]").MatchString(page) {
+			t.Errorf("configuration.md lacks %s", name)
 		}
 	}
 }
 
 // operationsProgram declares the variables of the Go calls in the operators'
-// guide. %s stands for the calls.
+// pages. %s stands for the calls.
 const operationsProgram = `package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
 	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/s3"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/importer"
 	"example.com/chat/rpc/adminpb"
 )
 
@@ -97,6 +126,13 @@ var (
 	proven   offline.VerifiedBucket
 	plan     offline.Recovery
 	reports  *adminpb.ListReportsResponse
+	summary  importer.Summary
+	sentAt   time.Time
+	options  chat.Options
+	server   *grpc.Server
+
+	authorities     *x509.CertPool
+	loadCertificate func() (*tls.Certificate, error)
 )
 
 func main() {
@@ -104,13 +140,13 @@ func main() {
 `
 
 // TestOperations_GoCalls checks the types of the Go calls in the operators'
-// guide.
+// pages.
 func TestOperations_GoCalls(t *testing.T) {
 	heavy.Only(t)
 	var calls strings.Builder
-	for _, b := range readBlocks(t, operations) {
+	for _, b := range readHowtos(t, operatorPages...) {
 		if b.language == "go" {
-			calls.WriteString(b.text)
+			calls.WriteString("{\n" + b.text + "_ = err\n}\n")
 		}
 	}
 	file := filepath.Join(t.TempDir(), "main.go")

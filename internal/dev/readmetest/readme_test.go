@@ -19,12 +19,10 @@ const root = "../../.."
 
 // The documents under test.
 const (
-	readme     = "README.md"
-	standalone = "examples/standalone/README.md"
-	operations = "examples/standalone/OPERATIONS.md"
-	promises   = "internal/e2e/README.md"
-	tutorial   = "examples/docs/tutorial.md"
-	guard      = "rpc/internal/guard/DESIGN.md"
+	readme   = "README.md"
+	promises = "internal/e2e/README.md"
+	tutorial = "examples/docs/tutorial.md"
+	guard    = "rpc/internal/guard/DESIGN.md"
 )
 
 // block is the text between two fences of a document. If the paragraph before

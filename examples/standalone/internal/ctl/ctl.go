@@ -4,7 +4,7 @@
 //
 // Each tool prints text for people or, with --json, one object per line. Its
 // errors end with the next step of the operator. The guide for these tools is
-// examples/standalone/OPERATIONS.md.
+// examples/docs/howto/tools.md.
 package ctl
 
 import (
