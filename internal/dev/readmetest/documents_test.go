@@ -81,7 +81,7 @@ func TestDocuments_Links(t *testing.T) {
 // TestDocuments_Reachable expects that two links lead from the README to each
 // document, and to the code and the sections for which visitors look most.
 func TestDocuments_Reachable(t *testing.T) {
-	reached := []string{readme}
+	reached := []string{readme, "internal/README.md"} // the start for design notes
 	for range 2 {
 		for _, target := range slices.Clone(reached) {
 			if file, _, _ := strings.Cut(target, "#"); strings.HasSuffix(file, ".md") {
@@ -99,16 +99,18 @@ func TestDocuments_Reachable(t *testing.T) {
 	}
 }
 
-// TestDocuments_MapHasAllPackages expects a row for each package of the library
-// in the map of the packages.
+// TestDocuments_MapHasAllPackages expects that the README of each top-level
+// directory of the library names all packages below it.
 func TestDocuments_MapHasAllPackages(t *testing.T) {
-	text, missing := readDocument(t, "internal/README.md"), map[string]bool{}
-	for _, file := range trackedFiles(t, ":(glob)internal/*/*.go", ":(glob)rpc/*/*.go", ":(glob)membership/*/*.go") {
-		if pkg := path.Dir(file); !strings.Contains(text, "`"+pkg+"`") {
-			missing[pkg] = true
+	missing := map[string]string{} // READMEs by package
+	for _, file := range trackedFiles(t, "*/*.go", ":!examples", ":!internal/dev", ":!*/testdata/*") {
+		top, _, _ := strings.Cut(file, "/")
+		pkg, document := path.Dir(file), top+"/README.md"
+		if pkg != top && !strings.Contains(readDocument(t, document), "`"+pkg+"`") {
+			missing[pkg] = document
 		}
 	}
-	for pkg := range missing {
-		t.Errorf("internal/README.md does not name %s", pkg)
+	for pkg, document := range missing {
+		t.Errorf("%s does not name %s", document, pkg)
 	}
 }
