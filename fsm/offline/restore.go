@@ -25,10 +25,10 @@ type RestoreOptions struct {
 	// in the options of a node, which you then start with the same values.
 	NodeID, DataDir, Advertise string
 
-	// ResetTime sets the time of the cluster back to the clock of this machine,
-	// if a leader with a clock in the future had advanced that time. This ends
-	// the finding LOG_TIME_AHEAD. Check the clock first: if it is behind,
-	// messages expire too early.
+	// ResetTime sets the cluster time back to the clock of this machine, if a
+	// leader with a clock in the future had advanced that time. This ends the
+	// finding LOG_TIME_AHEAD. Check the clock first: if it is behind, messages
+	// expire too early.
 	ResetTime bool
 
 	// TakeBucket makes the new cluster the owner of the bucket, as the last

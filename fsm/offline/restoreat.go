@@ -19,9 +19,9 @@ type Restored struct {
 	LastEntry uint64
 	LastTime  time.Time
 
-	// ConfirmedEntry is the last log entry at which the nodes of the old
-	// cluster had compared their states, or 0. The restored state had the same
-	// hash there. Later entries are confirmed only by their checksums.
+	// ConfirmedEntry is the last log entry at which the old cluster ran a
+	// consistency check, or 0. The restored state had the same hash there.
+	// Later entries are confirmed only by their checksums.
 	ConfirmedEntry uint64
 
 	// Newest reports that the backup of the old cluster has no later change.
@@ -39,10 +39,11 @@ type Restored struct {
 }
 
 // RestoreAt creates a new cluster of one node from the continuous backup in
-// [RestoreOptions.Bucket]. The zero time restores the newest state. In all
-// other respects RestoreAt is [Restore], so read its comment. The directory
-// needs up to twice the space of the state, and the call up to 400 MiB of
-// memory besides that of a node.
+// [RestoreOptions.Bucket], as the state was at the time t (point-in-time
+// recovery). The zero time restores the newest state. In all other respects
+// RestoreAt is [Restore], so read its comment. The directory needs up to twice
+// the space of the state, and the call up to 400 MiB of memory besides that of
+// a node.
 //
 // The new cluster has each change that was acknowledged before t, and none that
 // was sent at t or later. The clock of the old cluster counts, in whole

@@ -97,7 +97,7 @@ const (
 	// authority on which it depends, expires soon or has expired.
 	CertificateExpires Code = "CERTIFICATE_EXPIRES"
 	// ClientsShareAddress means that all recent logins came from one address,
-	// probably that of a proxy. Limits for addresses then protect nobody.
+	// probably that of a proxy. Rate limits by address then protect nobody.
 	ClientsShareAddress Code = "CLIENTS_SHARE_ADDRESS"
 )
 
@@ -120,8 +120,8 @@ const (
 
 // Findings about clocks.
 const (
-	// ClockWrong means that the clock of a server differs from the time of the
-	// cluster by more than five minutes.
+	// ClockWrong means that the clock of a server differs from the cluster time
+	// by more than five minutes.
 	ClockWrong Code = "CLOCK_WRONG"
 	// ClockUnconfirmed means that the only voter has started with a clock far
 	// ahead of its log. Nobody can confirm this clock, so the node deletes no

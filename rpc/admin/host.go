@@ -218,7 +218,7 @@ func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 // accounts, notifies nobody, and leaves nothing unread. A room takes imports
 // until it receives a message in another way.
 //
-// The call is idempotent, and adds nothing twice. Repeat it until it succeeds
+// The call is idempotent, and adds nothing twice. Retry it until it succeeds
 // before you import newer messages into the same room. A bad message is no
 // error of the call, so check the notes in the response.
 // [adminpb.HostServiceClient] describes all rules.

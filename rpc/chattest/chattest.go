@@ -19,7 +19,7 @@
 //
 // # Faults
 //
-// [Node.Kill] simulates a power failure, and [Node.Stop] shuts a node down
+// [Node.Kill] simulates a power loss, and [Node.Stop] shuts a node down
 // gracefully. [Node.Restart] starts the node again with the data on its disk.
 // Before the restart, [Node.Wipe] can erase the disk, and [Node.Move] can
 // change the address.
@@ -297,8 +297,8 @@ func (n *Node) Stop() {
 	n.closeNode()
 }
 
-// Kill simulates a power failure: it closes all connections of the node, stops
-// the node, and discards all data on its disk in memory that was not synced.
+// Kill simulates a power loss: it closes all connections of the node, stops the
+// node, and discards all data on its disk in memory that was not synced.
 //
 // The simulation has two limits. Kill has to call [chat.Node.Close], which
 // syncs the replicated state first. And a node that stores its data in files

@@ -41,8 +41,8 @@ func (s StreamState) String() string {
 // If the text stays empty, nothing is sent. [Draft.Choices] appear when the
 // message is finished. If ctx ends, the message is marked as interrupted.
 //
-// A second writer with the same [Draft.OperationID] adds no second message. It
-// must repeat the first write exactly, and continue with the same text.
+// A second writer with the same [Draft.OperationID] adds no second message. Its
+// first write must be the same, and it must continue with the same text.
 //
 // The writer reports the errors of [Client.Send], [ErrStreamEnded] if the
 // message was stopped or interrupted, and [ErrNoSuchMessage] if it was deleted.

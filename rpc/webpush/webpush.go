@@ -1,7 +1,7 @@
 // Package webpush notifies browsers of new messages and invitations with Web
 // Push (RFC 8030, 8291 and 8292). It also updates or closes a notification when
-// its message is edited, deleted or read. examples/standalone uses the package,
-// and push.js and push-worker.js in rpc/web/page are the parts for the browser.
+// its message is edited, deleted or read. Add a [Sender] to the sinks of each
+// node:
 //
 //	push, err := webpush.New(secret, "mailto:admin@example.com", logger)
 //	defer push.Close()
@@ -9,10 +9,12 @@
 //		"push": {Deliver: push.Deliver, MaxLag: time.Hour},
 //	}
 //
-// A page subscribes with [Sender.PublicKey], and stores its PushSubscription as
-// JSON in the push token of its session. With [chat.Options.Authenticator],
-// there are no push tokens. Store the subscriptions in your own database then,
-// and look them up by [chat.Recipient.User].
+// The page of [chat.Node.Handler] needs only [Sender.PublicKey] in
+// [chat.Page.PushKey]. Your own page subscribes with that key, and stores its
+// PushSubscription as JSON in the push token of its session. With
+// [chat.Options.Authenticator], there are no push tokens. Store the
+// subscriptions in your own database then, and look them up by
+// [chat.Recipient.User].
 //
 // Users choose the URLs to which notifications go. So the package calls only
 // the push services of Chrome, Edge, Firefox and Safari, follows no redirect,

@@ -82,9 +82,9 @@ type batch struct {
 	bytes   int
 }
 
-// Import imports the file with a name. It skips bad lines, which the summary
-// lists. After an error, the summary has the work so far, and the import can be
-// retried.
+// Import imports the named file. It skips bad lines, which the summary lists.
+// After an error, the summary has the work so far, and the import can be
+// retried, because it is idempotent.
 func Import(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
 	f, err := os.Open(name)
 	if err != nil {

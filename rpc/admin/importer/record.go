@@ -1,9 +1,9 @@
 // Package importer imports the messages of another chat from a file. It reads
 // lines of JSON and the ZIP export of Slack; see examples/docs/howto/import.md.
 //
-// A reader turns the file into records, a checker compares each message with
-// the earlier ones, and [Import] sends the messages in batches. The cluster
-// recognizes each message by its ID, so this package stores no progress.
+// [Import] checks the messages and sends them in batches. The cluster
+// deduplicates them by their IDs, so an import can run again after a failure,
+// and this package stores no progress.
 package importer
 
 import (
