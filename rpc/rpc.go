@@ -95,8 +95,9 @@ type Server struct {
 	goroutines sync.WaitGroup
 }
 
-// NewServer returns a Server that does nothing before [Server.Start]. Create it
-// before the machine and the membership start, because it subscribes to them.
+// NewServer returns a Server that only carries the calls between nodes until
+// [Server.Start]. Create it before the machine and the membership start,
+// because it subscribes to them, and because they call other nodes.
 func NewServer(o Options) *Server {
 	m := o.Machine
 	ctx, cancel := context.WithCancel(context.Background())
@@ -118,6 +119,7 @@ func NewServer(o Options) *Server {
 	// Whoever can open a tunnel holds the credentials of the nodes.
 	handlers.RegisterTrustedAdmin(o.Peers.Calls, peer.Caller)
 	reporter.RegisterTrusted(o.Peers.Calls, peer.Caller)
+	o.Peers.Calls.Serve(m.Replica, o.Membership, exchange.Receive)
 
 	application := operator.NewApplication(reporter)
 	bots := bot.NewRunner(bot.Options{
@@ -145,11 +147,9 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// Start begins to serve the other nodes, and starts the sinks and the bots. The
-// machine and the membership must have started.
+// Start starts the exchange of presence, the sinks and the bots. The machine
+// and the membership must have started.
 func (s *Server) Start() {
-	o := s.options
-	o.Peers.Calls.Serve(o.Machine.Replica, o.Membership, s.presence.Receive)
 	s.presence.Start()
 	s.sinks.Start()
 	s.goroutines.Go(s.watchBucket)
