@@ -134,7 +134,7 @@ type Node struct {
 
 	cluster *Cluster
 	server  *grpc.Server
-	knobs   *testknobs.Knobs // the first Options.Test, for tests that replace all options
+	knobs   *testknobs.Knobs // Options.Test at the last start, for tests that replace all options
 }
 
 // Option configures a cluster. Pass options to [New], [Start] or [TestHost].
@@ -271,7 +271,8 @@ func (n *Node) Restart() {
 
 func (n *Node) createAndStart() {
 	n.cluster.t.Helper()
-	n.Options.Test = cmp.Or(n.Options.Test, n.knobs)
+	n.knobs = cmp.Or(n.Options.Test, n.knobs)
+	n.Options.Test = n.knobs
 	var err error
 	if n.Node, err = chat.New(n.Options); err != nil {
 		n.cluster.t.Fatal(err)
@@ -315,7 +316,7 @@ func (n *Node) Kill() {
 }
 
 // memoryDisk returns nil if the node stores its data in files.
-func (n *Node) memoryDisk() *memdisk.Disk { return n.Options.Test.DiskFor(n.Options.DataDir) }
+func (n *Node) memoryDisk() *memdisk.Disk { return n.knobs.DiskFor(n.Options.DataDir) }
 
 // Wipe deletes all data of a stopped node, as if its disk had been replaced.
 // The bucket remains, so nodes that were all wiped form no new cluster until
@@ -323,7 +324,7 @@ func (n *Node) memoryDisk() *memdisk.Disk { return n.Options.Test.DiskFor(n.Opti
 func (n *Node) Wipe() {
 	n.cluster.t.Helper()
 	if n.memoryDisk() != nil {
-		n.Options.Test.Disk = memdisk.New()
+		n.knobs.Disk = memdisk.New()
 	} else if err := os.RemoveAll(n.Options.DataDir); err != nil {
 		n.cluster.t.Fatal(err)
 	}
@@ -341,8 +342,8 @@ func (n *Node) Move(host string) {
 // leadership transfer.
 func (n *Node) stopAbruptly() {
 	n.server.Stop()
-	n.Options.Test.SkipDrain.Store(true)
-	defer n.Options.Test.SkipDrain.Store(false)
+	n.knobs.SkipDrain.Store(true)
+	defer n.knobs.SkipDrain.Store(false)
 	n.closeNode()
 }
 

@@ -32,6 +32,31 @@ func TestCluster_RealTime(t *testing.T) {
 	testFailovers(t)
 }
 
+// TestNode_ReplacedOptions replaces all options of a running node. The node
+// must keep its disk in memory, and Kill and Wipe must still work.
+func TestNode_ReplacedOptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 1)
+		n := c.Nodes[0]
+		id := n.Status().ClusterID
+		options := chat.Options{NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr}
+		restart := func(whileStopped func()) (clusterID string) {
+			n.Options = options
+			n.Kill()
+			whileStopped()
+			n.Restart()
+			c.WaitStable()
+			return n.Status().ClusterID
+		}
+		if got := restart(func() {}); got != id {
+			t.Errorf("the cluster after a restart is %q, want %q", got, id)
+		}
+		if restart(n.Wipe) == id {
+			t.Error("the node has kept its cluster after Wipe")
+		}
+	})
+}
+
 // TestCluster_PowerLoss kills all nodes together. After the restart, they must
 // have all acknowledged messages.
 func TestCluster_PowerLoss(t *testing.T) {
