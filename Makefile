@@ -78,7 +78,7 @@ race:
 		./internal/peer ./fsm/internal/replica/rafttransport ./internal/fanout ./internal/base/connlimit ./internal/base/limit \
 		./internal/base/grpcdial ./fsm/internal/replica/admission ./fsm/internal/replica/clock ./fsm/internal/maintenance ./rpc/internal/operator ./fsm/internal/fencing ./fsm/bucket/...
 
-# long has the tests that seldom find a defect, or take too long for the gate. A workflow runs it every night.
+# long has the tests that seldom find a defect, or take too long for CI. A workflow runs it every night.
 long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
 
 long-test:
@@ -93,7 +93,7 @@ long-race:
 long-browser: client
 	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -count=1 -timeout 20m ./...
 
-# fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the mend.
+# fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the fix.
 # Go 1.26 sometimes reports the end of FUZZTIME as a failure, with a line that no test prints (golang/go#75804).
 FUZZTIME ?= 30s
 fuzz:

@@ -47,6 +47,9 @@ require (
 	go.opentelemetry.io/otel v1.45.0
 	go.opentelemetry.io/otel/sdk v1.45.0
 	go.opentelemetry.io/otel/trace v1.45.0
+	// cockroachdb/errors requires a genproto that still contains googleapis/api.
+	// Without this first version after the split, go mod tidy fails in an
+	// application that uses googleapis/api. archtest imports it to keep it here.
 	google.golang.org/genproto v0.0.0-20230530153820-e85fd2cbaebc
 )
 

@@ -13,7 +13,7 @@ linters:
     - errorlint
     - forbidigo
     - govet
-    - nolintlint # refuses an exception that has no reason, or is not needed
+    - nolintlint # rejects an exception that has no reason, or is not needed
     - revive
     - staticcheck
     - unparam

@@ -160,9 +160,9 @@ func TestParseArgs_Help(t *testing.T) {
 	}
 }
 
-// TestConsistencyCheck_Before builds the driver of chat, and compares this checkout
+// TestComparison_Before builds the driver of chat, and compares this checkout
 // with itself. The tests of that driver run the other profiles.
-func TestConsistencyCheck_Before(t *testing.T) {
+func TestComparison_Before(t *testing.T) {
 	heavy.Only(t)
 	dir := t.TempDir()
 	args := strings.Fields("send -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")

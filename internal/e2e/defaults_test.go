@@ -68,6 +68,7 @@ func TestDefaults_NodeOfCluster(t *testing.T) {
 			`start it with the ID "n1"`:       {DataDir: dir, NodeID: "app-0"},
 			`keeps its data with the ID "n1"`: {DataDir: dir, Seeds: n.Options.Seeds},
 		} {
+			o.Test = n.Options.Test
 			node, err := chat.New(o)
 			if err == nil {
 				t.Errorf("New has succeeded, and Ready returns: %v", node.Ready(within(t, 10*time.Second)))

@@ -170,9 +170,9 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 	}
 }
 
-// TestConsistencyCheck: marks and verifications do not count as changes, so that an
-// idle cluster needs no further consistency checks. A verification of an old
-// mark is rejected.
+// TestConsistencyCheck: marks and verifications do not count as changes, so
+// that an idle cluster needs no further consistency checks. A verification of
+// an old mark is rejected.
 func TestConsistencyCheck(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

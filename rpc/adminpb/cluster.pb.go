@@ -518,8 +518,8 @@ func (x *Server) GetLastResponseTime() *timestamppb.Timestamp {
 // Finding is a problem of the cluster that needs an operator.
 type Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of the problem, such as DEAD_SERVER. The operators' guide,
-	// examples/standalone/OPERATIONS.md, explains each code.
+	// The kind of the problem, such as DEAD_SERVER. The page
+	// examples/docs/reference/findings.md explains each code.
 	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	// The node that has the problem. Empty if it concerns the whole cluster.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`

@@ -27,7 +27,8 @@ const (
 	consistencyCheckTimeout = 5 * time.Second
 )
 
-// consistencyReplica has the methods of replica.Replica that [ConsistencyCheck] uses.
+// consistencyReplica has the methods of replica.Replica that [ConsistencyCheck]
+// uses.
 type consistencyReplica interface {
 	Leading() bool
 	Err() error

@@ -26,8 +26,8 @@ import (
 // that matches no error of package chaterr.
 const Internal = "INTERNAL"
 
-// HostRejected is the reason of a status with which the application has rejected
-// a call.
+// HostRejected is the reason of a status with which the application has
+// rejected a call.
 const HostRejected = "HOST_REJECTED"
 
 // Domain is the domain of the google.rpc.ErrorInfo in each status that this

@@ -4517,10 +4517,10 @@ func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
-// RecordRejection ends an operation that the application has rejected. An earlier
-// attempt of the operation may still be on its way to the log, and cannot
-// succeed after this command. If an attempt has succeeded already, the command
-// has the result of that attempt.
+// RecordRejection ends an operation that the application has rejected. An
+// earlier attempt of the operation may still be on its way to the log, and
+// cannot succeed after this command. If an attempt has succeeded already, the
+// command has the result of that attempt.
 type RecordRejection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields

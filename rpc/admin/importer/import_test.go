@@ -238,15 +238,15 @@ func TestImport_BadFile(t *testing.T) {
 	long := strings.Repeat("x", 2*maxRecordBytes)
 	for _, tt := range []struct{ content, want string }{
 		{"\n" + long, "line 2 has more than 1 MiB"},
-		{pack(t, "channels.json", "[]")[:100], "cut short"},
+		{pack(t, "channels.json", "[]")[:100], "truncated"},
 		{pack(t, "a/channels.json", "[]", "b/channels.json", "[]"), "several"},
 		{pack(t, "channels.json", `[{"id":"C","name":"a"}]`, "groups.json", `[{"id":"G","name":"a"}]`), "same name"},
 		{pack(t, "other.json", "[]"), "no channels.json"},
-		{pack(t, "channels.json", "[{},\n{"), `"channels.json" line 2 is damaged`},
+		{pack(t, "channels.json", "[{},\n{"), `"channels.json" line 2 is corrupt`},
 		{pack(t, "channels.json", "[]", "users.json", `["`+long+`"]`), "too large"},
 		{claim(1<<40, "channels.json"), "expands to more"},
 		{claim(60<<20, "channels.json", "users.json"), "expands to more"},
-		{claim(2, "channels.json"), "damaged"},
+		{claim(2, "channels.json"), "corrupt"},
 	} {
 		if _, err := importText(t, nil, tt.content, Options{}); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("got %v, want %q", err, tt.want)

@@ -242,8 +242,8 @@ func collectFindings(
 	return sortByUrgency(findings)
 }
 
-// namesUnresponsiveVoters reports whether a finding already says which voters are
-// down.
+// namesUnresponsiveVoters reports whether a finding already says which voters
+// are down.
 func namesUnresponsiveVoters(f cluster.Finding) bool {
 	return f.Code == cluster.NoQuorum || f.Code == cluster.NoFailureTolerated
 }
