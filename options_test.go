@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/bucket"
 )
 
@@ -177,9 +179,7 @@ func TestNew_CopiesOptions(t *testing.T) {
 	o.PeerTLS = &tls.Config{ServerName: "before"}
 	o.Dial = func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 	n, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() {
 		if err := n.Close(); err != nil {
 			t.Error(err)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/peer/nodeinfo"
@@ -311,9 +312,7 @@ func TestPromise(t *testing.T) {
 	promise := func(a string) string {
 		t.Helper()
 		highest, _, err := member.Promise(a)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return highest
 	}
 	five, six := formatAttempt(5, "n2"), formatAttempt(6, "n1")
@@ -338,9 +337,7 @@ func TestPromise(t *testing.T) {
 	if err := member.Adopt(six, nodeinfo.Cluster{ID: "c", Servers: []nodeinfo.Info{{ID: "n1", ServerID: "n1/another"}}}); err == nil {
 		t.Error("adopted a cluster that was formed with another data directory")
 	}
-	if err := member.Adopt(six, c); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, member.Adopt(six, c))
 	if _, in, err := member.Promise(formatAttempt(9, "n3")); err != nil || in.ID != "c" || member.options.Store.Promised() != six {
 		t.Errorf("a member returned %v, %v, and has promised %q", in, err, member.options.Store.Promised())
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/base/chaterr"
@@ -63,9 +64,7 @@ func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 		if p := m.Problem(); p != "" {
 			t.Errorf("%v after the snapshot, the problem is %q", joinInterval, p)
 		}
-		if err := m.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, m.Close())
 	})
 }
 

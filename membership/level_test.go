@@ -1,9 +1,9 @@
 package membership
 
 import (
-	"errors"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/base/chaterr"
@@ -105,7 +105,5 @@ func TestRaiseLevel_DuringJoin(t *testing.T) {
 func TestAdmitNode_LowLevel(t *testing.T) {
 	l := &fakeServers{level: 2}
 	m := New(Options{Self: nodeinfo.Info{ID: "a", Level: 2}, Raft: l, Logger: zap.NewNop()})
-	if err := m.admitNode(t.Context(), nodeinfo.Info{ID: "d", Address: "d:1", Level: 1}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, m.admitNode(t.Context(), nodeinfo.Info{ID: "d", Address: "d:1", Level: 1}), chaterr.ErrUpgradeNeeded)
 }

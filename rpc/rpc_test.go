@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
@@ -41,9 +42,7 @@ func newUnstartedServer(t *testing.T, network *simnet.Net, id string) *Server {
 	addr, log := id+".sim:8443", zap.NewNop()
 	meters, addresses := metrics.New(id), membership.NewAddressBook()
 	storage, err := fsm.Open(fsm.StorageOptions{NodeID: id, Disk: memdisk.New(), Logger: log, Metrics: meters})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	peers := peer.NewNetwork(peer.Options{
 		ID: id, ServerID: storage.ServerID(), ClusterID: storage.ClusterID,
 		Secret: bytes.Repeat([]byte("s"), 32), Dial: network.Dialer(addr), Logger: log,
@@ -66,9 +65,7 @@ func newUnstartedServer(t *testing.T, network *simnet.Net, id string) *Server {
 		}
 		time.Sleep(time.Minute) // lets the timers of connections end
 	})
-	if err := machine.Start(func(int) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, machine.Start(func(int) error { return nil }))
 	server.RegisterPeers(host)
 	listener := network.Listen(addr)
 	go func() { _ = host.Serve(listener) }()

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/internal/dev/heavy"
 )
@@ -45,24 +47,18 @@ func TestFormatProfile_Medians(t *testing.T) {
 func TestSaveResults_Merge(t *testing.T) {
 	dir := t.TempDir()
 	document := filepath.Join(t.TempDir(), "page.md")
-	if err := os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600))
 	for _, run := range [][]result{
 		{{series: series{"import", 1, "chat", "a"}, value: 1}, {series: series{"import", 2, "chat", "gone"}, value: 2}},
 		{{series: series{"import", 2, "chat", "a"}, value: 3}, {series: series{"import", 2, "chat", "b"}, value: 4}},
 		{{series: series{"import", 3, "chat", "a, allocations"}, value: 5}},
 	} {
 		c := &comparison{save: dir, document: document}
-		if err := c.loadResults(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.loadResults())
 		for _, r := range run {
 			c.addResult(r)
 		}
-		if err := c.saveResults(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.saveResults())
 	}
 	want := `Prose
 <!-- import -->
@@ -101,9 +97,7 @@ func TestChooseTicks(t *testing.T) {
 func TestChart_FewResults(t *testing.T) {
 	for name, chart := range charts {
 		p, err := harness.FindProfile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		svg := chart.draw(p, results{{series: series{name, 1, "chat", chart.panels[0].figure}, value: 1}})
 		err = xml.Unmarshal([]byte(svg), new(struct{}))
 		if err != nil || strings.Contains(svg, "NaN") || !strings.Contains(svg, "<circle") {
@@ -167,14 +161,10 @@ func TestComparison_Before(t *testing.T) {
 	dir := t.TempDir()
 	args := strings.Fields("send -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
 	c, err := parseArgs(append(args, dir), io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var out strings.Builder
 	c.out, c.progress.out = &out, io.Discard
-	if err := c.run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.run(t.Context()))
 	for _, want := range []string{"| chat | before | chat / before |", "| send, per second | 2 |"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -35,9 +37,7 @@ func newHelpRoom(t *testing.T, generate generator) helpRoom {
 // open does what a visit of the page does.
 func (h helpRoom) open() {
 	h.t.Helper()
-	if err := h.shop.processes[h.cluster.Leader().Node].openHelp(h.t.Context(), alice); err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, h.shop.processes[h.cluster.Leader().Node].openHelp(h.t.Context(), alice))
 }
 
 // send sends a text, and returns the messages that follow it within a time.
@@ -105,9 +105,7 @@ func TestAssistant(t *testing.T) {
 			}
 		}
 
-		if err := sam.LeaveRoom(t.Context(), room.ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, sam.LeaveRoom(t.Context(), room.ID))
 		h.expectAnswer(h.send(h.alice, "Thanks", 2*time.Second), aboutOtherTopics)
 	})
 }

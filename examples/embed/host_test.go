@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
@@ -62,9 +63,7 @@ func must[T any](value T, err error) T {
 func TestHost(t *testing.T) {
 	heavy.OrRace(t)
 	cert, roots, err := newCertificate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tlsConfig := &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}
 	chattest.TestHost(t, append(newTestShop().options(grpc.Creds(credentials.NewServerTLSFromCert(&cert))),
 		chattest.WithOptions(func(_ int, o *chat.Options) { o.PeerTLS = tlsConfig }),

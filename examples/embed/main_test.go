@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"regexp"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestRun checks that the program prints a link that works, and ends without an
@@ -22,19 +24,13 @@ func TestRun(t *testing.T) {
 		ended <- err
 	}()
 	line, err := bufio.NewReader(r).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	res, err := http.Get(regexp.MustCompile(`http://\S+`).FindString(line))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = res.Body.Close() }()
 	if res.StatusCode != http.StatusOK {
 		t.Errorf("the link of %q has the status %s", line, res.Status)
 	}
 	stop()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-ended)
 }

@@ -14,6 +14,8 @@ import (
 	"testing/iotest"
 	"unicode/utf8"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -128,9 +130,7 @@ func TestModel_Request(t *testing.T) {
 			flush(w, textEvent("Hi")+doneEvent)
 		})
 		m.key, m.name = c.key, c.name
-		if err := m.generate(t.Context(), io.Discard, history); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, m.generate(t.Context(), io.Discard, history))
 	}
 }
 
@@ -153,9 +153,7 @@ func TestModel_EndsRequest(t *testing.T) {
 			cancel()
 			return len(p), nil
 		}), nil)
-		if !errors.Is(err, want) {
-			t.Errorf("got %v, want %v", err, want)
-		}
+		assert.IsError(t, err, want)
 		<-ended
 		cancel()
 	}

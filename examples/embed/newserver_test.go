@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 )
@@ -16,9 +18,7 @@ func TestNewServer_IdleConnection(t *testing.T) {
 		c := chattest.New(t, 1, append(newTestShop().options(),
 			chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))...)
 		conn, err := c.Dialer("silent")(t.Context(), c.Nodes[0].Addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer func() { _ = conn.Close() }()
 		synctest.Wait()
 		start := time.Now()

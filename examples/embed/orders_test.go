@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
@@ -30,9 +31,7 @@ func TestOrders_LeaderDies(t *testing.T) {
 		asAlice := metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+must(s.token(alice.ID)))
 		placeOrder := func(item string) {
 			t.Helper()
-			if err := conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String(item), new(wrapperspb.StringValue)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String(item), new(wrapperspb.StringValue)))
 		}
 		placeOrder("a book")
 		leader.Kill()

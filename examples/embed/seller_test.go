@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/dev/heavy"
@@ -35,9 +36,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 		defer func() { _ = phone.Close() }()
 		fresh := client.WithConsistency(ctx, client.Linearizable)
 		oldest := must(phone.RoomByKey(fresh, "order:1"))
-		if err := phone.MarkRead(ctx, oldest.ID, oldest.LastSeq); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, phone.MarkRead(ctx, oldest.ID, oldest.LastSeq))
 
 		var wg sync.WaitGroup
 		var placed atomic.Int64
@@ -60,9 +59,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 			ctx, cancel := context.WithTimeout(ctx, time.Minute)
 			defer cancel()
 			for _, err := range mirror.All(ctx) {
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 			}
 		}
 		for _, n := range c.Nodes {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 )
@@ -21,9 +23,7 @@ import (
 func TestSite(t *testing.T) {
 	s := newTestShop()
 	c := chattest.Start(t, 1, append(s.options(), chattest.WithOptions(func(_ int, o *chat.Options) { o.Seeds = nil }))...)
-	if err := c.Nodes[0].Ready(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Nodes[0].Ready(t.Context()))
 	server := httptest.NewTLSServer(s.processes[c.Nodes[0].Node].newHandler())
 	defer server.Close()
 	browser := server.Client()
@@ -39,15 +39,11 @@ func TestSite(t *testing.T) {
 			method = http.MethodPost
 		}
 		req, err := http.NewRequestWithContext(ctx, method, server.URL+path, strings.NewReader(form.Encode()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		req.Header.Set("Origin", origin)
 		res, err := browser.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		t.Cleanup(func() { _ = res.Body.Close() })
 		return res
 	}

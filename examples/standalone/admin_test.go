@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
@@ -67,9 +69,7 @@ func TestAdmin(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a := &adminTest{T: t, addr: fmt.Sprint("localhost:", ports[0]), dir: t.TempDir(), succeeded: map[string]bool{}}
 	startNodeProcess(t, io.Discard, "--id", "one", "--port", fmt.Sprint(ports[0]), "--data-dir", filepath.Join(a.dir, "one"), "--push", "mailto:a@example.com")
 	alice := dial(t, a.addr)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestSetBucket checks which bucket a node gets. No node may create a directory
@@ -17,9 +19,7 @@ func TestSetBucket(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`{"bucket": "s3://chat/a", "backup-window": "7d"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(filepath.Join(grown, "cluster.bucket"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(filepath.Join(grown, "cluster.bucket"), 0o700))
 	for _, c := range []struct{ parent, args, want string }{
 		{fresh, "", filepath.Join(fresh, "cluster.bucket") + " 0s"},
 		{fresh, "--join b:1", "<nil> 0s"},
@@ -33,9 +33,7 @@ func TestSetBucket(t *testing.T) {
 	} {
 		args := append(strings.Fields(c.args), "--id", "a", "--port", "1", "--data-dir", filepath.Join(c.parent, "a"))
 		f, err := parseFlags(t, args)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		o, err := f.nodeOptions()
 		got := fmt.Sprint(o.Bucket, " ", o.BackupWindow)
 		if err != nil {

@@ -22,6 +22,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
@@ -32,24 +34,16 @@ import (
 func writeCertificate(t *testing.T, certFile, keyFile string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}, IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, block := range map[string]*pem.Block{certFile: {Type: "CERTIFICATE", Bytes: cert}, keyFile: {Type: "PRIVATE KEY", Bytes: private}} {
-		if err := os.WriteFile(name, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name, pem.EncodeToMemory(block), 0o600))
 	}
 }
 
@@ -91,9 +85,7 @@ func TestTools_Cluster(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 4)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	writeCertificate(t, cert, key)
@@ -108,9 +100,7 @@ func TestTools_Cluster(t *testing.T) {
 	}
 	file := filepath.Join(dir, "config.json")
 	text, _ := json.Marshal(map[string]any{"servers": servers}) // cannot fail
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, text, 0o600))
 	nodes := map[string]*exec.Cmd{}
 	removed := make(chan struct{})
 	for i, id := range ids {
@@ -157,9 +147,7 @@ func TestTools_Cluster(t *testing.T) {
 		}
 	}
 	other := filepath.Join(dir, "other.secret")
-	if err := os.WriteFile(other, []byte(strings.Repeat("o", 32)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(other, []byte(strings.Repeat("o", 32)), 0o600))
 	for args, want := range map[string]string{
 		"--tls-ca " + cert: "use --secret-file",
 		"--tls-ca " + cert + " --secret-file " + other:                       "the cluster secrets differ; check that --secret-file is the file of the nodes",
@@ -175,9 +163,7 @@ func TestTools_Cluster(t *testing.T) {
 		t.Errorf("client status: exit %d\n%s", code, out)
 	}
 	backup, err := c.run("backup", "--to", "-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var verified strings.Builder
 	if err := run(t.Context(), []string{"verify", "-"}, strings.NewReader(backup), &verified, io.Discard); err != nil || !strings.Contains(verified.String(), "no corruption: backup") {
 		t.Errorf("backup --to - | verify -: %v\n%s", err, verified.String())
@@ -187,12 +173,8 @@ func TestTools_Cluster(t *testing.T) {
 	}
 
 	// A node leaves, and an operator removes another one and changes his mind.
-	if err := nodes["four"].Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	if err := nodes["four"].Wait(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, nodes["four"].Process.Signal(syscall.SIGTERM))
+	assert.NoError(t, nodes["four"].Wait())
 	if out, err := c.run("members"); err != nil || strings.Contains(out, "four") {
 		t.Errorf("four has left: %v\n%s", err, out)
 	}
@@ -261,9 +243,7 @@ func TestTools_SplitBrain(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	ports, err := demo.FreePorts(randomPort(), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	dir := t.TempDir()
 	start := func(id string, port int, args ...string) *exec.Cmd {
 		return startNodeProcess(t, io.Discard, append(args, "--id", id, "--port", fmt.Sprint(port), "--data-dir", filepath.Join(dir, id))...)

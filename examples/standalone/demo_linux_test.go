@@ -17,6 +17,8 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
@@ -37,17 +39,13 @@ type demoProcess struct {
 func startDemoProcess(t *testing.T) *demoProcess {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	p := &demoProcess{t: t, tmp: t.TempDir(), cmd: exec.Command(self), exited: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = p, p, append(os.Environ(), "TMPDIR="+p.tmp)
 	if p.input, err = p.cmd.StdinPipe(); err == nil {
 		err = p.cmd.Start()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	go func() {
 		_ = p.cmd.Wait() // checkExit checks the exit code
 		close(p.exited)
@@ -143,19 +141,13 @@ func TestDemo(t *testing.T) {
 func childProcesses(t *testing.T, pid int) (pids []int) {
 	t.Helper()
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, f := range files {
 		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, s := range strings.Fields(string(text)) {
 			child, err := strconv.Atoi(s)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			pids = append(pids, child)
 		}
 	}
@@ -171,9 +163,7 @@ func TestDemo_Interrupted(t *testing.T) {
 		files, _ := os.ReadDir(p.tmp) // empty after an error
 		return len(files) > 0
 	})
-	if err := p.cmd.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.cmd.Process.Signal(os.Interrupt))
 	p.checkExit()
 }
 
@@ -210,9 +200,7 @@ func runWithoutInput(t *testing.T, asJSON bool) string {
 	}()
 	// Single bytes, so that the word never arrives in one read.
 	text, err := io.ReadAll(io.TeeReader(iotest.OneByteReader(out), &wordTrigger{word: "chat in other terminals", do: cancel}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}

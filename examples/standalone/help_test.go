@@ -10,6 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -82,9 +83,7 @@ func TestReference(t *testing.T) {
 	const file = "../docs/reference/commands.md"
 	want := reference(new(flags).newCommand(nil))
 	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o666); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(file, []byte(want), 0o666))
 	}
 	if got, err := os.ReadFile(file); string(got) != want {
 		t.Errorf("%s is stale (%v); run go test ./examples/standalone -run TestReference -update", file, err)

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/examples/internal/config"
@@ -62,9 +63,7 @@ func TestRun_ReadOnly(t *testing.T) {
 	dir, advice := t.TempDir(), "run the program as a user with read and write permission"
 	if os.Getuid() == 0 { // root may write to all directories of a writable file system
 		dir, advice = mountSmallDisk(t, "1m"), "choose a directory on a writable file system"
-		if err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 	} else if err := os.Chmod(dir, 0o500); err != nil {
 		t.Fatal(err)
 	}
@@ -82,9 +81,7 @@ func TestRun_ReadOnly(t *testing.T) {
 func fillDisk(t *testing.T, name string, free int64) {
 	t.Helper()
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	var disk unix.Statfs_t
 	for block := make([]byte, 1<<20); err == nil; {
@@ -95,9 +92,7 @@ func fillDisk(t *testing.T, name string, free int64) {
 			_, err = f.Write(block)
 		}
 	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
-	}
+	assert.IsError(t, err, syscall.ENOSPC)
 }
 
 // TestRun_Full checks that a node rejects messages before its disk is full. If
@@ -108,9 +103,7 @@ func TestRun_Full(t *testing.T) {
 	const advice = "free some space there, and retry this command"
 	dir := mountSmallDisk(t, "160m") // the node rejects messages below 64 MiB
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	addr := "localhost:" + strconv.Itoa(ports[0])
 	node := []string{"--id", "a", "--port", strconv.Itoa(ports[0]), "--data-dir", filepath.Join(dir, "data")}
 	fill := filepath.Join(dir, "fill")
@@ -118,19 +111,13 @@ func TestRun_Full(t *testing.T) {
 	code, out := runProgram(t, node...)
 	checkFailure(t, code, out, "no space left", advice)
 
-	if err := os.Remove(fill); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(fill))
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var output bytes.Buffer
 	cmd := exec.Command(self, node...)
 	cmd.Stdout, cmd.Stderr = &output, &output
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		_ = cmd.Wait() // its output contains the reason
@@ -153,22 +140,16 @@ func TestRun_Full(t *testing.T) {
 		if errors.Is(err, client.ErrNoSpace) {
 			break
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if acked[r.Seq] = true; len(acked) == 20 {
 			fillDisk(t, fill, 12<<20)
 		}
 	}
 	secrets, err := config.ReadSecrets(filepath.Join(dir, config.SecretName))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// has no rate limits
 	operator, err := admin.Dial(ctx, admin.Options{Addresses: []string{addr}, ClusterSecret: secrets.Current})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer operator.Close()
 	fillDisk(t, fill, 0)
 	// the raft log has reserved space, and a rejected command of 1 KB fills
@@ -182,9 +163,7 @@ func TestRun_Full(t *testing.T) {
 		t.Errorf("the error appears %d times: %s", n, last)
 	}
 
-	if err := unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT, "size=256m"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT, "size=256m"))
 	startNodeProcess(t, t.Output(), node...)
 	c = dial(t, addr)
 	if _, err := c.Login(t.Context(), "alice", "correct horse"); err != nil {
@@ -192,9 +171,7 @@ func TestRun_Full(t *testing.T) {
 	}
 	t.Logf("%d messages were acknowledged", len(acked))
 	for m, err := range c.History(t.Context(), client.ToUser("alice"), client.Query{}) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		delete(acked, m.Seq)
 	}
 	if len(acked) > 0 {
@@ -207,9 +184,7 @@ func TestRun_Full(t *testing.T) {
 func TestRunNode_IdleConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	out, in := io.Pipe()
@@ -225,13 +200,9 @@ func TestRunNode_IdleConnection(t *testing.T) {
 			continue
 		}
 		conn, err := net.Dial("tcp", "localhost:"+port)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer func() { _ = conn.Close() }()
 		interrupt()
 	}
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-done)
 }

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -57,9 +58,7 @@ func TestKill9(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	r, err := demo.KillLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if r.Acked < 10 || r.Delivered < r.Acked || r.Lost != 0 || r.Duplicated != 0 {
 		t.Errorf("got %+v", r)
 	}
@@ -71,41 +70,29 @@ func TestKill9(t *testing.T) {
 func TestRunDemo_ParentKilled(t *testing.T) {
 	heavy.OrRace(t)
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tmp := t.TempDir()
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = stdin.Close() }()
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cmd.Stderr = t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	var pids []int
 	for lines := bufio.NewScanner(out); len(pids) < demo.DefaultNodes && lines.Scan(); {
 		if _, text, ok := strings.Cut(lines.Text(), "  pid "); ok {
 			pid, err := strconv.Atoi(text)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			pids = append(pids, pid)
 		}
 	}
 	if len(pids) != demo.DefaultNodes {
 		t.Fatalf("the program started %d nodes", len(pids))
 	}
-	if err := cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Process.Kill())
 	_ = cmd.Wait() // it was killed
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		alive := 0
@@ -128,9 +115,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 func TestSmoke_Interrupted(t *testing.T) {
 	heavy.Only(t)
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tmp := t.TempDir()
 	cmd := exec.Command(self, "--smoke")
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
@@ -163,40 +148,26 @@ func TestRun_Rejects(t *testing.T) {
 	heavy.OrRace(t)
 	write := func(text string) string {
 		name := filepath.Join(t.TempDir(), "config.json")
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 		return name
 	}
 	busy, err := net.Listen("tcp", "localhost:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = busy.Close() }()
 	_, busyPort, err := net.SplitHostPort(busy.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	otherDir := t.TempDir()
 	other, err := chat.New(chat.Options{NodeID: "other", DataDir: otherDir, Advertise: "localhost:1", BootstrapExpect: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := other.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, other.Close())
 	dirInUse := t.TempDir()
 	owner, err := chat.New(chat.Options{NodeID: "a", DataDir: dirInUse, Advertise: "localhost:1", BootstrapExpect: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = owner.Close() }()
 	newDir, certificate := filepath.Join(t.TempDir(), "own"), filepath.Join(t.TempDir(), "cert.pem")
 	writeCertificate(t, certificate, certificate+".key")
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	port := strconv.Itoa(ports[0])
 	for name, tt := range map[string]struct {
 		args  []string
@@ -266,9 +237,7 @@ func TestRun_Rejects(t *testing.T) {
 func TestRunNode_Listen(t *testing.T) {
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	local, ready := fmt.Sprintf("localhost:%d", ports[0]), make(chan struct{})
 	startNodeProcess(t, &wordTrigger{word: "is ready", do: func() { close(ready) }},
 		"--id", "a", "--host", "203.0.113.1", "--port", "443", "--listen", local, "--data-dir", filepath.Join(t.TempDir(), "a"))
@@ -293,9 +262,7 @@ func parseFlags(t *testing.T, args []string) (f flags, err error) {
 // TestNodeOptions checks the conversion of flags to node options.
 func TestNodeOptions(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config.json")
-	if err := os.WriteFile(file, []byte(`{"servers":{"a":"10.0.0.1:8001","b":"10.0.0.2:8002"}}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte(`{"servers":{"a":"10.0.0.1:8001","b":"10.0.0.2:8002"}}`), 0o600))
 	for name, tt := range map[string]struct {
 		args      string
 		advertise string
@@ -311,13 +278,9 @@ func TestNodeOptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, err := parseFlags(t, strings.Fields(tt.args))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			o, err := f.nodeOptions()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if o.Advertise != tt.advertise || o.BootstrapExpect != tt.expect || strings.Join(o.Seeds, " ") != tt.seeds {
 				t.Errorf("got %s, %d, %q", o.Advertise, o.BootstrapExpect, o.Seeds)
 			}
@@ -330,9 +293,7 @@ func TestNodeOptions(t *testing.T) {
 // subcommand node and the tools use the environment.
 func TestParseFlags_Environment(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "config.json")
-	if err := os.WriteFile(file, []byte(`{"servers":{"f":"h:1"},"id":"f","port":7001,"host":"filehost","join":"f:1"}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte(`{"servers":{"f":"h:1"},"id":"f","port":7001,"host":"filehost","join":"f:1"}`), 0o600))
 	if f, err := parseFlags(t, []string{"--config-file", file, "--host", "given"}); err != nil || f.id != "f" || f.port != 7001 || f.host != "given" {
 		t.Errorf("without the environment: %+v, %v", f, err)
 	}
@@ -373,17 +334,13 @@ func TestParseFlags_ThreeSources(t *testing.T) {
 					args = append(args, "--id=a")
 				}
 				f, err := parseFlags(t, append([]string{"node"}, args...))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				f.configFile = ""
 				return f
 			}
 			want := parse(fmt.Sprintf("--%s=%v", g.Name, value))
 			file := filepath.Join(t.TempDir(), "config.json")
-			if err := os.WriteFile(file, fmt.Appendf(nil, "{%q: %#v}", g.Name, value), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "{%q: %#v}", g.Name, value), 0o600))
 			if got := parse("--config-file", file); !reflect.DeepEqual(got, want) {
 				t.Errorf("from the file: got %+v, want %+v", got, want)
 			}

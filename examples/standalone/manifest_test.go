@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
@@ -36,9 +38,7 @@ type podCluster struct {
 func newPodCluster(t *testing.T, pods int) *podCluster {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("deploy", "chat.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := &podCluster{t: t, dir: t.TempDir(), probes: map[string]string{}, runningPod: map[int]*exec.Cmd{}}
 	for _, m := range regexp.MustCompile(`(?m)^ +- (node|--\S+)`).FindAllSubmatch(text, -1) {
 		c.args = append(c.args, string(m[1]))
@@ -56,13 +56,9 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 		t.Fatalf("arguments %q, variables %q, probes %q", c.args, c.env, c.probes)
 	}
 	ports, err := demo.FreePorts(randomPort(), 2*pods)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c.ports, c.metricsPorts = ports[:pods], ports[pods:]
-	if err := config.CreateSecret(filepath.Join(c.dir, "cluster")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, config.CreateSecret(filepath.Join(c.dir, "cluster")))
 	return c
 }
 
@@ -97,9 +93,7 @@ func (c *podCluster) loseVolume(pod int) {
 	c.t.Helper()
 	_ = c.runningPod[pod].Process.Kill() // cannot fail for a running process
 	_ = c.runningPod[pod].Wait()
-	if err := os.RemoveAll(filepath.Join(c.dir, fmt.Sprintf("chat-%d", pod))); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, os.RemoveAll(filepath.Join(c.dir, fmt.Sprintf("chat-%d", pod))))
 }
 
 // waitForProbe calls a probe of a pod until it has this status, and a text that
@@ -141,9 +135,7 @@ func (c *podCluster) checkOneCluster(pods ...int) {
 		if err := run(c.t.Context(), args, nil, &out, io.Discard); err != nil {
 			c.t.Fatalf("chat-%d: %v\n%s", pod, err, out.String())
 		}
-		if err := json.Unmarshal([]byte(out.String()), &s); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, json.Unmarshal([]byte(out.String()), &s))
 		if cluster = cmp.Or(cluster, s.Cluster); s.Cluster != cluster || len(s.Servers) != len(pods) {
 			c.t.Errorf("chat-%d is in cluster %s with %d servers, want %s with %d", pod, s.Cluster, len(s.Servers), cluster, len(pods))
 		}
@@ -155,9 +147,7 @@ func (c *podCluster) checkOneCluster(pods ...int) {
 func (c *podCluster) checkAlerts(pod int) {
 	c.t.Helper()
 	rules, err := os.ReadFile(filepath.Join("deploy", "alerts.yaml"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	names := regexp.MustCompile(`chat_\w+`).FindAllString(string(rules), -1)
 	_, metrics, _ := request(c.t, "GET", fmt.Sprintf("http://localhost:%d/metrics", c.metricsPorts[pod]), "")
 	for _, name := range names {
@@ -176,9 +166,7 @@ func TestManifest_Variables(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join("deploy", "*")) // the pattern is valid
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, variable := range regexp.MustCompile(`CHAT_[A-Z_]+`).FindAllString(string(text), -1) {
 			t.Run(variable, func(t *testing.T) {
 				parse := func() string {

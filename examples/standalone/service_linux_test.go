@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
@@ -20,9 +22,7 @@ import (
 func findInFile(t *testing.T, name, pattern string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("deploy", name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	match := regexp.MustCompile(pattern).FindSubmatch(text)
 	if match == nil {
 		t.Fatalf("%s does not contain %s", name, pattern)
@@ -37,9 +37,7 @@ func TestService(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	dir := t.TempDir()
 	pairs := []string{"/etc/chat", dir, "%S", dir, "%d", dir}
 	for i, port := range ports {
@@ -53,12 +51,8 @@ func TestService(t *testing.T) {
 	}
 
 	nodeJSON := local.Replace(findInFile(t, "../../docs/howto/deploy.md", `(?m)^({"id".*)`))
-	if err := os.WriteFile(filepath.Join(dir, "node.json"), []byte(nodeJSON), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := config.CreateSecret(filepath.Join(dir, findInFile(t, "chat.service", `LoadCredential=(\w+):`))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(nodeJSON), 0o600))
+	assert.NoError(t, config.CreateSecret(filepath.Join(dir, findInFile(t, "chat.service", `LoadCredential=(\w+):`))))
 	listens, ready := make(chan struct{}), make(chan struct{})
 	node := startNodeProcess(t, io.MultiWriter(
 		&wordTrigger{word: "listens on", do: func() { close(listens) }},

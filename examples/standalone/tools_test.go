@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
@@ -24,9 +26,7 @@ import (
 func runProgram(t *testing.T, args ...string) (code int, out string) {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b, err := exec.CommandContext(t.Context(), self, args...).CombinedOutput()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
@@ -50,15 +50,11 @@ func startNodeProcess(t *testing.T, out io.Writer, args ...string) *exec.Cmd {
 func startProcessWithEnv(t *testing.T, out io.Writer, env []string, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cmd := exec.Command(self, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdout, cmd.Stderr = out, t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have exited
 		_ = cmd.Wait()
@@ -71,9 +67,7 @@ func dial(t *testing.T, addr string) *client.Client {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	c, err := client.Dial(ctx, []string{addr})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -86,9 +80,7 @@ func TestTools(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	port := ports[0]
 	addr := "localhost:" + strconv.Itoa(port)
 	dir := t.TempDir()
@@ -115,9 +107,7 @@ func TestTools(t *testing.T) {
 		t.Fatal(err)
 	}
 	// writeBackup must not use this file, which others can read
-	if err := os.WriteFile(backup+".tmp", nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(backup+".tmp", nil, 0o644))
 	want(1, "use --secret-file", "backup", "--servers", addr, "--to", backup)
 	want(0, "backup contains cluster", "backup", "--servers", addr, "--to", backup, "--secret-file", filepath.Join(dir, config.SecretName))
 	if info, err := os.Stat(backup); err != nil || info.Mode().Perm() != 0o600 {
@@ -132,17 +122,13 @@ func TestTools(t *testing.T) {
 	}
 	want(1, "in use", "verify", data)
 	want(1, "in use", "recover", "--data-dir", data)
-	if err := running.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, running.Process.Kill())
 	_ = running.Wait()
 	want(0, "no corruption: backup", "verify", backup)
 	want(0, "no corruption: node one", "verify", data)
 	want(0, `"node":"one"`, "verify", data, "--json")
 	copied := filepath.Join(dir, "copy")
-	if err := errors.Join(os.CopyFS(copied, os.DirFS(data)), os.Chmod(copied, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.CopyFS(copied, os.DirFS(data)), os.Chmod(copied, 0o700)))
 	want(0, `"last_entry":`, "replay", "--data-dir", copied, "--json")
 	want(0, "applied log entries", "replay", "--data-dir", copied)
 	want(1, "start it as before", "recover", "--data-dir", data)
@@ -161,9 +147,7 @@ func TestTools(t *testing.T) {
 	}
 	running = startNodeProcess(t, t.Output(), node...)
 	found("recovered")
-	if err := running.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, running.Process.Kill())
 	_ = running.Wait()
 
 	node[5] = filepath.Join(dir, "restored")
@@ -173,14 +157,10 @@ func TestTools(t *testing.T) {
 	found("restored")
 
 	b, err := os.ReadFile(backup)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b = bytes.Clone(b)
 	b[len(b)/2] ^= 8
-	if err := os.WriteFile(backup, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(backup, b, 0o600))
 	want(1, "corrupt data", "verify", backup)
 	for _, bad := range [][]string{{"verify"}, {"backup"}, {"restore", "--from", "x"}, {"recover"}, {"recover", "--data-dir", ""}, {"replay", "x"}, {"backup", "--nope"}} {
 		want(cli.ExitUsage, "Run 'standalone "+bad[0]+" --help'", bad...)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
@@ -32,9 +33,7 @@ import (
 func request(t *testing.T, method, url, body string, headers ...string) (status int, response string, header http.Header) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")
 		r.Header.Set(name, value)
@@ -43,14 +42,10 @@ func request(t *testing.T, method, url, body string, headers ...string) (status 
 		}
 	}
 	res, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = res.Body.Close() }() // only read
 	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return res.StatusCode, string(text), res.Header
 }
 
@@ -68,9 +63,7 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 	}()
 	lines := bufio.NewReader(out)
 	first, err := lines.ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	go func() { _, _ = io.Copy(io.Discard, lines) }() // ends with the demo
 	stop = func() error { cancel(); return <-done }
 	t.Cleanup(cancel)
@@ -100,9 +93,7 @@ func TestDemo_Host(t *testing.T) {
 	status := func() (s pageStatus) {
 		t.Helper()
 		_, text, _ := request(t, "GET", url+"/demo/status", "")
-		if err := json.Unmarshal([]byte(text), &s); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(text), &s))
 		return s
 	}
 	before := status()
@@ -128,9 +119,7 @@ func TestDemo_Host(t *testing.T) {
 	for !strings.Contains(status().News, before.Nodes[0].ID+" was killed") {
 		time.Sleep(10 * time.Millisecond)
 	}
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, stop())
 }
 
 // TestDemoPage checks that the page gets sessions for its users, also after
@@ -170,9 +159,7 @@ func TestDemoPage(t *testing.T) {
 	if !strings.Contains(before, "release-notes") || !strings.Contains(before, "INVITED") {
 		t.Errorf("bob has no invitation: %s", before)
 	}
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, stop())
 }
 
 // TestRunNode_Web checks that a node serves the page, the API and events on its
@@ -181,9 +168,7 @@ func TestDemoPage(t *testing.T) {
 func TestRunNode_Web(t *testing.T) {
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	port, metrics := strconv.Itoa(ports[0]), "localhost:"+strconv.Itoa(ports[1])
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
@@ -223,9 +208,7 @@ func TestRunNode_Web(t *testing.T) {
 	}
 	for _, check := range []string{"GET /readyz HTTP/1.0", "OPTIONS /readyz HTTP/1.0", "HEAD /livez HTTP/1.1\r\nHost: chat_pool"} {
 		conn, err := net.Dial("tcp", "localhost:"+port)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		_, _ = io.WriteString(conn, check+"\r\n\r\n") // an error shows in the response
 		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.Contains(line, " 200 ") {
 			t.Errorf("the health check %q: %q, %v", check, line, err)
@@ -260,14 +243,10 @@ func TestRunNode_Web(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := http.NewRequestWithContext(t.Context(), "GET", url+"/chat/events", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r.Header.Set("Authorization", "Bearer "+c.Token())
 	events, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = events.Body.Close() }() // only read
 	if _, err := c.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}); err != nil {
 		t.Fatal(err)
@@ -280,9 +259,7 @@ func TestRunNode_Web(t *testing.T) {
 	}
 	stopped := time.Now()
 	interrupt()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-done)
 	if d := time.Since(stopped); d > 3*time.Second {
 		t.Errorf("the node stopped after %v", d)
 	}
@@ -293,19 +270,13 @@ func TestRunNode_Web(t *testing.T) {
 func checkReflection(t *testing.T, addr string) {
 	t.Helper()
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = conn.Close() }() // only read
 	stream, err := reflectionpb.NewServerReflectionClient(conn).ServerReflectionInfo(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, service := range []string{"raftchat.v1.MessageService", "grpc.health.v1.Health"} {
 		request := &reflectionpb.ServerReflectionRequest{MessageRequest: &reflectionpb.ServerReflectionRequest_FileContainingSymbol{FileContainingSymbol: service}}
-		if err := stream.Send(request); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stream.Send(request))
 		if r, err := stream.Recv(); err != nil || len(r.GetFileDescriptorResponse().GetFileDescriptorProto()) == 0 {
 			t.Errorf("the schema of %s: %v, %v", service, r, err)
 		}
@@ -320,24 +291,16 @@ func checkReflection(t *testing.T, addr string) {
 func checkWebTLS(t *testing.T, addr, caFile string) (status int, text string) {
 	t.Helper()
 	f, err := parseFlags(t, []string{"--id", "x", "--tls-ca", caFile})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	config, err := f.tls.Config()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
 	res, err := (&http.Client{Transport: transport}).Get("https://" + addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = res.Body.Close() }() // only read
 	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if res.ProtoMajor != 2 || res.TLS.Version != tls.VersionTLS13 {
 		t.Errorf("%s: %s, %s", addr, res.Proto, tls.VersionName(res.TLS.Version))
 	}
@@ -363,9 +326,7 @@ func TestAwaitsVote(t *testing.T) {
 func TestRunNode_GRPCOfProxy(t *testing.T) {
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	writeCertificate(t, cert, key)
@@ -375,9 +336,7 @@ func TestRunNode_GRPCOfProxy(t *testing.T) {
 	defer cancel()
 	check := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	c, err := client.Dial(ctx, []string{"localhost:" + port}, client.WithTLS(&tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2", "http/1.1"}}))
 	check(c, err)

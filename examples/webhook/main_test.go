@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"example.com/chat"
@@ -31,9 +32,7 @@ func TestReceiver_Signature(t *testing.T) {
 	}{{"{}", 0, http.StatusOK}, {"{ }", 0, http.StatusBadRequest}, {"{}", time.Hour, http.StatusBadRequest}} {
 		sent := time.Now().Add(-c.age)
 		signature, err := testSecret.Sign("msg_1", sent, []byte("{}"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", strings.NewReader(c.body))
 		r.Header = http.Header{
 			"Webhook-Id": {"msg_1"}, "Webhook-Timestamp": {strconv.FormatInt(sent.Unix(), 10)}, "Webhook-Signature": {signature},
@@ -49,9 +48,7 @@ func TestReceiver_Signature(t *testing.T) {
 // retries it.
 func TestDeliver_Fails(t *testing.T) {
 	other, err := standardwebhooks.NewWebhookRaw([]byte("other"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle("/other-secret", newReceiver(other, func(client.Event) error { return nil }))
 	mux.Handle("/down", newReceiver(testSecret, func(client.Event) error { return errors.New("down") }))
@@ -77,7 +74,5 @@ func TestDeliver_Private(t *testing.T) {
 	events := []chat.Event{
 		{Event: client.Event{Kind: client.MarkerMoved}}, {Event: client.Event{Kind: client.BlocksChanged}},
 	}
-	if err := newSender(server.URL, testSecret).deliver(t.Context(), nil, events); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, newSender(server.URL, testSecret).deliver(t.Context(), nil, events))
 }

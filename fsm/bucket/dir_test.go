@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 )
@@ -18,17 +20,13 @@ import (
 func openDir(t *testing.T, path string) *bucket.Dir {
 	t.Helper()
 	d, err := bucket.OpenDir(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return d
 }
 
 func put(t *testing.T, b bucket.Bucket, key string) {
 	t.Helper()
-	if err := b.Put(t.Context(), key, strings.NewReader("x"), 1); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Put(t.Context(), key, strings.NewReader("x"), 1))
 }
 
 // TestDir also expects that failed Puts and deleted objects leave nothing.
@@ -86,9 +84,7 @@ func TestDir_Leftovers(t *testing.T) {
 	go func() { result <- first.Put(t.Context(), "slow", r, 2) }()
 	_, err := w.Write([]byte("a"))
 	leftover, old := filepath.Join(path, ".unfinished", "CRASHED"), time.Now().Add(-2*time.Hour)
-	if err := errors.Join(err, os.WriteFile(leftover, nil, 0o600), os.Chtimes(leftover, old, old)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, os.WriteFile(leftover, nil, 0o600), os.Chtimes(leftover, old, old)))
 	second := openDir(t, path)
 	for key, err := range second.List(t.Context(), "", "") {
 		t.Errorf("List returns %q, %v", key, err)
@@ -113,9 +109,7 @@ func TestDir_SeveralSyncs(t *testing.T) {
 		t.Error("Put has accepted more bytes than its size")
 	}
 	for _, size := range []int{syncBytes, syncBytes + 1} {
-		if err := d.Put(t.Context(), "a", strings.NewReader(content[:size]), int64(size)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, d.Put(t.Context(), "a", strings.NewReader(content[:size]), int64(size)))
 		if got, err := os.ReadFile(filepath.Join(d.String(), "a")); err != nil || len(got) != size {
 			t.Errorf("got %d bytes and %v, want %d", len(got), err, size)
 		}

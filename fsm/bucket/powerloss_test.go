@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"example.com/chat/internal/dev/must"
 )
 
 // syncedDisk records what a power loss is certain to leave: the content of each
@@ -22,14 +24,7 @@ type syncedDisk struct {
 	entries map[uint64]map[string]uint64
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func inode(path string) uint64 { return must(os.Stat(path)).Sys().(*syscall.Stat_t).Ino }
+func inode(path string) uint64 { return must.Get(os.Stat(path)).Sys().(*syscall.Stat_t).Ino }
 
 // recordSync fails for a file that was renamed before its sync, because a power
 // loss could leave such an object incomplete.
@@ -39,12 +34,12 @@ func (s *syncedDisk) recordSync(path string) error {
 		return err
 	}
 	s.t.Cleanup(func() { f.Close() }) // the inode of an open file is not reused
-	if !must(f.Stat()).IsDir() {
-		s.content[inode(path)] = string(must(os.ReadFile(path)))
+	if !must.Get(f.Stat()).IsDir() {
+		s.content[inode(path)] = string(must.Get(os.ReadFile(path)))
 		return nil
 	}
 	entries := map[string]uint64{}
-	for _, name := range must(f.Readdirnames(0)) {
+	for _, name := range must.Get(f.Readdirnames(0)) {
 		entries[name] = inode(filepath.Join(path, name))
 	}
 	s.entries[inode(path)] = entries
@@ -63,12 +58,12 @@ func (s *syncedDisk) read(path string) (content string, exists bool) {
 // A power loss undoes no Put and no Delete that has returned.
 func TestDir_PowerLoss(t *testing.T) {
 	disk := &syncedDisk{t, t.TempDir(), map[uint64]string{}, map[uint64]map[string]uint64{}}
-	d := must(OpenDir(filepath.Join(disk.root, "new/bucket")))
+	d := must.Get(OpenDir(filepath.Join(disk.root, "new/bucket")))
 	sync := d.sync
 	d.sync = func(f *os.File) error { return errors.Join(sync(f), disk.recordSync(f.Name())) }
 	put := func(key, content string) {
 		t.Helper()
-		must(0, d.Put(t.Context(), key, strings.NewReader(content), int64(len(content))))
+		must.Get(0, d.Put(t.Context(), key, strings.NewReader(content), int64(len(content))))
 		if got, exists := disk.read("new/bucket/" + key); got != content {
 			t.Errorf("%s exists: %t, with %d bytes, want %d", key, exists, len(got), len(content))
 		}
@@ -77,11 +72,11 @@ func TestDir_PowerLoss(t *testing.T) {
 	put("a/b/small", "replaced")
 	put("a/b/large", strings.Repeat("x", syncBytes+1))
 	// Another process has created these directories, and not synced them yet.
-	must(0, os.MkdirAll(filepath.Join(d.path, "c/d"), 0o700))
+	must.Get(0, os.MkdirAll(filepath.Join(d.path, "c/d"), 0o700))
 	put("c/d/e", "shared")
 
 	for _, key := range []string{"a/b/small", "a/b/large", "c/d/e"} {
-		must(0, d.Delete(t.Context(), key))
+		must.Get(0, d.Delete(t.Context(), key))
 		if _, exists := disk.read("new/bucket/" + key); exists {
 			t.Errorf("the deleted object %s returns after a power loss", key)
 		}
@@ -94,7 +89,7 @@ func TestDir_PowerLoss(t *testing.T) {
 // Put and Delete report the failure of each of their syncs.
 func TestDir_SyncFails(t *testing.T) {
 	for failing, syncs := 1, 1; failing <= syncs+1; failing++ {
-		d := must(OpenDir(filepath.Join(t.TempDir(), "bucket")))
+		d := must.Get(OpenDir(filepath.Join(t.TempDir(), "bucket")))
 		syncs = 0
 		d.sync = func(*os.File) error {
 			if syncs++; syncs == failing {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestSorted has no run, whole runs, and a short last run.
@@ -20,9 +22,7 @@ func TestSorted(t *testing.T) {
 			}
 		}
 		for key, err := range sorted(keys, runLength) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got = append(got, key)
 		}
 		if slices.Sort(want); !slices.Equal(got, want) {

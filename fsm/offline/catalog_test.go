@@ -17,6 +17,7 @@ import (
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
 
@@ -39,25 +40,25 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 		case '@':
 			s := backup.Base{ClusterID: cluster, Start: second(float64(last)), Random: "x"}
 			if suffix == '?' {
-				must(0, b.Put(ctx, s.Prefix()+"part-00000000", strings.NewReader(""), 0))
+				must.Get(0, b.Put(ctx, s.Prefix()+"part-00000000", strings.NewReader(""), 0))
 				continue
 			}
-			must(backup.WriteBase(ctx, b, cluster, s.Start, func(io.Writer) (store.Position, error) {
+			must.Get(backup.WriteBase(ctx, b, cluster, s.Start, func(io.Writer) (store.Position, error) {
 				return store.Position{Index: first}, nil
 			}))
 		case '-':
 			var entries []*raft.Log
 			for i := first; i <= last; i++ {
-				entries = append(entries, &raft.Log{Index: i, Data: must(state.EncodeEntry(second(float64(i)).UnixMilli(), nil))})
+				entries = append(entries, &raft.Log{Index: i, Data: must.Get(state.EncodeEntry(second(float64(i)).UnixMilli(), nil))})
 			}
 			end := first - 1
 			if suffix == '+' {
 				end = 0
 			}
-			must(backup.WriteLog(ctx, b, cluster, end, entries))
+			must.Get(backup.WriteLog(ctx, b, cluster, end, entries))
 		default:
 			if cluster = word[:1]; suffix == '!' {
-				must(0, fencing.Take(ctx, b, cluster))
+				must.Get(0, fencing.Take(ctx, b, cluster))
 			}
 		}
 	}
@@ -102,7 +103,7 @@ func TestCatalog(t *testing.T) {
 		"two restores":          {"A: 1@1 2-9 B: 4@20 5-25 C! 9@30", "A 1 19.999, B 20 29.999, C 30 now", 0, ErrTimeNotInBackup, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := must(readCatalog(t.Context(), fillBucket(t, tt.objects), nil))
+			c := must.Get(readCatalog(t.Context(), fillBucket(t, tt.objects), nil))
 			ranges := c.ranges()
 			if got := describeRanges(ranges); got != tt.ranges {
 				t.Fatalf("got the ranges %q, want %q", got, tt.ranges)
@@ -141,7 +142,7 @@ func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2
 func TestCatalog_UploadDuringListing(t *testing.T) {
 	missed := backup.LogObject{ClusterID: "A", First: 4, Last: 5, Time: second(5)}
 	b := &racingBucket{fillBucket(t, "A! 1@1 2-3 4-5 6-7"), missed.Key()}
-	if c := must(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].log,
+	if c := must.Get(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].log,
 		func(o backup.LogObject) bool { return o.Key() == missed.Key() }) {
 		t.Errorf("got the log %v", c.clusters[0].log)
 	}

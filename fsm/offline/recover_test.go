@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
@@ -28,17 +29,13 @@ func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, ser
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "a")
 	d, err := datadir.Open(dir, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := raft.Configuration{Servers: others}
 	if !removed {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(d.ServerID()), Address: "a:1"})
 	}
 	entry := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)}
-	if err := errors.Join(d.Adopt(nodeinfo.Cluster{ID: "c"}), d.Log().StoreLogs([]*raft.Log{entry}), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(d.Adopt(nodeinfo.Cluster{ID: "c"}), d.Log().StoreLogs([]*raft.Log{entry}), d.Close()))
 	return dir, d.ServerID()
 }
 
@@ -46,9 +43,7 @@ func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, ser
 func listen(t *testing.T) (addr raft.ServerAddress, stop func()) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() }) // may be closed already
 	return raft.ServerAddress(l.Addr().String()), func() { _ = l.Close() }
 }
@@ -117,13 +112,9 @@ func TestRecover_CorruptSnapshot(t *testing.T) {
 	addr, _ := listen(t)
 	dir, _ := newStoppedNode(t, false)
 	d, err := datadir.OpenExisting(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	f, err := openState(d.StateDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(d.ServerID())}, {ID: "b/1", Address: addr}}}
 	f.Apply(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration})
 	err = errors.Join(f.ResetForNewCluster(state.NewCluster{ID: "c"}, c, 1, 1), f.Close(),
@@ -171,30 +162,20 @@ func TestRecover_RemovedServer(t *testing.T) {
 	stop()
 	dir, serverID := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: addr})
 	d, err := datadir.OpenExisting(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var logs []*raft.Log
 	for _, payload := range []proto.Message{
 		&state.FormCluster{ClusterId: "c"}, &state.RemoveServers{ServerIds: []string{serverID}},
 	} {
 		command, err := state.NewCommand(state.Actor{}, nil, payload)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		data, err := state.EncodeEntry(1, []*state.Command{command})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		logs = append(logs, &raft.Log{Index: uint64(len(logs) + 2), Term: 1, Type: raft.LogCommand, Data: data})
 	}
-	if err := errors.Join(d.Log().StoreLogs(logs), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(d.Log().StoreLogs(logs), d.Close()))
 	r, err := Recover(t.Context(), dir, "b")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for path, want := range map[string]int{r.OldDataDir: 1, dir: 0} {
 		if servers := removedServers(t, path); len(servers) != want {
 			t.Errorf("%s has the removed servers %v, want %d", path, servers, want)
@@ -207,26 +188,16 @@ func TestRecover_RemovedServer(t *testing.T) {
 func removedServers(t *testing.T, path string) (ids []string) {
 	t.Helper()
 	d, err := datadir.OpenExisting(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	f, err := openState(d.StateDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := replayLog(t.Context(), d, f); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, replayLog(t.Context(), d, f))
 	v, err := f.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	servers, err := v.RemovedServers()
 	for _, s := range servers {
 		ids = append(ids, s.ServerId)
 	}
-	if err := errors.Join(err, v.Close(), f.Close(), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, v.Close(), f.Close(), d.Close()))
 	return ids
 }

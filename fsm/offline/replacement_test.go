@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
@@ -21,9 +22,7 @@ import (
 func TestRestore_KeepsOtherDirectories(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a")
 	for _, other := range []string{dir + ".new", dir + ".unfinished"} {
-		if err := os.Mkdir(other, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Mkdir(other, 0o700))
 		if err := Restore(t.Context(), strings.NewReader("junk"), RestoreOptions{NodeID: "a", DataDir: dir, Advertise: "a:1"}); err == nil {
 			t.Error("restored junk")
 		}
@@ -44,9 +43,7 @@ func TestRecover_SymbolicLink(t *testing.T) {
 		t.Skip("this system cannot create symbolic links:", err)
 	}
 	r, err := Recover(t.Context(), link, "b")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, path := range []string{dir, link} {
 		if v, err := Verify(t.Context(), path); err != nil || v.ClusterID != r.NewClusterID {
 			t.Errorf("%s has cluster %q, %v, want %q", path, v.ClusterID, err, r.NewClusterID)
@@ -84,9 +81,7 @@ func TestReplacement_Durable(t *testing.T) {
 	}))
 	dir := filepath.Join(t.TempDir(), "a", "b", "data")
 	path, err := createReplacement(dir)
-	if err := errors.Join(err, renameDir(path, dir)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, renameDir(path, dir)))
 	if !durable["a"] || !durable["b"] || !durable["data"] {
 		t.Errorf("the durable names are %v, want a, b and data", durable)
 	}

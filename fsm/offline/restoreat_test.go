@@ -22,15 +22,9 @@ import (
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // second returns a time of the tests. Their clusters ran in 1999, which is also
 // the past for the clock of synctest.
@@ -50,18 +44,18 @@ type fakeCluster struct {
 
 // newFakeCluster forms a cluster, and writes its first base at second 1.
 func newFakeCluster(t *testing.T) (*fakeCluster, backup.Base) {
-	c := &fakeCluster{t: t, bucket: buckettest.NewMemory(), state: must(openState(t.TempDir())), hashes: map[uint64]uint64{}}
-	t.Cleanup(func() { must(0, c.state.Close()) })
+	c := &fakeCluster{t: t, bucket: buckettest.NewMemory(), state: must.Get(openState(t.TempDir())), hashes: map[uint64]uint64{}}
+	t.Cleanup(func() { must.Get(0, c.state.Close()) })
 	c.commit(0, &state.FormCluster{ClusterId: "old"})
 	return c, c.writeBase(1)
 }
 
 // commit applies an entry with one command, and returns its index.
 func (c *fakeCluster) commit(at float64, payload proto.Message) uint64 {
-	command := must(state.NewCommand(state.Actor{}, nil, payload))
+	command := must.Get(state.NewCommand(state.Actor{}, nil, payload))
 	e := &raft.Log{Index: uint64(len(c.log) + 1), Term: 1}
-	e.Data = must(state.EncodeEntry(second(at).UnixMilli(), []*state.Command{command}))
-	must(0, state.Err(must(store.Results(c.state.Apply(e)))[0]))
+	e.Data = must.Get(state.EncodeEntry(second(at).UnixMilli(), []*state.Command{command}))
+	must.Get(0, state.Err(must.Get(store.Results(c.state.Apply(e)))[0]))
 	c.log, c.hashes[e.Index] = append(c.log, e), c.state.Consistency().Hash
 	return e.Index
 }
@@ -90,16 +84,16 @@ func (c *fakeCluster) elect() {
 func (c *fakeCluster) upload() backup.LogObject { return c.uploadFrom(c.end + 1) }
 
 func (c *fakeCluster) uploadFrom(first uint64) backup.LogObject {
-	o := must(backup.WriteLog(c.t.Context(), c.bucket, "old", c.end, c.log[first-1:]))
+	o := must.Get(backup.WriteLog(c.t.Context(), c.bucket, "old", c.end, c.log[first-1:]))
 	c.end = o.Last
 	return o
 }
 
 func (c *fakeCluster) writeBase(at float64) backup.Base {
-	s := must(c.state.Snapshot())
+	s := must.Get(c.state.Snapshot())
 	defer s.Release()
-	must(0, s.Persist(must(c.state.Snapshots().Create(1, uint64(len(c.log)), 1, raft.Configuration{}, 1, nil))))
-	return must(backup.WriteBase(c.t.Context(), c.bucket, "old", second(at), c.state.WriteBase))
+	must.Get(0, s.Persist(must.Get(c.state.Snapshots().Create(1, uint64(len(c.log)), 1, raft.Configuration{}, 1, nil))))
+	return must.Get(backup.WriteBase(c.t.Context(), c.bucket, "old", second(at), c.state.WriteBase))
 }
 
 // corruption changes a bit in the last object with a prefix, and returns its
@@ -109,7 +103,7 @@ func (c *fakeCluster) corruption(prefix string) string {
 	key := slices.Max(slices.Collect(maps.Keys(objects)))
 	data := slices.Clone(objects[key])
 	data[len(data)/2] ^= 1
-	must(0, c.bucket.Put(c.t.Context(), key, strings.NewReader(string(data)), int64(len(data))))
+	must.Get(0, c.bucket.Put(c.t.Context(), key, strings.NewReader(string(data)), int64(len(data))))
 	return key
 }
 
@@ -125,7 +119,7 @@ func (c *fakeCluster) expectRestore(at time.Time, entry uint64) Restored {
 	if err != nil || r.LastEntry != entry || r.OldClusterID != "old" {
 		c.t.Fatalf("%v: got %+v, %v, want entry %d", at, r, err, entry)
 	}
-	if got := must(Replay(c.t.Context(), o.DataDir)).Hash; got != c.hashes[entry] {
+	if got := must.Get(Replay(c.t.Context(), o.DataDir)).Hash; got != c.hashes[entry] {
 		c.t.Errorf("%v: got the hash %x, want %x", at, got, c.hashes[entry])
 	}
 	return r
@@ -138,7 +132,7 @@ func (c *fakeCluster) expectFailure(ctx context.Context, at time.Time, want erro
 	o.TakeBucket = true
 	_, err := RestoreAt(ctx, at, o)
 	expectError(c.t, err, want, texts...)
-	if left := must(os.ReadDir(filepath.Dir(o.DataDir))); len(left) > 0 || len(c.bucket.Objects("owner")) > 0 {
+	if left := must.Get(os.ReadDir(filepath.Dir(o.DataDir))); len(left) > 0 || len(c.bucket.Objects("owner")) > 0 {
 		c.t.Errorf("the call has left the files %v, or has taken the bucket", left)
 	}
 }
@@ -193,7 +187,7 @@ func TestRestoreAt_Warnings(t *testing.T) {
 	c.upload()
 	last := c.change(4)
 	c.upload()
-	must(0, TakeBucket(t.Context(), c.bucket, "new"))
+	must.Get(0, TakeBucket(t.Context(), c.bucket, "new"))
 	expect := func(at time.Time, entry uint64, want string) {
 		t.Helper()
 		got := c.expectRestore(at, entry).Warnings
@@ -214,8 +208,8 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 	o.TakeBucket, o.Progress = true, func(p Progress) { steps = append(steps, p.String()) }
 	c.change(2, 3)
 	c.upload()
-	r := must(RestoreAt(t.Context(), time.Time{}, o))
-	if owner := must(fencing.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
+	r := must.Get(RestoreAt(t.Context(), time.Time{}, o))
+	if owner := must.Get(fencing.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("got the owner %q, want %q", owner, r.NewClusterID)
 	}
 	if !slices.Contains(steps, "loading the state: 0 of 0 MiB (100 %)") || !slices.Contains(steps, "applying the log: 2 of 2 entries (100 %)") {
@@ -224,7 +218,7 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 
 	var file strings.Builder
 	for part, err := range backup.ReadBase(t.Context(), c.bucket, base) {
-		file.Write(must(part, err))
+		file.Write(must.Get(part, err))
 	}
 	o.DataDir, o.Bucket = c.options().DataDir, nil
 	if err := Restore(t.Context(), strings.NewReader(file.String()), o); err == nil {
@@ -236,8 +230,8 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 	if err := Restore(ended, strings.NewReader(file.String()), o); !errors.Is(err, context.Canceled) || errors.Is(err, ErrCorrupt) {
 		t.Errorf("with a context that has ended: got %v, want its error and no damage", err)
 	}
-	must(0, Restore(t.Context(), strings.NewReader(file.String()), o))
-	if owner := must(fencing.Owner(t.Context(), c.bucket)); owner != must(Verify(t.Context(), o.DataDir)).ClusterID {
+	must.Get(0, Restore(t.Context(), strings.NewReader(file.String()), o))
+	if owner := must.Get(fencing.Owner(t.Context(), c.bucket)); owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("after Restore: got the owner %q", owner)
 	}
 }
@@ -259,7 +253,7 @@ func TestRestoreAt_Corruption(t *testing.T) {
 	if r := c.expectRestore(time.Time{}, last); len(r.Corruption) != 1 {
 		t.Errorf("got %+v, want a damaged base", r)
 	}
-	must(0, backup.DeleteBase(t.Context(), c.bucket, newer))
+	must.Get(0, backup.DeleteBase(t.Context(), c.bucket, newer))
 	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.corruption(tail.Key()), "can be reached is 1999-01-01T00:00:05.001Z")
 	c.expectFailure(t.Context(), second(7), ErrCorrupt, c.corruption(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
 	c.expectRestore(second(4.001), reachable)
@@ -289,7 +283,7 @@ func TestRestoreAt_WrongHash(t *testing.T) {
 	if r := c.expectRestore(time.Time{}, last); len(r.Corruption) != 1 {
 		t.Errorf("got %+v, want a damaged base", r)
 	}
-	must(0, backup.DeleteBase(t.Context(), c.bucket, first))
+	must.Get(0, backup.DeleteBase(t.Context(), c.bucket, first))
 	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, "to the hash of the cluster")
 }
 

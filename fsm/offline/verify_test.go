@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/datadir"
@@ -41,21 +42,15 @@ func TestVerify_Corruption(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "a")
 			d, err := datadir.Open(path, "a")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := errors.Join(d.Log().StoreLogs(newEntries(10)), raftlog.SetTerm(d.Log(), 1), d.Close()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, errors.Join(d.Log().StoreLogs(newEntries(10)), raftlog.SetTerm(d.Log(), 1), d.Close()))
 			if v, err := Verify(t.Context(), path); err != nil || v.FirstEntry != 1 || v.LastEntry != 10 || v.NodeID != "a" {
 				t.Fatalf("without damage: %+v, %v", v, err)
 			}
 			if d, err = datadir.Open(path, "a"); err != nil {
 				t.Fatal(err)
 			}
-			if err := errors.Join(tt.corruption(d), d.Close()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(tt.corruption(d), d.Close()))
 			if _, err := Verify(t.Context(), path); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want ErrCorrupt with %q", err, tt.want)
 			}
@@ -68,16 +63,12 @@ func TestVerify_Locked(t *testing.T) {
 	heavy.Only(t)
 	path := t.TempDir()
 	d, err := datadir.Open(path, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := Verify(t.Context(), path); !errors.Is(err, ErrDataDirInUse) {
 		t.Errorf("Verify: %v", err)
 	}
 	if err := Restore(t.Context(), nil, RestoreOptions{NodeID: "a", DataDir: path, Advertise: "a:1"}); !errors.Is(err, ErrDataDirInUse) {
 		t.Errorf("Restore: %v", err)
 	}
-	if err := d.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, d.Close())
 }

@@ -11,6 +11,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 )
 
 func TestVerifyBucket(t *testing.T) {
@@ -34,7 +35,7 @@ func TestVerifyBucket(t *testing.T) {
 		t.Helper()
 		v, err := VerifyBucket(ctx, c.bucket)
 		expectError(t, err, want, texts...)
-		if got := describeRanges(v.Ranges); got != ranges || len(must(os.ReadDir(temp))) > 0 {
+		if got := describeRanges(v.Ranges); got != ranges || len(must.Get(os.ReadDir(temp))) > 0 {
 			t.Errorf("got the ranges %q, want %q and no temporary files", got, ranges)
 		}
 		return v
@@ -43,9 +44,9 @@ func TestVerifyBucket(t *testing.T) {
 		t.Errorf("got %+v", v)
 	}
 	expect("old 1 4.001, old 8 now", ErrCorrupt, c.corruption(newer.Prefix()))
-	must(0, backup.DeleteBase(ctx, c.bucket, newer))
+	must.Get(0, backup.DeleteBase(ctx, c.bucket, newer))
 	expect("old 1 2.001, old 8 now", ErrCorrupt, c.corruption(middle.Key()))
-	must(0, c.bucket.Delete(ctx, middle.Key()))
+	must.Get(0, c.bucket.Delete(ctx, middle.Key()))
 	expect("old 1 2.001, old 8 now", ErrCorrupt, "lacks the log entries 3 to 3")
 
 	// The oldest base leaves the window while its log is being read.
@@ -58,6 +59,6 @@ func TestVerifyBucket(t *testing.T) {
 	})
 	expect("old 8 now", nil)
 
-	must(0, TakeBucket(ctx, c.bucket, "new"))
+	must.Get(0, TakeBucket(ctx, c.bucket, "new"))
 	expect("old 8 now", ErrTimeNotInBackup, "cluster new owns the bucket, but has no backup")
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -24,10 +25,10 @@ func TestArchive(t *testing.T) {
 		seller, buyer := c.Client("seller"), c.Client("buyer")
 		var rooms []string
 		for i := range 7 {
-			rooms = append(rooms, mustGet(seller.CreateRoom(ctx, fmt.Sprint("order", i))).ID)
+			rooms = append(rooms, must.Get(seller.CreateRoom(ctx, fmt.Sprint("order", i))).ID)
 		}
-		mustGet(buyer.JoinRoom(ctx, "order0"))
-		m := mustGet(seller.Mirror(ctx, client.MirrorOptions{Rooms: 2}))
+		must.Get(buyer.JoinRoom(ctx, "order0"))
+		m := must.Get(seller.Mirror(ctx, client.MirrorOptions{Rooms: 2}))
 		defer m.Close()
 		want := func(what string, got []client.Room, ids ...string) {
 			t.Helper()
@@ -49,22 +50,22 @@ func TestArchive(t *testing.T) {
 		}
 
 		time.Sleep(time.Second)
-		mustGet(buyer.Send(ctx, client.ToRoom(rooms[0]), client.Draft{Text: "where is it?"}))
+		must.Get(buyer.Send(ctx, client.ToRoom(rooms[0]), client.Draft{Text: "where is it?"}))
 		want("active", collect(t, seller.Rooms(ctx)), rooms[0], rooms[6], rooms[5], rooms[4])
 		expectError(t, m.LoadRooms(ctx), nil) // its page has a room that is archived by now
 		got := update()
 		if len(got) != 4 || got[0].ID != rooms[0] || got[0].Unread != 1 || m.HasMoreRooms() {
 			t.Errorf("the mirror has %+v", got)
 		}
-		if n := mustGet(seller.UnreadCount(ctx)); n != 1 {
+		if n := must.Get(seller.UnreadCount(ctx)); n != 1 {
 			t.Errorf("the badge is %d, want 1", n)
 		}
 
-		direct := mustGet(buyer.Send(ctx, client.ToUser("seller"), client.Draft{Text: "hello?"})).RoomID
+		direct := must.Get(buyer.Send(ctx, client.ToUser("seller"), client.Draft{Text: "hello?"})).RoomID
 		want("with a stranger", update()[:1], direct)
 		expectError(t, seller.Block(ctx, "buyer"), nil)
 		expectError(t, seller.LeaveRoom(ctx, direct), nil)
-		if got := update(); len(got) != 4 || !mustGet(seller.Room(ctx, direct)).Archived {
+		if got := update(); len(got) != 4 || !must.Get(seller.Room(ctx, direct)).Archived {
 			t.Errorf("after leaving the direct room, the mirror has %+v", got)
 		}
 	})

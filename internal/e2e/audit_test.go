@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
@@ -23,7 +24,7 @@ func TestAudit_Reads(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)
 		c, ctx := chattest.New(t, 1, withLogger(core)), t.Context()
 		n, alice, bob, olga := c.Nodes[0], c.Client("alice"), c.Client("bob"), c.Client("olga")
-		tool := mustGet(admin.Dial(ctx, admin.Options{
+		tool := must.Get(admin.Dial(ctx, admin.Options{
 			Addresses: []string{n.Addr}, ClusterSecret: n.Options.ClusterSecret, Dial: c.Dialer("laptop"),
 			Operator: "olga",
 		}))
@@ -40,23 +41,23 @@ func TestAudit_Reads(t *testing.T) {
 				t.Errorf("%s: got %s, want a short line with %s and no secret", method, got, subject)
 			}
 		}
-		file := mustGet(alice.Upload(ctx, strings.NewReader("secret"), client.UploadOptions{Name: "secret"}))
-		sent := mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
+		file := must.Get(alice.Upload(ctx, strings.NewReader("secret"), client.UploadOptions{Name: "secret"}))
+		sent := must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
 		room := client.ToRoom(sent.RoomID)
 
 		collect(t, n.Admin().History(ctx, room, client.Query{})) // the application is no operator
 		collect(t, tool.History(ctx, room, client.Query{}))
 		expectLine("ReadMessages", sent.RoomID)
-		mustGet(tool.Post(ctx, sent.RoomID, client.Draft{Text: "secret"}))
+		must.Get(tool.Post(ctx, sent.RoomID, client.Draft{Text: "secret"}))
 		expectLine("Post", sent.RoomID)
 		_, err := tool.ListRooms(ctx, &adminpb.ListRoomsRequest{User: strings.Repeat("x", 5000)})
 		expectError(t, err, client.ErrNoSuchUser)
 		expectLine("ListRooms", "error:")
 
-		must(bob.Report(ctx, sent.RoomID, sent.Seq, "rude"))
-		mustGet(tool.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "olga", Operator: new(true)}))
+		must.Do(bob.Report(ctx, sent.RoomID, sent.Seq, "rude"))
+		must.Get(tool.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "olga", Operator: new(true)}))
 		for _, reader := range []*client.Client{bob, olga} {
-			mustGet(newFileCaller(t, c, n, reader).download(file.URI, 0))
+			must.Get(newFileCaller(t, c, n, reader).download(file.URI, 0))
 		}
 		expectLine("DownloadFile", file.URI)
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -41,7 +42,7 @@ func withEachAuthorizer(b *testing.B, names []string, run func(*testing.B, *chat
 func measureCPUTime(b *testing.B, run func()) {
 	now := func() int64 {
 		var r syscall.Rusage
-		must(syscall.Getrusage(syscall.RUSAGE_SELF, &r))
+		must.Do(syscall.Getrusage(syscall.RUSAGE_SELF, &r))
 		return r.Utime.Nano() + r.Stime.Nano()
 	}
 	b.ReportAllocs()
@@ -68,8 +69,8 @@ func BenchmarkAuthorizer_Send(b *testing.B) {
 						sender = c.Client(user)
 					}
 					room := admin.Room{Key: fmt.Sprint(i), Members: []string{user}}
-					sender, to := sender, client.ToRoom(mustGet(c.Nodes[0].Admin().EnsureRoom(b.Context(), room)).ID)
-					sends = append(sends, func() { mustGet(sender.Send(b.Context(), to, client.Draft{Text: "hello"})) })
+					sender, to := sender, client.ToRoom(must.Get(c.Nodes[0].Admin().EnsureRoom(b.Context(), room)).ID)
+					sends = append(sends, func() { must.Get(sender.Send(b.Context(), to, client.Draft{Text: "hello"})) })
 					sends[i]()
 				}
 				measureCPUTime(b, func() {
@@ -95,13 +96,13 @@ func BenchmarkAuthorizer_ListRooms(b *testing.B) {
 		seller, buyer := c.Client("seller"), c.Client("buyer")
 		for i := range 1000 {
 			room := admin.Room{Key: fmt.Sprint("order:", i), DisplayName: "Order", Members: []string{"seller", "buyer"}}
-			mustGet(c.Nodes[0].Admin().EnsureRoom(b.Context(), room))
-			mustGet(buyer.Send(b.Context(), client.ToKey(room.Key), client.Draft{Text: "hello"}))
+			must.Get(c.Nodes[0].Admin().EnsureRoom(b.Context(), room))
+			must.Get(buyer.Send(b.Context(), client.ToKey(room.Key), client.Draft{Text: "hello"}))
 		}
 		measureCPUTime(b, func() {
 			for range b.N {
 				for _, err := range seller.Rooms(b.Context()) {
-					must(err)
+					must.Do(err)
 				}
 			}
 		})

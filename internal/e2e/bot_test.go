@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
@@ -35,11 +36,11 @@ func echo(_ context.Context, q chat.Question, a *chat.Answer) error {
 
 // roomWith returns the target for a new room of the application.
 func roomWith(t *testing.T, c *chattest.Cluster, key string, members ...string) client.Target {
-	return client.ToRoom(mustGet(c.Leader().Admin().EnsureRoom(t.Context(), admin.Room{Key: key, Members: members})).ID)
+	return client.ToRoom(must.Get(c.Leader().Admin().EnsureRoom(t.Context(), admin.Room{Key: key, Members: members})).ID)
 }
 
 func ask(t *testing.T, user *client.Client, to client.Target, text string) client.Receipt {
-	return mustGet(user.Send(t.Context(), to, client.Draft{Text: text, Mentions: []string{"bot"}}))
+	return must.Get(user.Send(t.Context(), to, client.Draft{Text: text, Mentions: []string{"bot"}}))
 }
 
 // answers returns the messages of the user "bot", oldest first.
@@ -78,21 +79,21 @@ func TestBot(t *testing.T) {
 			"bot": {DisplayName: "Assistant", Answer: answer}, "other": {Answer: echo},
 		}))
 		alice, host := c.Client("alice"), c.Leader().Admin()
-		if a := mustGet(alice.Accounts(ctx, "bot"))[0]; !a.Bot || a.DisplayName != "Assistant" {
+		if a := must.Get(alice.Accounts(ctx, "bot"))[0]; !a.Bot || a.DisplayName != "Assistant" {
 			t.Errorf("the account of the bot is %+v", a)
 		}
 		room := roomWith(t, c, "help", "alice", "bot", "other")
 		first := ask(t, alice, room, "one")
-		mustGet(host.Post(ctx, first.RoomID, client.Draft{Text: "from the host"}))
+		must.Get(host.Post(ctx, first.RoomID, client.Draft{Text: "from the host"}))
 		expectAnswers(t, alice, room, "re: one")
 		if m := answers(t, alice, room)[0]; m.ReplyTo != first.Seq || m.Choices[1] != "key help" {
 			t.Errorf("the answer is %+v", m)
 		}
-		if last := mustGet(alice.Room(ctx, first.RoomID)).LastSeq; last != 4 {
+		if last := must.Get(alice.Room(ctx, first.RoomID)).LastSeq; last != 4 {
 			t.Errorf("the room has %d messages, want 4", last)
 		}
 
-		private := client.ToRoom(mustGet(alice.CreatePrivateRoom(ctx, "private", "bot")).ID)
+		private := client.ToRoom(must.Get(alice.CreatePrivateRoom(ctx, "private", "bot")).ID)
 		for _, to := range []client.Target{private, client.ToUser("bot"), client.ToThread(first.RoomID, first.Seq)} {
 			ask(t, alice, to, "two")
 			expectAnswers(t, alice, to, "re: two")
@@ -101,8 +102,8 @@ func TestBot(t *testing.T) {
 		if want := []string{"true", "key help", "3"}; !slices.Equal(thread.Choices, want) {
 			t.Errorf("in a thread, the bot has seen %q, want %q", thread.Choices, want)
 		}
-		slow := mustGet(alice.CreatePrivateRoom(ctx, "slow", "bot")).ID
-		mustGet(alice.UpdateRoom(ctx, slow, client.RoomUpdate{Rules: &client.Rules{SlowMode: time.Hour}}))
+		slow := must.Get(alice.CreatePrivateRoom(ctx, "slow", "bot")).ID
+		must.Get(alice.UpdateRoom(ctx, slow, client.RoomUpdate{Rules: &client.Rules{SlowMode: time.Hour}}))
 		ask(t, alice, client.ToRoom(slow), "one")
 		ask(t, alice, client.ToRoom(slow), "two")
 		expectAnswers(t, alice, client.ToRoom(slow), "re: one", "re: two")
@@ -110,10 +111,10 @@ func TestBot(t *testing.T) {
 		ask(t, alice, without, "three")
 		expectAnswers(t, alice, without)
 
-		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Disabled: new(true)}))
+		must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Disabled: new(true)}))
 		ask(t, alice, room, "disabled")
 		expectAnswers(t, alice, room, "re: one")
-		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Disabled: new(false)}))
+		must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Disabled: new(false)}))
 		ask(t, alice, room, "enabled")
 		expectAnswers(t, alice, room, "re: one", "re: enabled")
 	})
@@ -140,7 +141,7 @@ func TestBot_BeforeJoin(t *testing.T) {
 		roomWith(t, c, "help", "alice", "bot")
 		n.Kill()
 		n.Restart()
-		must(n.Ready(t.Context()))
+		must.Do(n.Ready(t.Context()))
 		for _, to := range []client.Target{room, thread} {
 			ask(t, alice, to, "public")
 			expectAnswers(t, alice, to, "re: public")
@@ -158,14 +159,14 @@ func TestBot_AfterInvitation(t *testing.T) {
 			n.Stop()
 			n.Options.Bots = bots
 			n.Restart()
-			must(n.Ready(t.Context()))
+			must.Do(n.Ready(t.Context()))
 		}
 		bots := map[string]chat.Bot{"bot": {Answer: echo}}
 		restart(bots)
 		restart(nil) // the events now wait for the bot
-		id := mustGet(alice.CreatePrivateRoom(t.Context(), "private")).ID
+		id := must.Get(alice.CreatePrivateRoom(t.Context(), "private")).ID
 		ask(t, alice, client.ToRoom(id), "private")
-		must(alice.Invite(t.Context(), id, "bot"))
+		must.Do(alice.Invite(t.Context(), id, "bot"))
 		ask(t, alice, client.ToRoom(id), "one")
 		ask(t, alice, client.ToRoom(id), "two")
 		restart(bots)
@@ -182,7 +183,7 @@ func TestBot_Name(t *testing.T) {
 		n.Stop()
 		n.Options.Bots = map[string]chat.Bot{"alice": {Answer: echo}, "bot": {Answer: echo}}
 		n.Restart()
-		must(n.Ready(t.Context()))
+		must.Do(n.Ready(t.Context()))
 		waitForSinkFinding(c, "SINK_FAILS", `"alice" is the account of a user`)
 		_, err := c.Dial().Register(t.Context(), "Bot", chattest.Password)
 		expectError(t, err, client.ErrNameTaken)
@@ -202,7 +203,7 @@ func TestBot_Authenticator(t *testing.T) {
 		for range 2 {
 			ask(t, alice, client.ToUser("bot"), "one")
 			expectAnswers(t, alice, client.ToUser("bot"), "re: one")
-			mustGet(c.Leader().Admin().DeleteAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "bot"}))
+			must.Get(c.Leader().Admin().DeleteAccount(t.Context(), &adminpb.DeleteAccountRequest{User: "bot"}))
 			time.Sleep(time.Second)
 		}
 	})
@@ -271,7 +272,7 @@ func TestBot_Resume(t *testing.T) {
 			},
 		}}))
 		alice := c.Client("alice")
-		stop := func(n *chattest.Node) { must(n.Close()); n.Stop() } // Close gives up before the bot's Timeout
+		stop := func(n *chattest.Node) { must.Do(n.Close()); n.Stop() } // Close gives up before the bot's Timeout
 		for i, end := range []func(*chattest.Node){(*chattest.Node).Kill, stop} {
 			long, short := roomWith(t, c, fmt.Sprint("long", i), "alice", "bot"), roomWith(t, c, fmt.Sprint(i), "alice", "bot")
 			ask(t, alice, long, "long")
@@ -317,7 +318,7 @@ func measureFirstWords(t *testing.T, answerTime time.Duration) time.Duration {
 	for i := range 100 {
 		rooms = append(rooms, roomWith(t, c, fmt.Sprint(i), "alice", "bot"))
 	}
-	sub := mustGet(alice.Subscribe(t.Context(), client.SubscribeOptions{}))
+	sub := must.Get(alice.Subscribe(t.Context(), client.SubscribeOptions{}))
 	defer sub.Close()
 	var askers sync.WaitGroup
 	defer askers.Wait()
@@ -326,7 +327,7 @@ func measureFirstWords(t *testing.T, answerTime time.Duration) time.Duration {
 	}
 	var times []time.Time
 	for len(times) < len(rooms) {
-		if e := mustGet(sub.Next(t.Context())); e.Kind == client.MessageSent && e.Message.Sender == "bot" {
+		if e := must.Get(sub.Next(t.Context())); e.Kind == client.MessageSent && e.Message.Sender == "bot" {
 			times = append(times, time.Now())
 		}
 	}
@@ -362,7 +363,7 @@ func TestBot_Faults(t *testing.T) {
 
 		asked := ask(t, alice, other, "think")
 		expectAnswers(t, alice, other, "re: think (open)")
-		must(alice.Stop(t.Context(), asked.RoomID, asked.Seq+1))
+		must.Do(alice.Stop(t.Context(), asked.RoomID, asked.Seq+1))
 		expectError(t, <-causes, client.ErrStreamEnded)
 
 		for _, text := range []string{"panic", "error", "hang", "last"} {

@@ -15,6 +15,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -50,7 +51,7 @@ func restartWithBucket(c *chattest.Cluster, n *chattest.Node, b chat.Bucket) {
 func copyBucket(t *testing.T, from *buckettest.Memory) *buckettest.Memory {
 	to := buckettest.NewMemory()
 	for key, data := range from.Objects("") {
-		must(to.Put(t.Context(), key, bytes.NewReader(data), int64(len(data))))
+		must.Do(to.Put(t.Context(), key, bytes.NewReader(data), int64(len(data))))
 	}
 	return to
 }
@@ -64,7 +65,7 @@ func TestBucket_Differs(t *testing.T) {
 		expectBucketFindings(t, c, cluster.BucketDiffers)
 		odd, own := c.Others(c.Leader())[0], buckettest.NewMemory()
 		restartWithBucket(c, odd, own)
-		must(odd.Admin().TransferLeadership(t.Context(), odd.Name))
+		must.Do(odd.Admin().TransferLeadership(t.Context(), odd.Name))
 		expectBucketFindings(t, c, cluster.BucketDiffers, odd)
 		if got := own.Objects(""); len(got) > 0 {
 			t.Errorf("the wrong bucket has the keys %q", slices.Collect(maps.Keys(got)))
@@ -109,7 +110,7 @@ func TestBucket_Copy(t *testing.T) {
 		}
 		restartWithBucket(c, c.Nodes[0], c.Bucket)
 		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[0])
-		must(offline.TakeBucket(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
+		must.Do(offline.TakeBucket(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
 		time.Sleep(bucketCheckTime)
 		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[1:]...)
 	})
@@ -122,7 +123,7 @@ func TestBucket_AllDisksLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := buckettest.NewMemory()
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = b }))
-		mustGet(uploadText(t, c.Client("alice"), "text"))
+		must.Get(uploadText(t, c.Client("alice"), "text"))
 		for _, n := range c.Nodes {
 			n.Kill()
 		}
@@ -141,7 +142,7 @@ func TestBucket_AllDisksLost(t *testing.T) {
 		b.Heal()
 		expectWait("restore its backup")
 		for key := range b.Objects("") {
-			must(b.Delete(t.Context(), key))
+			must.Do(b.Delete(t.Context(), key))
 		}
 		c.WaitStable()
 	})
@@ -155,7 +156,7 @@ func TestBucket_Down(t *testing.T) {
 		b, start := buckettest.NewMemory(), time.Now()
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = b }))
 		b.Hang()
-		mustGet(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+		must.Get(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
 		restartWithBucket(c, c.Leader(), b)
 		if elapsed := time.Since(start); elapsed > 15*time.Second {
 			t.Errorf("that took %v of simulated time", elapsed)
@@ -192,18 +193,18 @@ func TestBucket_Recover(t *testing.T) {
 				o.DataDir = parent + "/n1"
 			}
 		}))
-		old, dir = mustGet(uploadText(t, c.Client("alice"), "old")), c.Nodes[0].Options.DataDir
+		old, dir = must.Get(uploadText(t, c.Client("alice"), "old")), c.Nodes[0].Options.DataDir
 	})
-	mustGet(offline.Recover(t.Context(), dir, "n2"))
+	must.Get(offline.Recover(t.Context(), dir, "n2"))
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.DataDir, o.Bucket = dir, b }))
 		alice := c.Client("alice")
-		mustGet(uploadText(t, alice, "new"))
-		download := mustGet(alice.Download(t.Context(), old.URI))
-		if got := mustGet(io.ReadAll(download)); string(got) != "old" {
+		must.Get(uploadText(t, alice, "new"))
+		download := must.Get(alice.Download(t.Context(), old.URI))
+		if got := must.Get(io.ReadAll(download)); string(got) != "old" {
 			t.Errorf("got %q, want the old file", got)
 		}
-		must(download.Close())
+		must.Do(download.Close())
 	})
 }
 
@@ -213,7 +214,7 @@ func TestBucket_StopDuringTransfers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)
 		alice := c.Client("alice")
-		file := mustGet(uploadText(t, alice, "first"))
+		file := must.Get(uploadText(t, alice, "first"))
 		c.Bucket.Hang()
 		go func() { _, _ = uploadText(t, alice, "second") }()
 		go func() { _, _ = alice.Download(t.Context(), file.URI) }()

@@ -18,6 +18,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -55,14 +56,14 @@ func TestContinuousBackup_TwoSeconds(t *testing.T) {
 		})
 		alice := c.Client("alice")
 		expectStored := func(applied uint64) {
-			if v := mustGet(offline.VerifyBucket(t.Context(), b)); v.LastEntry < applied {
+			if v := must.Get(offline.VerifyBucket(t.Context(), b)); v.LastEntry < applied {
 				t.Errorf("the bucket ends with entry %d two seconds after entry %d", v.LastEntry, applied)
 			}
 		}
 		for range 2 {
 			leader := c.Leader()
 			for range 12 {
-				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+				must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
 				applied := leader.Status().Applied
 				time.AfterFunc(2*time.Second, func() { expectStored(applied) })
 				time.Sleep(100 * time.Millisecond)
@@ -83,11 +84,11 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 		b.Hang()
 		text := strings.Repeat(rand.Text(), 600)
 		for range (10 << 20) / len(text) { // more than a node keeps for followers
-			mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
+			must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
 		}
 		time.Sleep(time.Minute + 2*time.Second)
 		for _, n := range c.Nodes {
-			must(n.Admin().Backup(t.Context(), io.Discard)) // takes a snapshot
+			must.Do(n.Admin().Backup(t.Context(), io.Discard)) // takes a snapshot
 			registry := prometheus.NewRegistry()
 			registry.MustRegister(n.Collector())
 			values, _ := gatherMetrics(t, registry)
@@ -100,12 +101,12 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 		if c.Leader().Stop(); time.Since(start) > 5*time.Second {
 			t.Errorf("the shutdown took %v", time.Since(start))
 		}
-		mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))
 		b.Heal()
 		untilBackedUp(c)
 		var bases []string
 		for key, err := range b.List(t.Context(), "backup/"+c.Leader().Status().ClusterID+"/base/", "") {
-			must(err)
+			must.Do(err)
 			bases = append(bases, path.Dir(key))
 		}
 		if bases = slices.Compact(bases); len(bases) != 1 {
@@ -129,13 +130,13 @@ func TestContinuousBackup_DeletedText(t *testing.T) {
 			return false
 		}
 		alice := c.Client("alice")
-		receipt := mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: secret}))
+		receipt := must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: secret}))
 		if c.Nodes[0].Stop(); !hasSecret() {
 			t.Fatal("the bucket lacks the last message before the shutdown")
 		}
 		c.Nodes[0].Restart()
 		c.WaitStable()
-		must(alice.Delete(t.Context(), receipt.RoomID, receipt.Seq))
+		must.Do(alice.Delete(t.Context(), receipt.RoomID, receipt.Seq))
 		if time.Sleep(2 * window); hasSecret() {
 			t.Error("the bucket has the text two windows after its deletion")
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -31,8 +32,8 @@ func TestDefaults_GrowKeepsEverything(t *testing.T) {
 			c.Add(func(o *chat.Options) { o.Bots = bots })
 		}
 		alice, echo := c.Client("alice"), client.ToUser("echo")
-		file := mustGet(alice.Upload(ctx, strings.NewReader("content"), client.UploadOptions{Name: "a.txt"}))
-		mustGet(alice.Send(ctx, echo, client.Draft{Text: "alone", Attachments: []client.Attachment{file}}))
+		file := must.Get(alice.Upload(ctx, strings.NewReader("content"), client.UploadOptions{Name: "a.txt"}))
+		must.Get(alice.Send(ctx, echo, client.Draft{Text: "alone", Attachments: []client.Attachment{file}}))
 		time.Sleep(time.Second)
 
 		first.Stop()
@@ -42,14 +43,14 @@ func TestDefaults_GrowKeepsEverything(t *testing.T) {
 		c.WaitStable()
 		first.Kill()
 
-		mustGet(alice.Send(ctx, echo, client.Draft{Text: "together"}))
+		must.Get(alice.Send(ctx, echo, client.Draft{Text: "together"}))
 		time.Sleep(5 * time.Second)
 		if got := collect(t, alice.History(ctx, echo, client.Query{})); len(got) != 4 {
 			t.Errorf("got %v, want two questions and two answers", got)
 		}
-		download := mustGet(alice.Download(ctx, file.URI))
+		download := must.Get(alice.Download(ctx, file.URI))
 		defer download.Close()
-		if got := string(mustGet(io.ReadAll(download))); got != "content" {
+		if got := string(must.Get(io.ReadAll(download))); got != "content" {
 			t.Errorf("got the file %q", got)
 		}
 	})
@@ -72,7 +73,7 @@ func TestDefaults_NodeOfCluster(t *testing.T) {
 			node, err := chat.New(o)
 			if err == nil {
 				t.Errorf("New has succeeded, and Ready returns: %v", node.Ready(within(t, 10*time.Second)))
-				must(node.Close())
+				must.Do(node.Close())
 			} else if !strings.Contains(err.Error(), want) {
 				t.Errorf("got %q, want %q", err, want)
 			}

@@ -12,6 +12,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/diskscan"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -31,8 +32,8 @@ func TestDeletion_Deadline(t *testing.T) {
 			return texts[name]
 		}
 		send := func(from *client.Client, name, roomName string) client.Receipt {
-			room := mustGet(from.CreateRoom(ctx, roomName))
-			return mustGet(from.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: newText(name)}))
+			room := must.Get(from.CreateRoom(ctx, roomName))
+			return must.Get(from.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: newText(name)}))
 		}
 		checkFiles := func(n *chattest.Node, removed bool) {
 			t.Helper()
@@ -49,17 +50,17 @@ func TestDeletion_Deadline(t *testing.T) {
 		send(bob, "erased", "d")
 		send(alice, "kept", "e")
 		for _, n := range c.Nodes {
-			must(n.Admin().Backup(ctx, io.Discard)) // creates tables and a snapshot
+			must.Do(n.Admin().Backup(ctx, io.Discard)) // creates tables and a snapshot
 			checkFiles(n, false)
 		}
 		dead := c.Others(c.Leader())[0]
 		dead.Kill()
-		must(alice.Delete(ctx, deleted.RoomID, deleted.Seq))
-		mustGet(alice.Edit(ctx, edited.RoomID, edited.Seq, client.Draft{Text: "new"}))
-		mustGet(alice.UpdateRoom(ctx, expired.RoomID, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
-		must(alice.DeleteRoom(ctx, room.RoomID))
-		must(bob.EraseAccount(ctx, chattest.Password))
-		must(errors.Join(alice.Close(), bob.Close())) // they would try to connect for days
+		must.Do(alice.Delete(ctx, deleted.RoomID, deleted.Seq))
+		must.Get(alice.Edit(ctx, edited.RoomID, edited.Seq, client.Draft{Text: "new"}))
+		must.Get(alice.UpdateRoom(ctx, expired.RoomID, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
+		must.Do(alice.DeleteRoom(ctx, room.RoomID))
+		must.Do(bob.EraseAccount(ctx, chattest.Password))
+		must.Do(errors.Join(alice.Close(), bob.Close())) // they would try to connect for days
 
 		runAfter := func(pause time.Duration, nodes ...*chattest.Node) {
 			time.Sleep(pause)
@@ -84,7 +85,7 @@ func TestDeletion_Deadline(t *testing.T) {
 		kill(c.Nodes...)
 		runAfter(10*time.Minute, c.Nodes...)
 		checkFiles(dead, true)
-		mustGet(c.Client("carol", dead).Send(ctx, client.ToUser("alice"), client.Draft{Text: "still there"}))
+		must.Get(c.Client("carol", dead).Send(ctx, client.ToUser("alice"), client.Draft{Text: "still there"}))
 		c.WaitStable()
 	})
 }

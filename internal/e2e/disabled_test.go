@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -18,18 +19,18 @@ func TestDisabled_HidesProfile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.PublicDirectory = true }))
 		ctx, host := t.Context(), c.Leader().Admin()
-		alice, eve := c.Client("alice"), mustGet(c.Leader().Client(ctx, "eve"))
+		alice, eve := c.Client("alice"), must.Get(c.Leader().Client(ctx, "eve"))
 		defer eve.Close()
-		room := mustGet(alice.CreateRoom(ctx, "lobby")).ID
-		mustGet(eve.JoinRoom(ctx, "lobby"))
+		room := must.Get(alice.CreateRoom(ctx, "lobby")).ID
+		must.Get(eve.JoinRoom(ctx, "lobby"))
 		const pixel = "GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff" +
 			",\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00;"
-		avatar := mustGet(eve.Upload(ctx, strings.NewReader(pixel), client.UploadOptions{})).URI
-		mustGet(eve.UpdateAccount(ctx, client.AccountUpdate{DisplayName: new("Rude"), AvatarURI: &avatar, Data: new("x")}))
+		avatar := must.Get(eve.Upload(ctx, strings.NewReader(pixel), client.UploadOptions{})).URI
+		must.Get(eve.UpdateAccount(ctx, client.AccountUpdate{DisplayName: new("Rude"), AvatarURI: &avatar, Data: new("x")}))
 
 		for _, disabled := range []bool{true, false} {
-			managed := mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", Disabled: &disabled}))
-			a := mustGet(alice.Accounts(ctx, "eve"))[0]
+			managed := must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", Disabled: &disabled}))
+			a := must.Get(alice.Accounts(ctx, "eve"))[0]
 			file, err := alice.Download(ctx, avatar)
 			if err == nil {
 				file.Close()
@@ -45,10 +46,10 @@ func TestDisabled_HidesProfile(t *testing.T) {
 				}
 			}
 			var export strings.Builder
-			if must(eve.Export(ctx, &export)); !strings.Contains(export.String(), "Rude") {
+			if must.Do(eve.Export(ctx, &export)); !strings.Contains(export.String(), "Rude") {
 				t.Errorf("the export lacks the profile: %s", &export)
 			}
-			mustGet(eve.Download(ctx, avatar)).Close()
+			must.Get(eve.Download(ctx, avatar)).Close()
 		}
 	})
 }

@@ -21,6 +21,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -75,16 +76,16 @@ func TestDrain_Application(t *testing.T) {
 				if strings.HasPrefix(role, "follower") {
 					n = c.Others(n)[0]
 				}
-				mustGet(c.Client("alice", n).Subscribe(ctx, client.SubscribeOptions{}))
-				shop := mustGet(n.Client(ctx, "shop"))
-				defer func() { must(shop.Close()) }()
-				events := mustGet(shop.Subscribe(ctx, client.SubscribeOptions{}))
+				must.Get(c.Client("alice", n).Subscribe(ctx, client.SubscribeOptions{}))
+				shop := must.Get(n.Client(ctx, "shop"))
+				defer func() { must.Do(shop.Close()) }()
+				events := must.Get(shop.Subscribe(ctx, client.SubscribeOptions{}))
 				room := roomWith(t, c, "order", "alice", "shop")
 				writer := n.Admin().Stream(ctx, "", room, client.Draft{})
-				mustGet(io.WriteString(writer, "before"))
+				must.Get(io.WriteString(writer, "before"))
 
 				drain := func(n *chattest.Node) {
-					expectWithin(t, 100*time.Millisecond, func() { must(n.Drain(ctx)) })
+					expectWithin(t, 100*time.Millisecond, func() { must.Do(n.Drain(ctx)) })
 					expectWithin(t, 2*time.Second, servers[n.Node].GracefulStop)
 				}
 				if drain(n); role == "follower and then leader" {
@@ -94,23 +95,23 @@ func TestDrain_Application(t *testing.T) {
 				if s := n.Status(); s.Ready || n.Ready(ctx) == nil || size > 1 && s.Role == cluster.Leader {
 					t.Errorf("the drained node has the status %+v", s)
 				}
-				expectWithin(t, time.Second, func() { mustGet(n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"})) })
-				must(writer.Close())
+				expectWithin(t, time.Second, func() { must.Get(n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"})) })
+				must.Do(writer.Close())
 				time.Sleep(15 * time.Second) // longer than all timeouts of tunnels
 
-				late := mustGet(n.Client(ctx, "shop"))
-				defer func() { must(late.Close()) }()
-				file := mustGet(shop.Upload(ctx, strings.NewReader("paid"), client.UploadOptions{Name: "bill"}))
-				mustGet(late.Send(chat.OnBehalfOf(ctx, "alice"), room, client.Draft{Text: "after"}))
-				must(n.Admin().Download(ctx, file.URI, io.Discard))
-				must(n.Admin().Backup(ctx, io.Discard))
-				must(n.RemovePushToken(ctx, "alice", "token"))
+				late := must.Get(n.Client(ctx, "shop"))
+				defer func() { must.Do(late.Close()) }()
+				file := must.Get(shop.Upload(ctx, strings.NewReader("paid"), client.UploadOptions{Name: "bill"}))
+				must.Get(late.Send(chat.OnBehalfOf(ctx, "alice"), room, client.Draft{Text: "after"}))
+				must.Do(n.Admin().Download(ctx, file.URI, io.Discard))
+				must.Do(n.Admin().Backup(ctx, io.Discard))
+				must.Do(n.RemovePushToken(ctx, "alice", "token"))
 				expectTexts(t, takeEvents(t, events), "before", "after")
-				if badge, s := mustGet(n.Badge(ctx, "alice")), mustGet(n.Admin().Status(ctx)); badge != 2 || s.Role != cluster.Leader {
+				if badge, s := must.Get(n.Badge(ctx, "alice")), must.Get(n.Admin().Status(ctx)); badge != 2 || s.Role != cluster.Leader {
 					t.Errorf("got the badge %d and the status %+v, want 2 and that of the leader", badge, s)
 				}
 				expectWithin(t, 2*time.Second, func() {
-					must(n.Close())
+					must.Do(n.Close())
 					expectError(t, firstError(shop.Rooms(ctx)), chat.ErrClosed)
 				})
 			})
@@ -145,7 +146,7 @@ func TestDrain_Bot(t *testing.T) {
 				}
 				expectWithin(t, time.Second, func() { ask(t, alice, second, "meanwhile") })
 				expectAnswers(t, alice, second)
-				must(<-stopped)
+				must.Do(<-stopped)
 				expectWithin(t, 50*time.Millisecond, func() { c.Leader(leader) })
 				time.Sleep(time.Second)
 				expectAnswers(t, alice, first, "......")
@@ -171,7 +172,7 @@ func TestDrain_Sink(t *testing.T) {
 			return nil
 		}
 		c := chattest.New(t, 3, withSinks(map[string]chat.Sink{"slow": {Deliver: deliver}}))
-		mustGet(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "help"}))
+		must.Get(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "help"}))
 		c.Until("the delivery has begun", func() bool { return begun.Load() > 0 })
 		c.Leader().Stop()
 		if time.Sleep(2 * time.Second); begun.Load() != 1 || finished.Load() != 1 {
@@ -199,11 +200,11 @@ func TestDrain_GRPCOnHTTPServer(t *testing.T) {
 		c.WaitStable()
 		n := c.Others(c.Leader())[0]
 		alice := c.Client("alice", n)
-		mustGet(alice.Subscribe(ctx, client.SubscribeOptions{}))
-		mustGet(alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "opens a Connect stream"}))
+		must.Get(alice.Subscribe(ctx, client.SubscribeOptions{}))
+		must.Get(alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "opens a Connect stream"}))
 		expectWithin(t, 3*time.Second, func() {
-			must(sites[n].Shutdown(ctx))
-			mustGet(n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"}))
+			must.Do(sites[n].Shutdown(ctx))
+			must.Get(n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"}))
 		})
 	})
 }
@@ -219,7 +220,7 @@ func TestDrain_Deadline(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			expectWithin(t, timeout+2*time.Second, func() {
 				expectError(t, leader.Drain(within(t, timeout)), context.DeadlineExceeded)
-				must(leader.Close())
+				must.Do(leader.Close())
 			})
 			if got := c.Others(leader)[0].Status().Leader; got == leader.Name {
 				t.Errorf("after a drain of %v on %s, the leader is %q", timeout, leader.Name, got)
@@ -234,9 +235,9 @@ func TestDrain_Reelected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, withSlowBot(1))
 		alice, n := c.Client("alice"), c.Leader()
-		must(n.Drain(t.Context()))
+		must.Do(n.Drain(t.Context()))
 		time.Sleep(3 * time.Second)
-		must(n.Admin().TransferLeadership(t.Context(), n.Name))
+		must.Do(n.Admin().TransferLeadership(t.Context(), n.Name))
 		ask(t, alice, client.ToUser("bot"), "hello")
 		expectAnswers(t, alice, client.ToUser("bot"), ".")
 	})
@@ -248,17 +249,17 @@ func TestDrain_AllNodes(t *testing.T) {
 		ctx, c := within(t, time.Hour), chattest.New(t, 3)
 		var stops sync.WaitGroup
 		for _, n := range c.Nodes {
-			shop := mustGet(n.Client(ctx, "shop"))
+			shop := must.Get(n.Client(ctx, "shop"))
 			stops.Go(func() {
-				defer func() { must(shop.Close()) }()
+				defer func() { must.Do(shop.Close()) }()
 				time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
-				must(n.Drain(ctx))
+				must.Do(n.Drain(ctx))
 				time.Sleep(time.Second)
 				expectError(t, errorOf(shop.CreateRoom(ctx, "late")), client.ErrNoLeader)
 				if _, err := n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"}); !strings.Contains(fmt.Sprint(err), "shutting down") {
 					t.Errorf("got %v", err)
 				}
-				must(n.Close())
+				must.Do(n.Close())
 			})
 		}
 		expectWithin(t, 7*time.Second, stops.Wait)
@@ -297,7 +298,7 @@ func TestClose_InBot(t *testing.T) {
 		nodes <- c.Nodes[0].Node
 		expectWithin(t, 25*time.Second, func() {
 			expectError(t, c.Nodes[0].Drain(t.Context()), chat.ErrClosed)
-			must(<-closed)
+			must.Do(<-closed)
 		})
 	})
 }
@@ -309,7 +310,7 @@ func TestAdmin_WaitsForStart(t *testing.T) {
 		c, ofTwo := chattest.New(t, 0), func(o *chat.Options) { o.BootstrapExpect, o.Seeds = 2, o.Seeds[:2] }
 		n, results := c.Add(ofTwo), make(chan error)
 		order := func(a *admin.Client) { results <- errorOf(a.EnsureRoom(t.Context(), admin.Room{Key: "early"})) }
-		mustGet(n.Admin().Status(t.Context()))
+		must.Get(n.Admin().Status(t.Context()))
 		expectError(t, errorOf(n.Client(within(t, time.Second), "shop")), client.ErrNoLeader)
 		go order(n.Admin())
 		expectWithin(t, 2*time.Second, n.Stop)
@@ -319,7 +320,7 @@ func TestAdmin_WaitsForStart(t *testing.T) {
 		go order(n.Admin())
 		time.Sleep(10 * time.Second)
 		c.Add(ofTwo)
-		must(<-results)
+		must.Do(<-results)
 	})
 }
 
@@ -333,14 +334,14 @@ func TestDrain_RollingRestart(t *testing.T) {
 		ctx, servers := t.Context(), grpcServers{}
 		c := chattest.New(t, 3, servers.option(), withSlowBot(3), withLogger(core))
 		alice := c.Client("alice")
-		must(mustGet(c.Leader().Client(ctx, "shop")).Close())
+		must.Do(must.Get(c.Leader().Client(ctx, "shop")).Close())
 		orders, help := roomWith(t, c, "orders", "alice", "shop"), roomWith(t, c, "help", "alice", "bot")
 		var posted atomic.Int64
 		serve := func(n *chat.Node) (stop func()) {
 			running, cancel := context.WithCancel(ctx)
 			var requests sync.WaitGroup
 			requests.Go(func() {
-				shop := mustGet(n.Client(ctx, "shop"))
+				shop := must.Get(n.Client(ctx, "shop"))
 				for wait.Sleep(running, rand.N(300*time.Millisecond)) {
 					expectWithin(t, 3*time.Second, func() {
 						expectError(t, errorOf(n.Admin().PostAs(ctx, "", orders, client.Draft{Text: "order"})), nil)
@@ -348,7 +349,7 @@ func TestDrain_RollingRestart(t *testing.T) {
 					})
 					posted.Add(2)
 				}
-				must(shop.Close())
+				must.Do(shop.Close())
 			})
 			return func() { cancel(); requests.Wait() }
 		}
@@ -366,16 +367,16 @@ func TestDrain_RollingRestart(t *testing.T) {
 				servers[n.Node].Stop()
 			}
 			if way < 2 {
-				must(n.Drain(ctx))
+				must.Do(n.Drain(ctx))
 				servers[n.Node].GracefulStop()
 				time.Sleep(rand.N(2 * time.Second))
 			}
 			stops[n]()
-			must(n.Close())
+			must.Do(n.Close())
 			n.Stop()
 			n.Restart()
 			stops[n] = serve(n.Node)
-			must(n.Ready(ctx))
+			must.Do(n.Ready(ctx))
 		}
 		for _, stop := range stops {
 			stop()

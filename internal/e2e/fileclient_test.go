@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -27,24 +28,24 @@ func TestTransfer_NodeIsKilled(t *testing.T) {
 		c, ctx := chattest.New(t, 3), t.Context()
 		alice, bob, leader := c.Client("alice"), c.Client("bob"), c.Leader()
 		content := bytes.Repeat([]byte("eleven byte"), 300_000) // more than the windows of gRPC
-		must(alice.Prefer(leader.Addr))
+		must.Do(alice.Prefer(leader.Addr))
 		killOnce := func(sent, size int64) {
 			if sent > size/2 && leader.Node != nil {
 				leader.Kill()
 			}
 		}
-		file := mustGet(alice.Upload(ctx, bytes.NewReader(content), client.UploadOptions{OnProgress: killOnce}))
-		mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
+		file := must.Get(alice.Upload(ctx, bytes.NewReader(content), client.UploadOptions{OnProgress: killOnce}))
+		must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
 		leader.Restart()
 		c.WaitStable()
 
 		leader = c.Leader()
-		must(bob.Prefer(leader.Addr))
-		download := mustGet(bob.Download(ctx, file.URI))
+		must.Do(bob.Prefer(leader.Addr))
+		download := must.Get(bob.Download(ctx, file.URI))
 		defer download.Close()
-		got := mustGet(io.ReadAll(io.LimitReader(download, 100_000)))
+		got := must.Get(io.ReadAll(io.LimitReader(download, 100_000)))
 		leader.Kill()
-		if got = append(got, mustGet(io.ReadAll(download))...); !bytes.Equal(got, content) {
+		if got = append(got, must.Get(io.ReadAll(download))...); !bytes.Equal(got, content) {
 			t.Errorf("got %d other bytes", len(got))
 		}
 	})
@@ -57,13 +58,13 @@ func TestTransfer_HostClient(t *testing.T) {
 		c, ctx := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Authorizer = func(context.Context, chat.Action) error { return errors.New("refused") }
 		})), t.Context()
-		mustGet(c.Nodes[0].Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{FileQuotaBytes: new(int64(1))}))
-		host := mustGet(c.Nodes[0].Client(ctx, "alice"))
+		must.Get(c.Nodes[0].Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{FileQuotaBytes: new(int64(1))}))
+		host := must.Get(c.Nodes[0].Client(ctx, "alice"))
 		defer host.Close()
-		file := mustGet(host.Upload(ctx, bytes.NewReader(transferredPhoto), client.UploadOptions{}))
-		download := mustGet(host.Download(ctx, file.URI))
+		file := must.Get(host.Upload(ctx, bytes.NewReader(transferredPhoto), client.UploadOptions{}))
+		download := must.Get(host.Download(ctx, file.URI))
 		defer download.Close()
-		if got := mustGet(io.ReadAll(download)); !bytes.Equal(got, transferredPhoto) {
+		if got := must.Get(io.ReadAll(download)); !bytes.Equal(got, transferredPhoto) {
 			t.Errorf("got %d other bytes", len(got))
 		}
 	})
@@ -76,26 +77,26 @@ func TestExportZip(t *testing.T) {
 		c, ctx := chattest.New(t, 1), t.Context()
 		alice := c.Client("alice")
 		upload := func(name, content string) (client.Attachment, string) {
-			a := mustGet(alice.Upload(ctx, strings.NewReader(content), client.UploadOptions{Name: name}))
+			a := must.Get(alice.Upload(ctx, strings.NewReader(content), client.UploadOptions{Name: name}))
 			return a, strings.TrimPrefix(a.URI, "chat-file:")
 		}
 		avatar, avatarID := upload("me.gif", "GIF89a\x01\x00\x01\x00\x00\x00\x00")
 		list, listID := upload("list.txt", "tea")
 		lost, lostID := upload("lost.txt", "milk")
-		mustGet(alice.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: &avatar.URI}))
-		room := mustGet(alice.CreateRoom(ctx, "lobby"))
-		mustGet(c.Client("bob").JoinRoom(ctx, "lobby"))
+		must.Get(alice.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: &avatar.URI}))
+		room := must.Get(alice.CreateRoom(ctx, "lobby"))
+		must.Get(c.Client("bob").JoinRoom(ctx, "lobby"))
 		draft := client.Draft{Attachments: []client.Attachment{list, lost, {URI: "https://example.com/a"}}}
-		mustGet(alice.Send(ctx, client.ToRoom(room.ID), draft))
-		must(alice.LeaveRoom(ctx, room.ID))
-		must(c.Bucket.Delete(ctx, "files/"+lostID))
-		if urls := mustGet(alice.FileURLs(ctx, slices.Repeat([]string{list.URI, "other"}, 60)...)); len(urls) != 1 {
+		must.Get(alice.Send(ctx, client.ToRoom(room.ID), draft))
+		must.Do(alice.LeaveRoom(ctx, room.ID))
+		must.Do(c.Bucket.Delete(ctx, "files/"+lostID))
+		if urls := must.Get(alice.FileURLs(ctx, slices.Repeat([]string{list.URI, "other"}, 60)...)); len(urls) != 1 {
 			t.Errorf("got the URLs %v", urls)
 		}
 
 		var archive bytes.Buffer
-		must(alice.ExportZip(ctx, &archive))
-		files := mustGet(zip.NewReader(bytes.NewReader(archive.Bytes()), int64(archive.Len())))
+		must.Do(alice.ExportZip(ctx, &archive))
+		files := must.Get(zip.NewReader(bytes.NewReader(archive.Bytes()), int64(archive.Len())))
 		for name, want := range map[string]string{
 			"account.jsonl": list.URI, "missing.txt": lost.URI,
 			"files/" + avatarID + "-me.gif": "GIF89a", "files/" + listID + "-list.txt": "tea",
@@ -112,13 +113,13 @@ func TestPost_FileOfSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 1), t.Context()
 		alice, host := c.Client("alice"), c.Leader().Node.Admin()
-		room := mustGet(alice.CreateRoom(ctx, "lobby"))
-		file := mustGet(alice.Upload(ctx, strings.NewReader("bill"), client.UploadOptions{}))
+		room := must.Get(alice.CreateRoom(ctx, "lobby"))
+		file := must.Get(alice.Upload(ctx, strings.NewReader("bill"), client.UploadOptions{}))
 		draft := client.Draft{Attachments: []client.Attachment{file}}
 		_, err := host.Post(ctx, room.ID, draft)
 		if !errors.Is(err, client.ErrNoSuchFile) || !strings.Contains(err.Error(), "post with that sender") {
 			t.Errorf("without a sender: got %v", err)
 		}
-		mustGet(host.PostAs(ctx, "alice", client.ToRoom(room.ID), draft))
+		must.Get(host.PostAs(ctx, "alice", client.ToRoom(room.ID), draft))
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -19,8 +20,8 @@ import (
 // sendStoredFile sends a message with a file of five bytes, and returns its
 // URI.
 func sendStoredFile(ctx context.Context, c *client.Client, roomID string) string {
-	file := mustGet(c.Upload(ctx, strings.NewReader("bytes"), client.UploadOptions{}))
-	mustGet(c.Send(ctx, client.ToRoom(roomID), client.Draft{Attachments: []client.Attachment{file}}))
+	file := must.Get(c.Upload(ctx, strings.NewReader("bytes"), client.UploadOptions{}))
+	must.Get(c.Send(ctx, client.ToRoom(roomID), client.Draft{Attachments: []client.Attachment{file}}))
 	return file.URI
 }
 
@@ -33,13 +34,13 @@ func TestFileDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 3), t.Context()
 		alice := c.Client("alice")
-		room, doomed := mustGet(alice.CreateRoom(ctx, "room")).ID, mustGet(alice.CreateRoom(ctx, "doomed")).ID
+		room, doomed := must.Get(alice.CreateRoom(ctx, "room")).ID, must.Get(alice.CreateRoom(ctx, "doomed")).ID
 		deleted := []string{sendStoredFile(ctx, alice, room), sendStoredFile(ctx, alice, doomed)}
 		kept := sendStoredFile(ctx, alice, room)
 
 		c.Bucket.Hang()
-		must(alice.Delete(ctx, room, 1))
-		must(alice.DeleteRoom(ctx, doomed))
+		must.Do(alice.Delete(ctx, room, 1))
+		must.Do(alice.DeleteRoom(ctx, doomed))
 		for _, uri := range deleted {
 			if _, err := alice.Download(ctx, uri); !errors.Is(err, client.ErrNoSuchFile) {
 				t.Errorf("got %v, want %v", err, client.ErrNoSuchFile)
@@ -73,10 +74,10 @@ func TestFileDeletion_BackupWindow(t *testing.T) {
 		const window = 2 * time.Minute
 		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = window }))
 		ctx, alice := t.Context(), c.Client("alice")
-		room := mustGet(alice.CreateRoom(ctx, "room")).ID
+		room := must.Get(alice.CreateRoom(ctx, "room")).ID
 		sendStoredFile(ctx, alice, room)
 		time.Sleep(10 * time.Second)
-		must(alice.Delete(ctx, room, 1))
+		must.Do(alice.Delete(ctx, room, 1))
 		deleted := time.Now()
 		for len(c.Bucket.Objects("files/")) > 0 {
 			if time.Since(deleted) > 2*window+2*time.Minute {

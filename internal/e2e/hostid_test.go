@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -207,11 +208,11 @@ func TestIdentity_Profile(t *testing.T) {
 		wantProfile("aB", "Old|")
 
 		// A subscription must not bring back the profile of its old token.
-		events := mustGet(ann.Subscribe(ctx, client.SubscribeOptions{}))
+		events := must.Get(ann.Subscribe(ctx, client.SubscribeOptions{}))
 		supply("aB", "Stream", "")
 		time.Sleep(70 * time.Second)
-		must(events.Close())
-		if got := mustGet(host.OwnAccount(ctx)).DisplayName; got != "Old" {
+		must.Do(events.Close())
+		if got := must.Get(host.OwnAccount(ctx)).DisplayName; got != "Old" {
 			t.Errorf("a stream has changed the name to %q", got)
 		}
 
@@ -219,7 +220,7 @@ func TestIdentity_Profile(t *testing.T) {
 		before := c.Nodes[0].Status().Applied
 		for i := range 30 {
 			supply("aB", "Old", fmt.Sprint("a.png?signature=", i))
-			mustGet(ann.OwnAccount(ctx))
+			must.Get(ann.OwnAccount(ctx))
 			time.Sleep(10 * time.Millisecond)
 		}
 		if n := c.Nodes[0].Status().Applied - before; n > 10 {

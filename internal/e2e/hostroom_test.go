@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -30,7 +31,7 @@ func hostHistory(t *testing.T, host *admin.Client, target client.Target) string 
 	t.Helper()
 	var lines []string
 	for m, err := range host.History(t.Context(), target, client.Query{OldestFirst: true}) {
-		must(err)
+		must.Do(err)
 		lines = append(lines, fmt.Sprintf("%s/%t/%s/%s", m.Sender, m.System, m.Type, m.Text))
 	}
 	return strings.Join(lines, " ")
@@ -42,15 +43,15 @@ func TestHostRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1)
 		ctx, host, order := t.Context(), c.Nodes[0].Admin(), client.ToKey("Order:1")
-		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", DisplayName: "Order", Members: []string{"buyer"}}))
+		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", DisplayName: "Order", Members: []string{"buyer"}}))
 		buyer, eve := c.Client("buyer"), c.Client("eve")
-		events := mustGet(buyer.Subscribe(ctx, client.SubscribeOptions{}))
+		events := must.Get(buyer.Subscribe(ctx, client.SubscribeOptions{}))
 		card := client.Draft{Type: "order", Text: "placed", Data: "{}"}
-		mustGet(host.Post(ctx, room.ID, card))
-		if m := mustGet(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Data != "{}" {
+		must.Get(host.Post(ctx, room.ID, card))
+		if m := must.Get(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Data != "{}" {
 			t.Errorf("got %+v, want the card", m)
 		}
-		if r := mustGet(buyer.RoomByKey(ctx, "Order:1")); r.ID != room.ID || r.Unread != 1 || r.Role != client.RoleMember {
+		if r := must.Get(buyer.RoomByKey(ctx, "Order:1")); r.ID != room.ID || r.Unread != 1 || r.Role != client.RoleMember {
 			t.Errorf("got %+v, want a member with one unread message", r)
 		}
 
@@ -59,23 +60,23 @@ func TestHostRoom(t *testing.T) {
 		if !errors.Is(err, client.ErrNotAllowed) || !strings.Contains(err.Error(), "can set type") {
 			t.Errorf("a forged card: got %v", err)
 		}
-		own := mustGet(host.PostAs(ctx, "buyer", order, card))
+		own := must.Get(host.PostAs(ctx, "buyer", order, card))
 		expectError(t, errorOf(buyer.Edit(ctx, room.ID, own.Seq, client.Draft{Text: "paid"})), client.ErrNotAllowed)
-		mustGet(buyer.Send(ctx, order, client.Draft{Text: "thanks"}))
+		must.Get(buyer.Send(ctx, order, client.Draft{Text: "thanks"}))
 
 		expectError(t, errorOf(buyer.RoomByKey(ctx, "order:1")), client.ErrNoSuchRoom)
 		expectError(t, errorOf(eve.RoomByKey(ctx, "Order:1")), client.ErrNoSuchRoom)
 		expectError(t, errorOf(eve.Send(ctx, order, client.Draft{Text: "x"})), client.ErrNoSuchRoom)
 
-		mustGet(host.PostAs(ctx, "courier", order, client.Draft{Text: "late"}))
-		mustGet(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", Members: []string{"eve"}, Unread: 2}))
-		if r := mustGet(eve.RoomByKey(ctx, "Order:1")); r.Unread != 2 || r.DisplayName != "Order" || r.Members != 2 {
+		must.Get(host.PostAs(ctx, "courier", order, client.Draft{Text: "late"}))
+		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "Order:1", Members: []string{"eve"}, Unread: 2}))
+		if r := must.Get(eve.RoomByKey(ctx, "Order:1")); r.Unread != 2 || r.DisplayName != "Order" || r.Members != 2 {
 			t.Errorf("got %+v, want two unread messages and two members", r)
 		}
 
-		must(host.RemoveMembers(ctx, room.ID, "buyer", "eve"))
+		must.Do(host.RemoveMembers(ctx, room.ID, "buyer", "eve"))
 		expectError(t, errorOf(buyer.RoomByKey(ctx, "Order:1")), client.ErrNoSuchRoom)
-		mustGet(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "courier", Erase: true}))
+		must.Get(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "courier", Erase: true}))
 		time.Sleep(3 * time.Minute) // the leader erases in the background
 		const want = "/true/order/placed buyer/false/order/placed buyer/false//thanks /false//"
 		if got := hostHistory(t, host, order); got != want {
@@ -94,7 +95,7 @@ func TestHostRoom_Concurrent(t *testing.T) {
 		rooms := make([]client.Room, len(c.Nodes))
 		for i, n := range c.Nodes {
 			order := admin.Room{Key: "order:1", Members: []string{"seller", fmt.Sprint("buyer", i)}}
-			wg.Go(func() { rooms[i] = mustGet(n.Admin().EnsureRoom(ctx, order)) })
+			wg.Go(func() { rooms[i] = must.Get(n.Admin().EnsureRoom(ctx, order)) })
 		}
 		wg.Wait()
 		card := client.Draft{Type: "order", Text: "placed", OperationID: c.Client("seller").NewOperationID()}
@@ -109,7 +110,7 @@ func TestHostRoom_Concurrent(t *testing.T) {
 		leader.Kill()
 		wg.Wait()
 		host := c.Leader().Admin()
-		room := mustGet(host.RoomByKey(ctx, "order:1"))
+		room := must.Get(host.RoomByKey(ctx, "order:1"))
 		if room.Members != 4 || room.LastSeq != 1 || room.ID != rooms[0].ID || room.ID != rooms[1].ID || room.ID != rooms[2].ID {
 			t.Errorf("got %+v after %+v, want one room with four members and one message", room, rooms)
 		}
@@ -124,9 +125,9 @@ func TestHostRoom_LaggingNode(t *testing.T) {
 		ctx, leader := t.Context(), c.Leader()
 		follower := c.Others(leader)[0]
 		buyer := c.Client("buyer", follower)
-		mustGet(buyer.OwnAccount(ctx))
+		must.Get(buyer.OwnAccount(ctx))
 		c.CutOneWay(leader.Name, follower.Name)
-		mustGet(leader.Admin().EnsureRoom(ctx, admin.Room{Key: "order:1", Members: []string{"buyer"}}))
+		must.Get(leader.Admin().EnsureRoom(ctx, admin.Room{Key: "order:1", Members: []string{"buyer"}}))
 		time.AfterFunc(200*time.Millisecond, c.Heal)
 		expectError(t, errorOf(buyer.RoomByKey(ctx, "order:1")), nil)
 	})
@@ -137,14 +138,14 @@ func TestHostRoom_TypeOfBots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1)
 		ctx, host := t.Context(), c.Nodes[0].Admin()
-		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", Members: []string{"bot", "orders"}})).ID
-		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
-		orders := mustGet(c.Nodes[0].Client(ctx, "orders"))
+		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "k", Members: []string{"bot", "orders"}})).ID
+		must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		orders := must.Get(c.Nodes[0].Client(ctx, "orders"))
 		defer orders.Close()
 		for _, sender := range []*client.Client{c.Client("bot"), orders} {
-			sent := mustGet(sender.Send(ctx, client.ToKey("k"), client.Draft{Type: "order", Text: "placed"}))
+			sent := must.Get(sender.Send(ctx, client.ToKey("k"), client.Draft{Type: "order", Text: "placed"}))
 			expectError(t, errorOf(sender.Edit(ctx, room, sent.Seq, client.Draft{Data: "{}"})), client.ErrInvalid)
-			if m := mustGet(sender.Edit(ctx, room, sent.Seq, client.Draft{Text: "paid"})); m.Type != "order" {
+			if m := must.Get(sender.Edit(ctx, room, sent.Seq, client.Draft{Text: "paid"})); m.Type != "order" {
 				t.Errorf("got %+v, want the type to stay", m)
 			}
 		}
@@ -165,7 +166,7 @@ func TestHostRoom_Authorizer(t *testing.T) {
 		}))
 		ctx, buyer, eve := t.Context(), c.Client("buyer"), c.Client("eve")
 		for key, want := range map[string]error{"open": nil, "closed": client.ErrNotAllowed} {
-			mustGet(c.Nodes[0].Admin().EnsureRoom(ctx, admin.Room{Key: key, Members: []string{"buyer"}}))
+			must.Get(c.Nodes[0].Admin().EnsureRoom(ctx, admin.Room{Key: key, Members: []string{"buyer"}}))
 			for user, want := range map[*client.Client]error{buyer: want, eve: client.ErrNoSuchRoom} {
 				expectError(t, errorOf(user.Send(ctx, client.ToKey(key), client.Draft{Text: "x"})), want)
 				expectError(t, errorOf(user.RoomByKey(ctx, key)), want)
@@ -180,8 +181,8 @@ func TestHostRoom_NotForOperators(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, withAdmin)
 		ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+c.Client("olga").Token())
-		mustGet(c.Nodes[0].Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "olga", Operator: new(true)}))
-		conn := mustGet(grpc.NewClient("passthrough:"+c.Nodes[0].Addr,
+		must.Get(c.Nodes[0].Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "olga", Operator: new(true)}))
+		conn := must.Get(grpc.NewClient("passthrough:"+c.Nodes[0].Addr,
 			grpc.WithContextDialer(c.Dialer("operator")), grpc.WithTransportCredentials(insecure.NewCredentials())))
 		defer conn.Close()
 		for _, m := range adminpb.HostService_ServiceDesc.Methods {
@@ -199,12 +200,12 @@ func TestHostRoom_Card(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newHostCluster(t, 1)
 		ctx, host := t.Context(), c.Nodes[0].Admin()
-		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", DisplayName: "Order", Data: "d", Members: []string{"buyer"}})).ID
-		seq := mustGet(host.Post(ctx, room, client.Draft{Type: "order", Text: "placed"})).Seq
-		events := mustGet(c.Client("buyer").Subscribe(ctx, client.SubscribeOptions{}))
+		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "k", DisplayName: "Order", Data: "d", Members: []string{"buyer"}})).ID
+		seq := must.Get(host.Post(ctx, room, client.Draft{Type: "order", Text: "placed"})).Seq
+		events := must.Get(c.Client("buyer").Subscribe(ctx, client.SubscribeOptions{}))
 		paid := client.Draft{Text: "paid", Data: "{}", Revision: new(uint32(0))}
-		must(host.Edit(ctx, room, seq, paid))
-		if m := mustGet(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Text != "paid" || m.Data != "{}" {
+		must.Do(host.Edit(ctx, room, seq, paid))
+		if m := must.Get(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Text != "paid" || m.Data != "{}" {
 			t.Errorf("got %+v, want the changed card", m)
 		}
 		expectError(t, host.Edit(ctx, room, seq, paid), client.ErrRevisionChanged)
@@ -212,14 +213,14 @@ func TestHostRoom_Card(t *testing.T) {
 		expectError(t, host.Edit(ctx, room, seq+1, paid), client.ErrNoSuchMessage)
 
 		thread := client.ToThread(room, seq)
-		mustGet(host.PostAs(ctx, "", thread, client.Draft{Text: "packed"}))
-		mustGet(host.PostAs(ctx, "courier", thread, client.Draft{Text: "late"}))
+		must.Get(host.PostAs(ctx, "", thread, client.Draft{Text: "packed"}))
+		must.Get(host.PostAs(ctx, "courier", thread, client.Draft{Text: "late"}))
 		if got, want := hostHistory(t, host, thread), "/true//packed courier/false//late"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		expectError(t, errorOf(host.PostAs(ctx, "", client.ToThread(room, 9), paid)), client.ErrNoSuchMessage)
 		expectError(t, errorOf(host.PostAs(ctx, "", client.ToUser("buyer"), paid)), client.ErrInvalid)
-		if r := mustGet(host.EnsureRoom(ctx, admin.Room{Key: "k", ClearDisplayName: true})); r.DisplayName != "" || r.Data != "d" {
+		if r := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "k", ClearDisplayName: true})); r.DisplayName != "" || r.Data != "d" {
 			t.Errorf("got %+v, want the data and no title", r)
 		}
 	})
@@ -230,7 +231,7 @@ func TestHostRoom_BadInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)
 		ctx, host := t.Context(), c.Nodes[0].Admin()
-		room := mustGet(host.EnsureRoom(ctx, admin.Room{Key: strings.Repeat("k", 255)})).ID
+		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: strings.Repeat("k", 255)})).ID
 		ensure := func(r admin.Room) error { return errorOf(host.EnsureRoom(ctx, r)) }
 		post := func(d client.Draft) error { return errorOf(host.Post(ctx, room, d)) }
 		for want, err := range map[string]error{

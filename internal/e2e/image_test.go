@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -16,10 +17,10 @@ import (
 func TestImage_Pixels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		eve, ctx := chattest.New(t, 1).Client("eve"), t.Context()
-		room := mustGet(eve.CreateRoom(ctx, "lobby")).ID
+		room := must.Get(eve.CreateRoom(ctx, "lobby")).ID
 		upload := func(size ...uint32) client.Attachment {
-			png := mustGet(binary.Append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR"), binary.BigEndian, size))
-			a := mustGet(eve.Upload(ctx, bytes.NewReader(png), client.UploadOptions{Name: "a.png"}))
+			png := must.Get(binary.Append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR"), binary.BigEndian, size))
+			a := must.Get(eve.Upload(ctx, bytes.NewReader(png), client.UploadOptions{Name: "a.png"}))
 			a.MediaType, a.Width, a.Height = "image/png", 400, 300
 			return a
 		}
@@ -32,7 +33,7 @@ func TestImage_Pixels(t *testing.T) {
 			expectError(t, errorOf(eve.UpdateRoom(ctx, room, client.RoomUpdate{AvatarURI: uri()})), want)
 			expectError(t, send(client.Attachment{URI: "https://example.com", ThumbnailURI: *uri()}), want)
 		}
-		must(send(upload(16_000, 16_000), upload(8000, 6000), upload(300, 400)))
+		must.Do(send(upload(16_000, 16_000), upload(8000, 6000), upload(300, 400)))
 		files := collect(t, eve.History(ctx, client.ToRoom(room), client.Query{}))[0].Attachments
 		for i, want := range []string{"application/octet-stream 400 300", "image/png 8000 6000", "image/png 400 300"} {
 			if got := fmt.Sprint(files[i].MediaType, " ", files[i].Width, files[i].Height); got != want {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -33,7 +34,7 @@ func TestImport_RegisteredName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.Start(t, 1), t.Context()
 		operator := c.Leader().Admin()
-		mustGet(operator.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "ben", Password: "correct horse"}))
+		must.Get(operator.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "ben", Password: "correct horse"}))
 		secret := []*adminpb.ImportedMessage{oldMessage(1, "ada", "secret", "")}
 		reacted := oldMessage(1, "ada", "secret", "")
 		reacted.Reactions = []*adminpb.ImportedReaction{{Key: "👍", Users: []string{"ben"}}}
@@ -55,7 +56,7 @@ func TestImport_RegisteredName(t *testing.T) {
 		// The cluster remembers the confirmation of a member.
 		requests[2].ConfirmedUsers = []string{"Ben"}
 		for _, r := range requests[2:] {
-			if resp := mustGet(operator.ImportMessages(ctx, r)); resp.Added != 1 {
+			if resp := must.Get(operator.ImportMessages(ctx, r)); resp.Added != 1 {
 				t.Errorf("%v: got %v", r, resp)
 			}
 		}
@@ -68,15 +69,15 @@ func TestImport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.Start(t, 1), t.Context()
 		operator, ben := c.Leader().Admin(), c.Client("ben")
-		room := mustGet(ben.CreateRoom(ctx, "general")).ID
-		mirror := mustGet(ben.Mirror(ctx, client.MirrorOptions{}))
+		room := must.Get(ben.CreateRoom(ctx, "general")).ID
+		mirror := must.Get(ben.Mirror(ctx, client.MirrorOptions{}))
 		r := &adminpb.ImportMessagesRequest{RoomId: room, ConfirmedUsers: []string{"ben"}, Messages: []*adminpb.ImportedMessage{
 			oldMessage(1, "ada", "word one", ""), oldMessage(2, "ben", "word two", ""),
 			oldMessage(5, "ada", "word three", "word two"), oldMessage(4, "ben", "word four", ""),
 		}}
 		r.Messages[1].Reactions = []*adminpb.ImportedReaction{{Key: "👍", Users: []string{"ada", "ben"}}}
 		r.Messages[1].UpdateTime = timestamppb.New(oldDay(3))
-		if resp := mustGet(operator.ImportMessages(ctx, r)); resp.Added != 4 || len(resp.Notes) > 0 {
+		if resp := must.Get(operator.ImportMessages(ctx, r)); resp.Added != 4 || len(resp.Notes) > 0 {
 			t.Fatalf("got %v", resp)
 		}
 		expectTexts(t, collect(t, mirror.All(within(t, time.Second))))
@@ -85,7 +86,7 @@ func TestImport(t *testing.T) {
 			!got[0].Time.Equal(oldDay(1)) || got[1].Revision != 1 || got[1].Reactions[0].Count != 2 {
 			t.Fatalf("the mirror has %d unread messages, and %+v", unread, got)
 		}
-		must(mirror.Close())
+		must.Do(mirror.Close())
 		expectFound := func(q client.SearchQuery, want string) {
 			t.Helper()
 			var found []string
@@ -100,9 +101,9 @@ func TestImport(t *testing.T) {
 		expectFound(client.SearchQuery{Start: oldDay(2), End: oldDay(5)}, "four two")
 		expectFound(client.SearchQuery{Start: oldDay(5)}, "three")
 
-		mustGet(operator.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ada", Erase: true}))
+		must.Get(operator.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ada", Erase: true}))
 		time.Sleep(time.Minute + time.Second)
-		if resp := mustGet(operator.ImportMessages(ctx, r)); resp.Existing != 4 {
+		if resp := must.Get(operator.ImportMessages(ctx, r)); resp.Existing != 4 {
 			t.Errorf("a second import: got %v", resp)
 		}
 		expectFound(client.SearchQuery{}, "four two")

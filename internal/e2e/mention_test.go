@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -35,9 +37,7 @@ func TestFindMentions_Fallback(t *testing.T) {
 				jean := c.Client("jean")
 				c.Client("jean-luc")
 				room, err := jean.CreateRoom(t.Context(), "bridge")
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				start := time.Now()
 				got, everyone := jean.FindMentions(t.Context(), client.ToRoom(room.ID), "@Jean-Luc, @jean's, @nobody, @everyone")
 				if !slices.Equal(got, tt.want) || !everyone || time.Since(start) > 3*time.Second {

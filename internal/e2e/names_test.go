@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -19,11 +20,11 @@ func TestNames_LookAlike(t *testing.T) {
 		}))
 		ctx, n, alice, eve := t.Context(), c.Nodes[0], c.Client("alice"), c.Client("casey")
 		for _, id := range []string{"userl", "user1", "a1ice"} { // users of the application
-			host := mustGet(n.Client(ctx, id))
-			if got := mustGet(host.Send(ctx, client.ToUser(id), client.Draft{Text: "a note"})); got.Seq != 1 {
+			host := must.Get(n.Client(ctx, id))
+			if got := must.Get(host.Send(ctx, client.ToUser(id), client.Draft{Text: "a note"})); got.Seq != 1 {
 				t.Errorf("%s shares an account", id)
 			}
-			must(host.Close())
+			must.Do(host.Close())
 		}
 		for name, want := range map[string]error{
 			"\u0441\u0430\u0455\u0435\u0443": client.ErrNameTaken, "\u0430\u04cf\u0456\u0441\u0435": client.ErrNameTaken,
@@ -34,10 +35,10 @@ func TestNames_LookAlike(t *testing.T) {
 			expectError(t, errorOf(n.Admin().CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: name})), want)
 		}
 		for _, name := range []string{"mail", "alicé", "алиса", "アリス", "أليس"} {
-			mustGet(n.Admin().CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: name}))
+			must.Get(n.Admin().CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: name}))
 		}
 
-		payroll, own := mustGet(alice.CreateRoom(ctx, "payroll")).ID, mustGet(eve.CreateRoom(ctx, "mine")).ID
+		payroll, own := must.Get(alice.CreateRoom(ctx, "payroll")).ID, must.Get(eve.CreateRoom(ctx, "mine")).ID
 		rename := func(c *client.Client, room, name string) error {
 			return errorOf(c.UpdateRoom(ctx, room, client.RoomUpdate{Name: &name}))
 		}
@@ -45,12 +46,12 @@ func TestNames_LookAlike(t *testing.T) {
 		expectError(t, errorOf(eve.CreateRoom(ctx, "\u0435veryone")), client.ErrInvalid)
 		expectError(t, rename(eve, own, "payro11"), client.ErrNameTaken)
 		expectError(t, errorOf(alice.CreateRoom(ctx, "rnine")), client.ErrNameTaken)
-		mustGet(eve.CreatePrivateRoom(ctx, "payro11"))
-		must(rename(alice, payroll, "payro11"))
-		must(alice.DeleteRoom(ctx, payroll))
+		must.Get(eve.CreatePrivateRoom(ctx, "payro11"))
+		must.Do(rename(alice, payroll, "payro11"))
+		must.Do(alice.DeleteRoom(ctx, payroll))
 		expectError(t, rename(eve, own, "payroll"), client.ErrNameTaken)
-		mustGet(n.Admin().ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "payroll"}))
-		must(rename(eve, own, "payroll"))
+		must.Get(n.Admin().ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "payroll"}))
+		must.Do(rename(eve, own, "payroll"))
 	})
 }
 
@@ -60,15 +61,15 @@ func TestNames_Deleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)
 		ctx, operator, eve := t.Context(), c.Nodes[0].Admin(), c.Dial()
-		must(c.Client("treasurer").EraseAccount(ctx, chattest.Password))
+		must.Do(c.Client("treasurer").EraseAccount(ctx, chattest.Password))
 		for _, name := range []string{"treasurer", "tre\u0251surer"} {
 			expectError(t, errorOf(eve.Register(ctx, name, chattest.Password)), client.ErrNameTaken)
 		}
 		release := func() error {
 			return errorOf(operator.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "Treasurer"}))
 		}
-		must(release())
-		mustGet(eve.Register(ctx, "treasurer", chattest.Password))
+		must.Do(release())
+		must.Get(eve.Register(ctx, "treasurer", chattest.Password))
 		expectError(t, release(), client.ErrNoSuchUser)
 	})
 }
@@ -81,12 +82,12 @@ func TestNames_Case(t *testing.T) {
 		alice := c.Client("alice")
 		for name, typed := range map[string]string{"İpek": "ipek", "Işık": "ışık", "Groß": "GROSS", "Νίκος": "ΝΙΚΟΣ"} {
 			user := c.Client(name)
-			if got := mustGet(user.Login(ctx, typed, chattest.Password)); !client.SameName(got.Name, name) {
+			if got := must.Get(user.Login(ctx, typed, chattest.Password)); !client.SameName(got.Name, name) {
 				t.Errorf("%s has logged in as %s", typed, got.Name)
 			}
-			mustGet(alice.Send(ctx, client.ToUser(typed), client.Draft{Text: "hello"}))
-			mustGet(user.CreateRoom(ctx, name))
-			mustGet(alice.JoinRoom(ctx, typed))
+			must.Get(alice.Send(ctx, client.ToUser(typed), client.Draft{Text: "hello"}))
+			must.Get(user.CreateRoom(ctx, name))
+			must.Get(alice.JoinRoom(ctx, typed))
 		}
 	})
 }

@@ -19,6 +19,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
@@ -98,7 +99,7 @@ func (c *mtuConn) Close() error {
 func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Duration, fault func()) {
 	t.Helper()
 	const messages, pause = 24, 500 * time.Millisecond
-	events := mustGet(reader.Subscribe(t.Context(), client.SubscribeOptions{}))
+	events := must.Get(reader.Subscribe(t.Context(), client.SubscribeOptions{}))
 	defer func() { _ = events.Close() }() // never fails
 	var reading sync.WaitGroup
 	var arrived []time.Time
@@ -149,7 +150,7 @@ func checkTraffic(t *testing.T, sender, reader *client.Client, limit time.Durati
 func clientAt(t *testing.T, c *chattest.Cluster, user string, n *chattest.Node, shared bool) *client.Client {
 	t.Helper()
 	login := c.Client(user)
-	must(login.Close())
+	must.Do(login.Close())
 	c.WaitStable()
 	dial, addr := c.Dialer("client.sim:8443"), n.Addr
 	options := []client.Option{client.WithToken(login.Token()), client.WithDialer(dial)}
@@ -161,8 +162,8 @@ func clientAt(t *testing.T, c *chattest.Cluster, user string, n *chattest.Node, 
 		}
 		addr, options = "proxy:8443", append(options, client.WithoutDiscovery(), client.WithDialer(balance))
 	}
-	cl := mustGet(client.Dial(t.Context(), []string{addr}, options...))
-	t.Cleanup(func() { must(cl.Close()) })
+	cl := must.Get(client.Dial(t.Context(), []string{addr}, options...))
+	t.Cleanup(func() { must.Do(cl.Close()) })
 	return cl
 }
 
@@ -269,7 +270,7 @@ func TestReady_OnlyHeartbeats(t *testing.T) {
 					c.Reset(n.Name, leader.Name)
 				}
 				fault.Store(n.Addr)
-				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: strings.Repeat("x", 3000)}))
+				must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: strings.Repeat("x", 3000)}))
 				time.Sleep(10 * time.Second)
 				if s := n.Status(); s.Ready || !hasFinding(s, code, n.Name) || !strings.Contains(s.Detail, n.Name) {
 					t.Errorf("the follower has %+v", s)
@@ -307,12 +308,12 @@ func TestCluster_SlowConnections(t *testing.T) {
 				t.Error("that is too long")
 			}
 			n := c.Nodes[0]
-			operator := mustGet(admin.Dial(t.Context(), admin.Options{
+			operator := must.Get(admin.Dial(t.Context(), admin.Options{
 				Addresses:     []string{n.Addr},
 				ClusterSecret: n.Options.ClusterSecret,
 				Dial:          f.wrap("tool", c.Dialer("tool")),
 			}))
-			must(operator.Close())
+			must.Do(operator.Close())
 		})
 	}
 }
@@ -367,9 +368,9 @@ func TestSubscribe_HostInterceptor(t *testing.T) {
 					return handle(srv, s)
 				}))
 		}))
-		events := mustGet(c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{}))
+		events := must.Get(c.Client("alice").Subscribe(t.Context(), client.SubscribeOptions{}))
 		revoked.Store(true)
-		must(events.WatchPresence("bob")) // opens a new stream
+		must.Do(events.WatchPresence("bob")) // opens a new stream
 		_, err := events.Next(within(t, 10*time.Second))
 		if status.Code(err) != codes.Unauthenticated || client.Reason(err) != "HOST_REJECTED" {
 			t.Errorf("got %v", err)

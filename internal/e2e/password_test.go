@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -19,14 +20,14 @@ func TestSession_Replaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := chattest.New(t, 3), t.Context()
 		alice := c.Client("alice")
-		room := client.ToRoom(mustGet(alice.CreateRoom(ctx, "lobby")).ID)
+		room := client.ToRoom(must.Get(alice.CreateRoom(ctx, "lobby")).ID)
 		events := connect(t, alice)
 		expectError(t, alice.ChangePassword(ctx, chattest.Password, "Password123"), client.ErrInvalid)
 		for _, replace := range []func() error{
 			func() error { return alice.ChangePassword(ctx, chattest.Password, newPassword) },
 			func() error { return errorOf(alice.Login(ctx, "alice", newPassword)) },
 		} {
-			thief := mustGet(client.Dial(ctx, []string{c.Leader().Addr},
+			thief := must.Get(client.Dial(ctx, []string{c.Leader().Addr},
 				client.WithDialer(c.Dialer("thief")), client.WithToken(alice.Token())))
 			stolen := connect(t, thief)
 			var want []string
@@ -34,18 +35,18 @@ func TestSession_Replaced(t *testing.T) {
 			calls.Go(func() {
 				for i := range 10 {
 					want = append(want, fmt.Sprint(i))
-					mustGet(alice.Send(ctx, room, client.Draft{Text: want[i]}))
+					must.Get(alice.Send(ctx, room, client.Draft{Text: want[i]}))
 				}
 			})
 			calls.Go(func() {
 				for range 20 {
-					mustGet(alice.OwnAccount(ctx))
+					must.Get(alice.OwnAccount(ctx))
 				}
 			})
-			must(replace())
+			must.Do(replace())
 			calls.Wait()
 			expectTexts(t, takeEvents(t, events), want...)
-			if sessions := mustGet(alice.Sessions(ctx)); len(sessions) != 1 {
+			if sessions := must.Get(alice.Sessions(ctx)); len(sessions) != 1 {
 				t.Errorf("got %+v, want one session", sessions)
 			}
 			expectError(t, errorOf(thief.OwnAccount(ctx)), client.ErrUnauthenticated)
@@ -54,7 +55,7 @@ func TestSession_Replaced(t *testing.T) {
 				_, err = stolen.Next(within(t, time.Second))
 			}
 			expectError(t, err, client.ErrUnauthenticated)
-			must(thief.Close())
+			must.Do(thief.Close())
 		}
 	})
 }

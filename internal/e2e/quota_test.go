@@ -20,6 +20,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -61,15 +62,15 @@ func TestQuota_Flood(t *testing.T) {
 		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(
 			func(_ int, o *chat.Options) { o.Limits = chat.Limits{} }))
 		eve, alice, operator := c.Client("eve"), c.Client("alice"), c.Leader().Admin()
-		quota := mustGet(eve.Settings(ctx)).QuotaBytes
+		quota := must.Get(eve.Settings(ctx)).QuotaBytes
 		if quota != 100<<20 {
 			t.Fatalf("the default quota is %d", quota)
 		}
 		if heavy.Choose(true, false) {
 			quota = 1 << 20
-			mustGet(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: &quota}))
+			must.Get(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: &quota}))
 		}
-		room := mustGet(eve.CreateRoom(ctx, "eve")).ID
+		room := must.Get(eve.CreateRoom(ctx, "eve")).ID
 		sent, err := sendUntilRejected(ctx, eve, client.ToRoom(room))
 		if stored := int64(sent) << 14; stored > quota || stored < quota*9/10 {
 			t.Errorf("eve has stored %d bytes", stored)
@@ -77,22 +78,22 @@ func TestQuota_Flood(t *testing.T) {
 		if !errors.Is(err, client.ErrQuotaExceeded) || !strings.Contains(err.Error(), "delete messages") {
 			t.Fatalf("got %v", err)
 		}
-		mustGet(alice.Send(ctx, client.ToUser("eve"), longDraft))
-		largest := mustGet(operator.ListLargestAccounts(ctx, &adminpb.ListLargestAccountsRequest{})).Accounts
+		must.Get(alice.Send(ctx, client.ToUser("eve"), longDraft))
+		largest := must.Get(operator.ListLargestAccounts(ctx, &adminpb.ListLargestAccountsRequest{})).Accounts
 		if len(largest) != 2 || largest[0].Account.Name != "eve" || largest[0].StoredBytes < quota*9/10 {
 			t.Errorf("the largest accounts are %v", largest)
 		}
 
-		must(eve.Delete(ctx, room, 1, 2))
+		must.Do(eve.Delete(ctx, room, 1, 2))
 		if sent, _ := sendUntilRejected(ctx, eve, client.ToRoom(room)); sent < 1 || sent > 2 {
 			t.Errorf("eve has sent %d messages after she has deleted two", sent)
 		}
-		host := mustGet(c.Leader().Client(ctx, "system"))
+		host := must.Get(c.Leader().Client(ctx, "system"))
 		defer host.Close()
-		mustGet(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(1))}))
-		mustGet(host.Send(ctx, client.ToUser("eve"), longDraft))
-		mustGet(operator.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", QuotaBytes: new(2 * quota)}))
-		mustGet(eve.Send(ctx, client.ToRoom(room), longDraft))
+		must.Get(operator.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(1))}))
+		must.Get(host.Send(ctx, client.ToUser("eve"), longDraft))
+		must.Get(operator.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "eve", QuotaBytes: new(2 * quota)}))
+		must.Get(eve.Send(ctx, client.ToRoom(room), longDraft))
 	})
 }
 
@@ -106,14 +107,14 @@ func TestQuota_Pools(t *testing.T) {
 		address.Store(new(netip.MustParseAddr("203.0.113.7")))
 		ctx, c := t.Context(), chattest.New(t, 2, address.option(), trustProxies, chattest.WithOptions(
 			func(_ int, o *chat.Options) { o.Limits.MessageBytesPerSecond = rate }))
-		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{
+		must.Get(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{
 			GuestsAllowed: new(true), QuotaBytes: new(int64(quota)),
 		}))
 		room := createGuestRoom(ctx, c.Client("alice"))
 		newGuest := func() *client.Client {
 			guest := c.Dial(c.Others(c.Leader())...)
-			mustGet(guest.LoginAsGuest(ctx, ""))
-			mustGet(guest.JoinRoom(ctx, "lobby"))
+			must.Get(guest.LoginAsGuest(ctx, ""))
+			must.Get(guest.JoinRoom(ctx, "lobby"))
 			return guest
 		}
 		start, total := time.Now(), 0
@@ -134,7 +135,7 @@ func TestQuota_Pools(t *testing.T) {
 			t.Errorf("the guests have sent %d bytes in %v", total, d)
 		}
 		address.Store(new(netip.MustParseAddr("203.0.113.8")))
-		mustGet(newGuest().Send(ctx, client.ToRoom(room), longDraft))
+		must.Get(newGuest().Send(ctx, client.ToRoom(room), longDraft))
 	})
 }
 
@@ -146,7 +147,7 @@ func TestQuota_Rejections(t *testing.T) {
 		ctx, c := t.Context(), chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.Limits = chat.Limits{MessagesPerSecond: 10, RegistrationsPerHour: -1}
 		}))
-		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
+		must.Get(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
 		room := createGuestRoom(ctx, c.Client("alice"))
 		var senders []func(context.Context) error
 		for range 6 {
@@ -173,8 +174,8 @@ func TestQuota_Rejections(t *testing.T) {
 }
 
 func createGuestRoom(ctx context.Context, owner *client.Client) string {
-	room := mustGet(owner.CreateRoom(ctx, "lobby")).ID
-	return mustGet(owner.UpdateRoom(ctx, room, client.RoomUpdate{Rules: &client.Rules{GuestsAllowed: true}})).ID
+	room := must.Get(owner.CreateRoom(ctx, "lobby")).ID
+	return must.Get(owner.UpdateRoom(ctx, room, client.RoomUpdate{Rules: &client.Rules{GuestsAllowed: true}})).ID
 }
 
 // TestQuota_LowDisk restarts a node with a reserve of which only three quarters
@@ -182,18 +183,18 @@ func createGuestRoom(ctx context.Context, owner *client.Client) string {
 // that a small account still sends.
 func TestQuota_LowDisk(t *testing.T) {
 	heavy.Only(t)
-	disk := mustGet(vfs.Default.GetDiskUsage(t.TempDir()))
+	disk := must.Get(vfs.Default.GetDiskUsage(t.TempDir()))
 	if disk.AvailBytes < 4<<30 {
 		t.Skip("other tests could change the free space too much")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		ctx, c := t.Context(), chattest.New(t, 1, chattest.OnDisk())
 		n, eve, alice := c.Nodes[0], c.Client("eve"), c.Client("alice")
-		room := mustGet(eve.CreateRoom(ctx, "eve")).ID
+		room := must.Get(eve.CreateRoom(ctx, "eve")).ID
 		for range 300 {
-			mustGet(eve.Send(ctx, client.ToRoom(room), longDraft))
+			must.Get(eve.Send(ctx, client.ToRoom(room), longDraft))
 		}
-		mustGet(eve.React(ctx, room, 1, "👍"))
+		must.Get(eve.React(ctx, room, 1, "👍"))
 		n.Stop()
 		n.Options.MinFreeDisk = int64(disk.AvailBytes / 3 * 4)
 		n.Restart()
@@ -202,9 +203,9 @@ func TestQuota_LowDisk(t *testing.T) {
 		})
 		_, err := sendUntilRejected(ctx, eve, client.ToRoom(room))
 		expectError(t, err, client.ErrNoSpace)
-		mustGet(alice.Send(ctx, client.ToUser("eve"), client.Draft{Text: "hello"}))
-		mustGet(eve.RemoveReaction(ctx, room, 1, "👍"))
-		must(eve.Delete(ctx, room, 1))
+		must.Get(alice.Send(ctx, client.ToUser("eve"), client.Draft{Text: "hello"}))
+		must.Get(eve.RemoveReaction(ctx, room, 1, "👍"))
+		must.Do(eve.Delete(ctx, room, 1))
 	})
 }
 
@@ -225,7 +226,7 @@ func benchmarkFlood(b *testing.B, guests, calls int, text string) {
 	address.Store(new(netip.MustParseAddr("203.0.113.7")))
 	ctx, c := b.Context(), chattest.New(b, 3, chattest.OnDisk(), address.option(), trustProxies, chattest.WithOptions(
 		func(_ int, o *chat.Options) { o.Limits = chat.Limits{RegistrationsPerHour: -1} }))
-	mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
+	must.Get(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{GuestsAllowed: new(true)}))
 	alice := c.Client("alice", c.Others(c.Leader())[0])
 	room := createGuestRoom(ctx, alice)
 	var senders []func(context.Context) error
@@ -277,12 +278,12 @@ func benchmarkFlood(b *testing.B, guests, calls int, text string) {
 func newFlooder(
 	b testing.TB, c *chattest.Cluster, n *chattest.Node, room, text string,
 ) func(context.Context) error {
-	conn := mustGet(grpc.NewClient("passthrough:///"+n.Addr,
+	conn := must.Get(grpc.NewClient("passthrough:///"+n.Addr,
 		grpc.WithContextDialer(c.Dialer("attacker")), grpc.WithTransportCredentials(insecure.NewCredentials())))
-	b.Cleanup(func() { must(conn.Close()) })
-	guest := mustGet(chatpb.NewAccountServiceClient(conn).CreateGuest(b.Context(), &chatpb.CreateGuestRequest{}))
+	b.Cleanup(func() { must.Do(conn.Close()) })
+	guest := must.Get(chatpb.NewAccountServiceClient(conn).CreateGuest(b.Context(), &chatpb.CreateGuestRequest{}))
 	login := metadata.Pairs("authorization", "Bearer "+guest.Token)
-	mustGet(chatpb.NewRoomServiceClient(conn).JoinRoom(metadata.NewOutgoingContext(b.Context(), login),
+	must.Get(chatpb.NewRoomServiceClient(conn).JoinRoom(metadata.NewOutgoingContext(b.Context(), login),
 		&chatpb.JoinRoomRequest{OperationId: ulid.Make().String(), Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}}))
 	target := &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: room}}
 	return func(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -19,7 +20,7 @@ import (
 )
 
 func storedBytes(t *testing.T, c *chattest.Cluster, user string) int64 {
-	return mustGet(c.Leader().Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: user})).Account.StoredBytes
+	return must.Get(c.Leader().Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: user})).Account.StoredBytes
 }
 
 // TestRequester_Quota sends many questions before the first answer. It expects
@@ -39,10 +40,10 @@ func TestRequester_Quota(t *testing.T) {
 			},
 		}}))
 		ctx, alice, eve := t.Context(), c.Client("alice"), c.Client("eve")
-		mustGet(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(quota))}))
+		must.Get(c.Leader().Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(quota))}))
 		room := roomWith(t, c, "help", "alice", "eve", "bot")
 		for range 20 {
-			mustGet(eve.Send(chat.OnBehalfOf(ctx, "alice"), room, client.Draft{Text: "?"}))
+			must.Get(eve.Send(chat.OnBehalfOf(ctx, "alice"), room, client.Draft{Text: "?"}))
 		}
 		time.Sleep(30 * time.Second)
 		all := answers(t, eve, room)
@@ -60,7 +61,7 @@ func TestRequester_Quota(t *testing.T) {
 		expectError(t, err, client.ErrQuotaExceeded)
 
 		expectError(t, alice.Delete(ctx, last.RoomID, last.Seq), client.ErrNotAllowed)
-		must(eve.Delete(ctx, last.RoomID, all[0].Seq, last.Seq))
+		must.Do(eve.Delete(ctx, last.RoomID, all[0].Seq, last.Seq))
 		ask(t, eve, room, "?")
 		ask(t, alice, room, "?")
 		if time.Sleep(5 * time.Second); len(answers(t, eve, room)) != 8 {
@@ -76,7 +77,7 @@ func TestRequester_OrdinaryUse(t *testing.T) {
 		c := chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {
 			Answer: func(_ context.Context, _ chat.Question, a *chat.Answer) error {
 				for range 46 {
-					mustGet(io.WriteString(a, strings.Repeat("x", 100)))
+					must.Get(io.WriteString(a, strings.Repeat("x", 100)))
 					time.Sleep(250 * time.Millisecond)
 				}
 				return nil
@@ -104,19 +105,19 @@ func TestRequester_Erasure(t *testing.T) {
 				return nil
 			}
 			text := q.Message.Text
-			file := mustGet(q.Client.Upload(ctx, strings.NewReader(text), client.UploadOptions{}))
+			file := must.Get(q.Client.Upload(ctx, strings.NewReader(text), client.UploadOptions{}))
 			card := client.Draft{Type: "card", Text: text, Attachments: []client.Attachment{file}}
-			mustGet(q.Client.Send(ctx, client.ToRoom(q.Room.ID), card))
-			mustGet(c.Nodes[0].Admin().PostAs(ctx, "", staff, client.Draft{Text: "internal: " + text}))
-			mustGet(q.Client.Send(client.WithUserLimits(ctx), client.ToRoom(q.Room.ID), client.Draft{Text: text}))
+			must.Get(q.Client.Send(ctx, client.ToRoom(q.Room.ID), card))
+			must.Get(c.Nodes[0].Admin().PostAs(ctx, "", staff, client.Draft{Text: "internal: " + text}))
+			must.Get(q.Client.Send(client.WithUserLimits(ctx), client.ToRoom(q.Room.ID), client.Draft{Text: text}))
 			_, err := io.WriteString(a, strings.Repeat(text, 2000)) // in two messages
 			return err
 		}
 		c = chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: answer}}))
 		ctx, host, alice, bob := t.Context(), c.Leader().Admin(), c.Client("alice"), c.Client("bob")
-		mustGet(host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "remote", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
-		remote := mustGet(client.Dial(ctx, []string{c.Nodes[0].Addr}, client.WithDialer(c.Dialer("remote")), client.WithTrustedNetwork(),
-			client.WithToken(mustGet(host.CreateToken(ctx, &adminpb.CreateTokenRequest{User: "remote"})).Token)))
+		must.Get(host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "remote", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		remote := must.Get(client.Dial(ctx, []string{c.Nodes[0].Addr}, client.WithDialer(c.Dialer("remote")), client.WithTrustedNetwork(),
+			client.WithToken(must.Get(host.CreateToken(ctx, &adminpb.CreateTokenRequest{User: "remote"})).Token)))
 		defer remote.Close()
 		roomWith(t, c, "staff", "bob")
 		group := roomWith(t, c, "group", "alice", "bob", "bot", "remote")
@@ -130,26 +131,26 @@ func TestRequester_Erasure(t *testing.T) {
 		}
 		reply := client.Draft{Text: address, ReplyTo: question.Seq}
 		w := remote.Stream(ctx, group, reply)
-		mustGet(io.WriteString(w, strings.Repeat(address, 2000)))
-		must(w.Close())
-		rooms = append(rooms, client.ToRoom(mustGet(remote.Send(ctx, client.ToUser("alice"), client.Draft{Text: address})).RoomID))
-		mustGet(remote.Send(client.WithUserLimits(ctx), group, reply))
+		must.Get(io.WriteString(w, strings.Repeat(address, 2000)))
+		must.Do(w.Close())
+		rooms = append(rooms, client.ToRoom(must.Get(remote.Send(ctx, client.ToUser("alice"), client.Draft{Text: address})).RoomID))
+		must.Get(remote.Send(client.WithUserLimits(ctx), group, reply))
 		pair := roomWith(t, c, "pair", "alice", "remote")
 		root := ask(t, alice, roomWith(t, c, "trio", "alice", "bob", "remote"), address)
 		ask(t, alice, pair, address)
 		for _, to := range []client.Target{pair, pair, client.ToThread(root.RoomID, root.Seq)} {
-			rooms = append(rooms, client.ToRoom(mustGet(remote.Send(ctx, to, client.Draft{Text: address})).RoomID))
+			rooms = append(rooms, client.ToRoom(must.Get(remote.Send(ctx, to, client.Draft{Text: address})).RoomID))
 		}
-		mustGet(remote.Send(ctx, group, client.Draft{Text: "stays"}))
-		mustGet(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "remote", QuotaBytes: new(int64(1 << 20))}))
-		mustGet(remote.Send(ctx, group, reply))
-		mustGet(host.PostAs(ctx, "", group, reply))
-		mustGet(host.PostAs(chat.OnBehalfOf(ctx, "Alice"), "", group, client.Draft{Text: address}))
-		mustGet(host.PostAs(chat.OnBehalfOf(ctx, ""), "", group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
+		must.Get(remote.Send(ctx, group, client.Draft{Text: "stays"}))
+		must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "remote", QuotaBytes: new(int64(1 << 20))}))
+		must.Get(remote.Send(ctx, group, reply))
+		must.Get(host.PostAs(ctx, "", group, reply))
+		must.Get(host.PostAs(chat.OnBehalfOf(ctx, "Alice"), "", group, client.Draft{Text: address}))
+		must.Get(host.PostAs(chat.OnBehalfOf(ctx, ""), "", group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
 		time.Sleep(3 * time.Second)
 
 		var export strings.Builder
-		must(alice.Export(ctx, &export))
+		must.Do(alice.Export(ctx, &export))
 		if s := export.String(); !strings.Contains(s, address+address) || strings.Contains(s, "internal") || strings.Contains(s, "stays") {
 			t.Error("the export lacks the answers, or has messages for others")
 		}
@@ -158,10 +159,10 @@ func TestRequester_Erasure(t *testing.T) {
 		}
 		file := answers(t, alice, group)[0].Attachments[0].URI
 
-		mustGet(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "alice", Erase: true}))
+		must.Get(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "alice", Erase: true}))
 		expectError(t, host.Download(ctx, file, io.Discard), client.ErrNoSuchFile)
 		time.Sleep(61 * time.Second)
-		must(mustGet(c.Leader().Client(ctx, "alice")).Close()) // a new account with her name
+		must.Do(must.Get(c.Leader().Client(ctx, "alice")).Close()) // a new account with her name
 		close(erased)
 		_, err := remote.Send(ctx, group, reply)
 		if late := <-lateErr; !errors.Is(late, client.ErrNoSuchUser) || !errors.Is(err, client.ErrNoSuchUser) {

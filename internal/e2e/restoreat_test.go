@@ -13,6 +13,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -32,26 +33,26 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 		send := func(text string) client.Receipt {
 			time.Sleep(2 * time.Second)
 			defer time.Sleep(2 * time.Second)
-			file := mustGet(alice.Upload(ctx, strings.NewReader(text), client.UploadOptions{Name: "note.txt"}))
-			return mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: text, Attachments: []client.Attachment{file}}))
+			file := must.Get(alice.Upload(ctx, strings.NewReader(text), client.UploadOptions{Name: "note.txt"}))
+			return must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: text, Attachments: []client.Attachment{file}}))
 		}
 		restore := func(at time.Time, want ...string) {
 			t.Helper()
 			n.Stop()
 			n.Options.DataDir = filepath.Join(t.TempDir(), "node")
-			mustGet(offline.RestoreAt(ctx, at, offline.RestoreOptions{
+			must.Get(offline.RestoreAt(ctx, at, offline.RestoreOptions{
 				Bucket: c.Bucket, NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr, TakeBucket: true,
 			}))
 			n.Restart()
-			must(n.Ready(within(t, time.Minute)))
+			must.Do(n.Ready(within(t, time.Minute)))
 			time.Sleep(20 * time.Second) // the new leader does its periodic work
-			mustGet(alice.Login(ctx, "alice", chattest.Password))
+			must.Get(alice.Login(ctx, "alice", chattest.Password))
 			var got []string
 			for m, err := range alice.History(ctx, client.ToUser("bob"), client.Query{OldestFirst: true}) {
-				for _, a := range mustGet(m, err).Attachments {
-					file := mustGet(alice.Download(ctx, a.URI))
-					got = append(got, string(mustGet(io.ReadAll(file))))
-					must(file.Close())
+				for _, a := range must.Get(m, err).Attachments {
+					file := must.Get(alice.Download(ctx, a.URI))
+					got = append(got, string(must.Get(io.ReadAll(file))))
+					must.Do(file.Close())
 				}
 			}
 			if !slices.Equal(got, want) {
@@ -61,10 +62,10 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 
 		first := send("first")
 		beforeDeletion := time.Now()
-		must(alice.Delete(ctx, first.RoomID, first.Seq))
+		must.Do(alice.Delete(ctx, first.RoomID, first.Seq))
 		send("second")
 		for range 20 { // more log entries than the next cluster will have
-			mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: "more"}))
+			must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Text: "more"}))
 		}
 		time.Sleep(2 * time.Second)
 		endOfFirstCluster := time.Now()
@@ -75,13 +76,13 @@ func TestRestoreAt_Mistakes(t *testing.T) {
 		restore(endOfFirstCluster, "second")
 		restore(endOfSplitBrain, "first", "third")
 
-		v := mustGet(offline.VerifyBucket(ctx, c.Bucket))
+		v := must.Get(offline.VerifyBucket(ctx, c.Bucket))
 		if len(v.Ranges) != 4 || v.Files != 2 || v.ClusterID != n.Status().ClusterID {
 			t.Errorf("got %+v, want four clusters and two files", v)
 		}
 		for key, content := range c.Bucket.Objects("files/") {
 			if string(content) == "third" {
-				must(c.Bucket.Delete(ctx, key))
+				must.Do(c.Bucket.Delete(ctx, key))
 			}
 		}
 		_, err := offline.VerifyBucket(ctx, c.Bucket)
@@ -99,19 +100,19 @@ func TestRestoreAt_TestCluster(t *testing.T) {
 		ctx := t.Context()
 		c, b := startWithBackup(t, 1, time.Minute)
 		n, alice := c.Nodes[0], c.Client("alice")
-		file := mustGet(alice.Upload(ctx, strings.NewReader("text"), client.UploadOptions{Name: "note.txt"}))
-		sent := mustGet(alice.Send(ctx, client.ToUser("alice"), client.Draft{Attachments: []client.Attachment{file}}))
+		file := must.Get(alice.Upload(ctx, strings.NewReader("text"), client.UploadOptions{Name: "note.txt"}))
+		sent := must.Get(alice.Send(ctx, client.ToUser("alice"), client.Draft{Attachments: []client.Attachment{file}}))
 		n.Stop()
 		before := b.Objects("")
 		n.Options.DataDir = filepath.Join(t.TempDir(), "node")
-		mustGet(offline.RestoreAt(ctx, time.Time{}, offline.RestoreOptions{
+		must.Get(offline.RestoreAt(ctx, time.Time{}, offline.RestoreOptions{
 			Bucket: b, NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr,
 		}))
 		n.Restart()
-		must(n.Ready(within(t, time.Minute)))
+		must.Do(n.Ready(within(t, time.Minute)))
 		alice = c.Dial(n)
-		mustGet(alice.Login(ctx, "alice", chattest.Password))
-		must(alice.Delete(ctx, sent.RoomID, sent.Seq))
+		must.Get(alice.Login(ctx, "alice", chattest.Password))
+		must.Do(alice.Delete(ctx, sent.RoomID, sent.Seq))
 		time.Sleep(3 * time.Minute)
 		if !reflect.DeepEqual(b.Objects(""), before) {
 			t.Error("the test cluster has changed the bucket")
@@ -137,10 +138,10 @@ func TestVerifyBucket_Running(t *testing.T) {
 			if i == 6 {
 				c.Leader().Kill()
 			}
-			mustGet(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "hello"}))
+			must.Get(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "hello"}))
 			time.Sleep(5 * time.Second)
 		}
-		v := mustGet(offline.VerifyBucket(t.Context(), c.Bucket))
+		v := must.Get(offline.VerifyBucket(t.Context(), c.Bucket))
 		if len(v.Ranges) != 1 || time.Since(v.Ranges[0].From) < time.Minute || v.ConfirmedEntry == 0 {
 			t.Errorf("got %+v, want the whole window and a confirmed hash", v)
 		}

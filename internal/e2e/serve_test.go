@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -31,18 +32,18 @@ func TestServe(t *testing.T) {
 		return next(ctx, req)
 	}
 	ctx, dir := within(t, time.Minute), filepath.Join(t.TempDir(), "data")
-	node := mustGet(chat.New(chat.Options{DataDir: dir, Web: chat.WebOptions{UnaryInterceptor: closed}}))
+	node := must.Get(chat.New(chat.Options{DataDir: dir, Web: chat.WebOptions{UnaryInterceptor: closed}}))
 	defer node.Close()
-	listen := func() net.Listener { return mustGet(net.Listen("tcp", "127.0.0.1:0")) }
+	listen := func() net.Listener { return must.Get(net.Listen("tcp", "127.0.0.1:0")) }
 	l, served := listen(), make(chan error, 1)
 	go func() { served <- node.Serve(l) }()
 
-	c := mustGet(client.Dial(ctx, []string{l.Addr().String()}))
+	c := must.Get(client.Dial(ctx, []string{l.Addr().String()}))
 	defer c.Close()
 	if _, err := c.Register(ctx, "eve", chattest.Password); err == nil || !strings.Contains(err.Error(), "by invitation") {
 		t.Errorf("Register: got %v, want the error of the interceptor", err)
 	}
-	page := mustGet(http.Get("http://" + l.Addr().String()))
+	page := must.Get(http.Get("http://" + l.Addr().String()))
 	if page.Body.Close(); page.StatusCode != http.StatusOK || page.Request.URL.Path != "/chat/" {
 		t.Errorf("got %s from %s, want the page", page.Status, page.Request.URL)
 	}
@@ -50,10 +51,10 @@ func TestServe(t *testing.T) {
 		t.Errorf("TLS without a certificate: got %v", err)
 	}
 
-	must(node.Close())
+	must.Do(node.Close())
 	expectError(t, errorOf(l.Accept()), net.ErrClosed)
-	must(<-served)
-	must(node.Serve(listen()))
+	must.Do(<-served)
+	must.Do(node.Serve(listen()))
 }
 
 // TestDefaults_Grow starts a node with only a data directory, and then three
@@ -67,8 +68,8 @@ func TestDefaults_Grow(t *testing.T) {
 				var clustered chat.Options
 				first := c.Add(func(o *chat.Options) { clustered, *o = *o, chat.Options{DataDir: o.DataDir} })
 				alice := c.Client("alice")
-				mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "alone"}))
-				if s := mustGet(alice.Status(t.Context())); s.Servers[0].Address != "" {
+				must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "alone"}))
+				if s := must.Get(alice.Status(t.Context())); s.Servers[0].Address != "" {
 					t.Errorf("clients learn the address %q", s.Servers[0].Address)
 				}
 				first.Stop()
@@ -82,7 +83,7 @@ func TestDefaults_Grow(t *testing.T) {
 				c.Until("there are three voters", func() bool { return first.Status().Voters == 3 })
 				c.WaitStable()
 				first.Kill()
-				receipt := mustGet(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "next"}))
+				receipt := must.Get(c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "next"}))
 				if receipt.Seq != 2 {
 					t.Errorf("got message %d, want 2", receipt.Seq)
 				}

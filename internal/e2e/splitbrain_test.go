@@ -11,6 +11,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -24,20 +25,20 @@ func TestSplitBrain_Restored(t *testing.T) {
 		c, backup := newBackup(t, 1)
 		n, other := c.Nodes[0], c.Nodes[1]
 		n.Stop()
-		must(offline.Restore(t.Context(), backup, offline.RestoreOptions{NodeID: n.Name, DataDir: dir, Advertise: n.Addr}))
+		must.Do(offline.Restore(t.Context(), backup, offline.RestoreOptions{NodeID: n.Name, DataDir: dir, Advertise: n.Addr}))
 		n.Options.DataDir = dir
 		n.Restart()
 		time.Sleep(time.Second)
 		expectError(t, n.Err(), chat.ErrOtherCluster)
 		c.Until("the first cluster knows it", func() bool { return findingText(other, "SPLIT_BRAIN") != "" })
-		s := mustGet(dialCluster(t, c, c.Nodes...).Status(t.Context()))
+		s := must.Get(dialCluster(t, c, c.Nodes...).Status(t.Context()))
 		if !s.Ready || s.ClusterID != other.Status().ClusterID {
 			t.Errorf("the operator sees %+v", s)
 		}
 		other.Stop()
 		c.Nodes[2].Stop()
-		must(n.Ready(within(t, 2*time.Minute)))
-		mustGet(c.Dial(n).Login(t.Context(), "bob", chattest.Password))
+		must.Do(n.Ready(within(t, 2*time.Minute)))
+		must.Get(c.Dial(n).Login(t.Context(), "bob", chattest.Password))
 	})
 }
 
@@ -61,13 +62,13 @@ func TestSplitBrain_BootstrapNodesWiped(t *testing.T) {
 			n.Wipe()
 			n.Restart()
 		}
-		must(c.Nodes[0].Ready(within(t, time.Minute)))
+		must.Do(c.Nodes[0].Ready(within(t, time.Minute)))
 		survivor.Restart()
 		time.Sleep(5 * time.Second)
 		for _, n := range c.Nodes[:3] {
 			expectError(t, n.Err(), chat.ErrOtherCluster)
 		}
-		s := mustGet(dialCluster(t, c, survivor).Status(t.Context()))
+		s := must.Get(dialCluster(t, c, survivor).Status(t.Context()))
 		if s.NodeID != survivor.Name || survivor.Err() != nil {
 			t.Errorf("the operator sees %+v", s)
 		}
@@ -85,14 +86,14 @@ func TestSplitBrain_OldNodesReturn(t *testing.T) {
 			n.Kill()
 		}
 		restored, old := c.Nodes[0], c.Nodes[1:3]
-		must(offline.Restore(t.Context(), backup, offline.RestoreOptions{
+		must.Do(offline.Restore(t.Context(), backup, offline.RestoreOptions{
 			NodeID:    restored.Name,
 			DataDir:   dir,
 			Advertise: restored.Addr,
 		}))
 		restored.Options.DataDir = dir
 		restored.Restart()
-		must(c.Add(nil).Ready(within(t, time.Minute)))
+		must.Do(c.Add(nil).Ready(within(t, time.Minute)))
 		for _, n := range old {
 			n.Restart()
 		}
@@ -101,7 +102,7 @@ func TestSplitBrain_OldNodesReturn(t *testing.T) {
 			for _, n := range old {
 				expectError(t, n.Err(), chat.ErrOtherCluster)
 			}
-			must(restored.Err())
+			must.Do(restored.Err())
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -26,8 +27,8 @@ import (
 func newBotRoom(t *testing.T, nodes int) (c *chattest.Cluster, bot *client.Client, room string) {
 	c = newHostCluster(t, nodes)
 	host := c.Leader().Admin()
-	room = mustGet(host.EnsureRoom(t.Context(), admin.Room{Key: "help", Members: []string{"alice", "bot"}})).ID
-	mustGet(host.UpdateAccount(t.Context(),
+	room = must.Get(host.EnsureRoom(t.Context(), admin.Room{Key: "help", Members: []string{"alice", "bot"}})).ID
+	must.Get(host.UpdateAccount(t.Context(),
 		&adminpb.UpdateAccountRequest{User: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
 	return c, c.Client("bot", c.Leader()), room
 }
@@ -59,8 +60,8 @@ func TestStream_Failover(t *testing.T) {
 		c, bot, room := newBotRoom(t, 3)
 		ctx, readerNode := t.Context(), c.Others(c.Leader())[0]
 		alice := c.Client("alice", readerNode)
-		live, away := mustGet(alice.Subscribe(ctx, client.SubscribeOptions{})),
-			mustGet(alice.Subscribe(ctx, client.SubscribeOptions{}))
+		live, away := must.Get(alice.Subscribe(ctx, client.SubscribeOptions{})),
+			must.Get(alice.Subscribe(ctx, client.SubscribeOptions{}))
 		var liveCopy, resumedCopy client.Message
 		w, want := bot.Stream(ctx, client.ToRoom(room), client.Draft{Choices: []string{"Thanks"}}), ""
 		write := func(name string, meanwhile func()) {
@@ -69,7 +70,7 @@ func TestStream_Failover(t *testing.T) {
 			go func() {
 				defer close(done)
 				for piece := range slices.Chunk([]byte(text), 5) {
-					mustGet(w.Write(piece))
+					must.Get(w.Write(piece))
 					time.Sleep(20 * time.Millisecond)
 				}
 			}()
@@ -79,13 +80,13 @@ func TestStream_Failover(t *testing.T) {
 		}
 		write("first", func() {})
 		cursor := followMessage(t, away, &resumedCopy)
-		must(away.Close())
+		must.Do(away.Close())
 		write("second", readerNode.Kill)
 		readerNode.Restart()
 		c.WaitStable()
 		write("third", c.Leader().Kill)
-		late := mustGet(alice.Mirror(ctx, client.MirrorOptions{}))
-		resumed := mustGet(alice.Subscribe(ctx, client.SubscribeOptions{Cursor: cursor}))
+		late := must.Get(alice.Mirror(ctx, client.MirrorOptions{}))
+		resumed := must.Get(alice.Subscribe(ctx, client.SubscribeOptions{Cursor: cursor}))
 		write("fourth", func() {})
 		time.Sleep(5 * time.Second)
 
@@ -104,7 +105,7 @@ func TestStream_Failover(t *testing.T) {
 			}
 		}
 		expect(client.StreamOpen)
-		must(w.Close())
+		must.Do(w.Close())
 		expect(0, "Thanks")
 	})
 }
@@ -133,22 +134,22 @@ func TestStream_Ends(t *testing.T) {
 				text  string
 			}{
 				{"finished", func() {}, nil, 0, "a\nb"},
-				{"stopped", func() { must(alice.Stop(ctx, room, seq)) }, client.ErrStreamEnded, client.StreamStopped, "a\nb"},
-				{"deleted", func() { must(bot.Delete(ctx, room, seq)) }, client.ErrNoSuchMessage, 0, ""},
-				{"failed", func() { must(w.CloseWithError(errors.New("no model"))) }, nil, client.StreamInterrupted, "a\nb"},
+				{"stopped", func() { must.Do(alice.Stop(ctx, room, seq)) }, client.ErrStreamEnded, client.StreamStopped, "a\nb"},
+				{"deleted", func() { must.Do(bot.Delete(ctx, room, seq)) }, client.ErrNoSuchMessage, 0, ""},
+				{"failed", func() { must.Do(w.CloseWithError(errors.New("no model"))) }, nil, client.StreamInterrupted, "a\nb"},
 				{"canceled", func() { cancel() }, context.Canceled, client.StreamInterrupted, "a\nb"},
 				{"bad choices", func() { w.SetChoices("") }, client.ErrInvalid, client.StreamInterrupted, "a\nb"},
 				{"silent", func() { time.Sleep(75 * time.Second) }, client.ErrStreamEnded, client.StreamInterrupted, "a\nb"},
 			} {
 				writerCtx, cancelWriter := context.WithCancel(ctx)
 				w, cancel = stream(writerCtx), cancelWriter
-				mustGet(io.WriteString(w, "a\r"))
-				mustGet(io.WriteString(w, "\n\x1b[1mb"))
+				must.Get(io.WriteString(w, "a\r"))
+				must.Get(io.WriteString(w, "\n\x1b[1mb"))
 				seq = w.Receipt().Seq
 				time.Sleep(time.Second)
 				tt.end()
 				err := w.Close()
-				m := mustGet(alice.Messages(ctx, room, seq))[0]
+				m := must.Get(alice.Messages(ctx, room, seq))[0]
 				if !errors.Is(err, tt.err) || m.StreamState != tt.state || m.Text != tt.text {
 					t.Errorf("%s, %s: got %v and %v %q", writer, tt.name, err, m.StreamState, m.Text)
 				}
@@ -167,12 +168,12 @@ func TestStream_Long(t *testing.T) {
 		draft := client.Draft{OperationID: bot.NewOperationID(), Choices: []string{"More"}}
 		for _, size := range []int{1000, len(want)} {
 			w := bot.Stream(ctx, client.ToRoom(room), draft)
-			mustGet(io.WriteString(w, want[:3]))
+			must.Get(io.WriteString(w, want[:3]))
 			for piece := range slices.Chunk([]byte(want[3:]), size) {
-				mustGet(w.Write(piece))
+				must.Get(w.Write(piece))
 				time.Sleep(50 * time.Millisecond)
 			}
-			must(w.Close())
+			must.Do(w.Close())
 		}
 		got, messages := "", collect(t, bot.History(ctx, client.ToRoom(room), client.Query{OldestFirst: true}))
 		for i, m := range messages {
@@ -205,7 +206,7 @@ func TestStream_Cost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, bot, room := newBotRoom(t, 3)
 		ctx, leader, received := t.Context(), c.Leader(), new(atomic.Int64)
-		alice := mustGet(client.Dial(ctx, []string{c.Others(leader)[0].Addr}, withHostToken("alice"),
+		alice := must.Get(client.Dial(ctx, []string{c.Others(leader)[0].Addr}, withHostToken("alice"),
 			client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 				conn, err := c.Dialer("alice")(ctx, addr)
 				if err != nil {
@@ -214,17 +215,17 @@ func TestStream_Cost(t *testing.T) {
 				return countingConn{conn, received}, nil
 			})))
 		defer alice.Close()
-		events := mustGet(alice.Subscribe(ctx, client.SubscribeOptions{}))
-		mustGet(bot.OwnAccount(ctx))
+		events := must.Get(alice.Subscribe(ctx, client.SubscribeOptions{}))
+		must.Get(bot.OwnAccount(ctx))
 		received.Store(0)
 		start, w, want := leader.Status().Applied, bot.Stream(ctx, client.ToRoom(room), client.Draft{}), ""
 		for i := range 1000 {
 			token := fmt.Sprintf(" %0*d", 3+min(1, i%5/2), i)
 			want += token
-			mustGet(io.WriteString(w, token))
+			must.Get(io.WriteString(w, token))
 			time.Sleep(20 * time.Millisecond)
 		}
-		must(w.Close())
+		must.Do(w.Close())
 		var m client.Message
 		followMessage(t, events, &m)
 		entries := leader.Status().Applied - start

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -45,7 +46,7 @@ func TestTokenFunc_ShortTokens(t *testing.T) {
 				})
 			}))
 		alice, bob := c.Client("alice"), c.Client("bob")
-		mirror := mustGet(bob.Mirror(t.Context(), client.MirrorOptions{OnLive: func(live bool) {
+		mirror := must.Get(bob.Mirror(t.Context(), client.MirrorOptions{OnLive: func(live bool) {
 			if !live {
 				t.Error("the mirror has reported an interruption")
 			}
@@ -55,13 +56,13 @@ func TestTokenFunc_ShortTokens(t *testing.T) {
 			text := fmt.Sprint(i)
 			want = append(want, text)
 			if i%2 == 0 {
-				mustGet(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: text}))
-				mustGet(alice.OwnAccount(t.Context())) // unlike a send, it does not use an open stream
+				must.Get(alice.Send(t.Context(), client.ToUser("bob"), client.Draft{Text: text}))
+				must.Get(alice.OwnAccount(t.Context())) // unlike a send, it does not use an open stream
 			} else {
-				mustGet(bob.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
+				must.Get(bob.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
 			}
 			for e, err := range mirror.All(within(t, 2*time.Second)) {
-				if must(err); e.Kind == client.MessageSent {
+				if must.Do(err); e.Kind == client.MessageSent {
 					got = append(got, e.Message.Text)
 				}
 			}
@@ -95,10 +96,10 @@ func TestPerRPCCredentials(t *testing.T) {
 			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator = authenticate }),
 			chattest.WithLogin(func(user string) client.Option { return client.WithPerRPCCredentials(userHeader(user)) }))
 		ctx, alice := t.Context(), c.Client("alice")
-		room := mustGet(alice.CreateRoom(ctx, "lobby"))
-		mirror := mustGet(alice.Mirror(ctx, client.MirrorOptions{}))
-		mustGet(alice.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hello"}))
-		e := mustGet(mirror.Next(ctx))
+		room := must.Get(alice.CreateRoom(ctx, "lobby"))
+		mirror := must.Get(alice.Mirror(ctx, client.MirrorOptions{}))
+		must.Get(alice.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hello"}))
+		e := must.Get(mirror.Next(ctx))
 		if unread, _ := mirror.Unread(); e.Message.Sender != "alice" || unread != 0 {
 			t.Errorf("got %+v and %d unread messages, want her own message and none", e, unread)
 		}

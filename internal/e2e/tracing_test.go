@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/dev/testsocket"
 	"example.com/chat/rpc/admin"
@@ -81,14 +82,14 @@ func TestTracing(t *testing.T) {
 				}
 			}))
 		n := c.Others(c.Leader())[0]
-		alice, orders := c.Client("alice", n), mustGet(n.Client(t.Context(), "orders"))
-		defer func() { must(orders.Close()) }()
-		mustGet(alice.OwnAccount(t.Context()))
+		alice, orders := c.Client("alice", n), must.Get(n.Client(t.Context(), "orders"))
+		defer func() { must.Do(orders.Close()) }()
+		must.Get(alice.OwnAccount(t.Context()))
 		const commit = "queue commit[chat.forwarded=true]"
 		const steps = "Authorizer BeforeCommit(moderate) " + commit
 
 		// The Authenticator is asked about a stream, and not about its sends.
-		mustGet(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "secret"}))
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "secret"}))
 		expectTrace("Send(" + steps + ")")
 		_, err := alice.Send(t.Context(), client.ToUser("nobody"), client.Draft{Text: "secret"})
 		expectError(t, err, client.ErrNoSuchUser)
@@ -109,38 +110,38 @@ func TestTracing(t *testing.T) {
 
 		network, server := simnet.New(0), &http.Server{Handler: handler}
 		go func() { _ = server.Serve(network.Listen("web:80")) }() // ends with Close
-		defer func() { must(server.Close()) }()
+		defer func() { must.Do(server.Close()) }()
 		synctest.Wait()
-		socket := mustGet(testsocket.Dial(t.Context(), ws.Dialer{
+		socket := must.Get(testsocket.Dial(t.Context(), ws.Dialer{
 			NetDial: func(ctx context.Context, _, addr string) (net.Conn, error) {
 				return network.Dialer("alice")(ctx, addr)
 			},
 		}, "ws://web:80/socket"))
-		defer func() { must(socket.Close()) }()
-		mustGet(socket.Start("MessageService/Send", &chatpb.SendRequest{
+		defer func() { must.Do(socket.Close()) }()
+		must.Get(socket.Start("MessageService/Send", &chatpb.SendRequest{
 			Target: &chatpb.Target{To: &chatpb.Target_User{User: "alice"}}, Text: "secret",
 		}, &chatpb.SocketRequest{Token: new("token of alice")}))
 		expectTrace("Send[link](Authenticator " + steps + ")")
 
 		// Hooks are not asked about the application.
 		ctx, span := host.Start(t.Context(), "order")
-		mustGet(n.Admin().EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"alice"}}))
-		mustGet(orders.Send(ctx, client.ToUser("alice"), client.Draft{Text: "secret"}))
+		must.Get(n.Admin().EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"alice"}}))
+		must.Get(orders.Send(ctx, client.ToUser("alice"), client.Draft{Text: "secret"}))
 		span.End()
 		expectTrace("order(EnsureRoom(" + commit + ") Send(" + commit + "))")
 
 		unsampled := trace.ContextWithSpanContext(t.Context(), span.SpanContext().WithTraceFlags(0))
-		mustGet(orders.Send(unsampled, client.ToUser("alice"), client.Draft{Text: "secret"}))
+		must.Get(orders.Send(unsampled, client.ToUser("alice"), client.Draft{Text: "secret"}))
 		if got := recorder.Ended(); len(got) > 0 {
 			t.Errorf("a call that is not sampled has the span %s", got[0].Name())
 		}
 
-		mustGet(alice.Send(t.Context(), client.ToUser("bot"), client.Draft{Text: "secret"}))
+		must.Get(alice.Send(t.Context(), client.ToUser("bot"), client.Draft{Text: "secret"}))
 		const onLeader = "(queue commit[chat.forwarded=false])"
 		expectTrace("Bot(Send" + onLeader + " AppendMessage" + onLeader + ")")
 
 		// Without hooks, the sends of a stream take a shorter path.
-		mustGet(chattest.New(t, 1).Client("bob").Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "secret"}))
+		must.Get(chattest.New(t, 1).Client("bob").Send(t.Context(), client.ToUser("bob"), client.Draft{Text: "secret"}))
 		expectTrace("Send" + onLeader)
 	})
 }

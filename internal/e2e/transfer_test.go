@@ -22,6 +22,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -37,16 +38,16 @@ type fileCaller struct {
 }
 
 func newFileCaller(t *testing.T, c *chattest.Cluster, n *chattest.Node, user *client.Client) fileCaller {
-	conn := mustGet(grpc.NewClient("passthrough:///"+n.Addr,
+	conn := must.Get(grpc.NewClient("passthrough:///"+n.Addr,
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(c.Dialer("files"))))
-	t.Cleanup(func() { must(conn.Close()) })
+	t.Cleanup(func() { must.Do(conn.Close()) })
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+user.Token())
 	return fileCaller{ctx, chatpb.NewFileServiceClient(conn)}
 }
 
 // upload sends each part in a frame, and calls pause after each frame.
 func (f fileCaller) upload(size int, pause func(), parts ...[]byte) (uri string, err error) {
-	stream := mustGet(f.UploadFile(f.ctx))
+	stream := must.Get(f.UploadFile(f.ctx))
 	for i, part := range parts {
 		frame := &chatpb.UploadFileRequest{Data: part}
 		if i == 0 {
@@ -62,7 +63,7 @@ func (f fileCaller) upload(size int, pause func(), parts ...[]byte) (uri string,
 }
 
 func (f fileCaller) download(uri string, offset int) (content []byte, err error) {
-	stream := mustGet(f.DownloadFile(f.ctx, &chatpb.DownloadFileRequest{Uri: uri, Offset: uint64(offset)}))
+	stream := must.Get(f.DownloadFile(f.ctx, &chatpb.DownloadFileRequest{Uri: uri, Offset: uint64(offset)}))
 	for {
 		frame, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -82,7 +83,7 @@ func TestTransfer_SurvivesNodes(t *testing.T) {
 		c, ctx := chattest.New(t, 3), t.Context()
 		alice, bob, leader := c.Client("alice"), c.Client("bob"), c.Leader()
 		receiver, frames := c.Others(leader)[0], 0
-		uri := mustGet(newFileCaller(t, c, receiver, alice).upload(len(transferredPhoto), func() {
+		uri := must.Get(newFileCaller(t, c, receiver, alice).upload(len(transferredPhoto), func() {
 			if frames++; frames == 1 {
 				time.Sleep(time.Second) // for the reservation
 			} else {
@@ -96,21 +97,21 @@ func TestTransfer_SurvivesNodes(t *testing.T) {
 		receiver.Restart()
 		c.WaitStable()
 
-		receipt := mustGet(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{{URI: uri}}}))
+		receipt := must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{{URI: uri}}}))
 		caller := newFileCaller(t, c, receiver, bob)
-		url := mustGet(caller.BatchGetFileURLs(caller.ctx, &chatpb.BatchGetFileURLsRequest{Uris: []string{uri}})).Urls[0].Url
+		url := must.Get(caller.BatchGetFileURLs(caller.ctx, &chatpb.BatchGetFileURLsRequest{Uris: []string{uri}})).Urls[0].Url
 		get := func(n *chattest.Node) *httptest.ResponseRecorder {
 			w := httptest.NewRecorder()
 			n.Handler("/").ServeHTTP(w, httptest.NewRequest("GET", "/"+url, nil))
 			return w
 		}
 		for _, n := range c.Nodes {
-			rest := mustGet(newFileCaller(t, c, n, bob).download(uri, 7))
+			rest := must.Get(newFileCaller(t, c, n, bob).download(uri, 7))
 			if !bytes.Equal(rest, transferredPhoto[7:]) || !bytes.Equal(get(n).Body.Bytes(), transferredPhoto) {
 				t.Errorf("%s has another photo", n.Addr)
 			}
 		}
-		must(alice.Delete(ctx, receipt.RoomID, receipt.Seq))
+		must.Do(alice.Delete(ctx, receipt.RoomID, receipt.Seq))
 		for _, n := range c.Nodes {
 			if status := get(n).Code; status != http.StatusNotFound {
 				t.Errorf("%s answers with %d after the deletion", n.Addr, status)
@@ -159,7 +160,7 @@ func TestTransfer_BadInput(t *testing.T) {
 			t.Error("a failed upload has left an object")
 		}
 
-		uri := mustGet(f.upload(len(transferredPhoto), noPause, transferredPhoto))
+		uri := must.Get(f.upload(len(transferredPhoto), noPause, transferredPhoto))
 		_, err = f.download(uri, len(transferredPhoto)+1)
 		expectError(t, err, chaterr.ErrInvalid)
 		_, err = newFileCaller(t, c, c.Nodes[0], bob).download(uri, 0)
@@ -167,7 +168,7 @@ func TestTransfer_BadInput(t *testing.T) {
 		draft := client.Draft{Attachments: []client.Attachment{{URI: uri, Name: "lie.txt", MediaType: "text/plain", Size: 1}}}
 		_, err = bob.Send(t.Context(), client.ToUser("alice"), draft)
 		expectError(t, err, chaterr.ErrNoSuchFile)
-		mustGet(alice.Send(t.Context(), client.ToUser("bob"), draft))
+		must.Get(alice.Send(t.Context(), client.ToUser("bob"), draft))
 		if asked.Name == "lie.txt" || asked.MediaType != "image/jpeg" || asked.Size != uint64(len(transferredPhoto)) {
 			t.Errorf("the Authorizer has seen the claims of the sender: %+v", asked)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/base/testknobs"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -63,10 +64,10 @@ func (c *urlCluster) options(id string) chat.Options {
 // middleware hides the method Hijack.
 func (c *urlCluster) start(id string, o chat.Options) {
 	if old := c.nodes[id]; old != nil {
-		must(c.servers[id].Shutdown(c.t.Context()))
-		must(old.Close())
+		must.Do(c.servers[id].Shutdown(c.t.Context()))
+		must.Do(old.Close())
 	}
-	node := mustGet(chat.New(o))
+	node := must.Get(chat.New(o))
 	handler, grpcServer := node.Handler("/chat/"), grpc.NewServer()
 	node.Register(grpcServer)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -138,11 +139,11 @@ func TestURL_Grow(t *testing.T) {
 		c.start("n3", o)
 		c.awaitVoters("http://n1/chat/", "http://n2/chat/", "n3:9")
 		c.order()
-		operator := mustGet(admin.Dial(t.Context(), admin.Options{
+		operator := must.Get(admin.Dial(t.Context(), admin.Options{
 			Addresses: []string{"http://n2/chat"}, ClusterSecret: urlSecret, Dial: c.net.Dialer("operator"),
 		}))
-		defer func() { must(operator.Close()) }()
-		must(operator.Backup(t.Context(), new(bytes.Buffer)))
+		defer func() { must.Do(operator.Close()) }()
+		must.Do(operator.Backup(t.Context(), new(bytes.Buffer)))
 
 		c.start("n3", c.options("n3"))
 		c.awaitVoters("http://n1/chat/", "http://n2/chat/", "http://n3/chat/")
@@ -162,7 +163,7 @@ func TestURL_ClosedUnlessAdvertised(t *testing.T) {
 			Addresses: []string{"http://n1/chat/"}, ClusterSecret: urlSecret, Dial: c.net.Dialer("operator"),
 		})
 		if err == nil {
-			must(operator.Close())
+			must.Do(operator.Close())
 		}
 		if !strings.Contains(fmt.Sprint(err), "use the host:port in its Advertise") {
 			t.Errorf("got %v, want a rejection with the fix", err)
@@ -180,15 +181,15 @@ func TestURL_ServersStopFirst(t *testing.T) {
 		}
 		c.order()
 		for _, server := range c.servers {
-			must(server.Shutdown(t.Context()))
+			must.Do(server.Shutdown(t.Context()))
 		}
 		time.Sleep(time.Minute)
 		c.awaitVoters("http://n1/chat/", "http://n2/chat/", "http://n3/chat/")
 		c.order()
 		leader := c.nodes["n1"].Status().Leader
-		must(c.nodes[leader].Drain(t.Context()))
+		must.Do(c.nodes[leader].Drain(t.Context()))
 		c.order()
-		must(c.nodes[leader].Close())
+		must.Do(c.nodes[leader].Close())
 		delete(c.nodes, leader)
 		c.order()
 	})

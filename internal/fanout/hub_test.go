@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state"
 )
@@ -58,9 +60,7 @@ func joinEvents(batches []*Batch, err error) (all []state.Event, _ error) {
 func takeEvents(t *testing.T, s *Subscription) (all []string) {
 	t.Helper()
 	events, err := joinEvents(s.takeBatches())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	kinds := map[state.Kind]string{
 		state.MessageSent: "message", state.MemberChanged: "left", state.MarkerMoved: "marker", state.MessagesHidden: "hidden",
 	}
@@ -229,9 +229,7 @@ func TestHub_Lagged(t *testing.T) {
 			for range 2 * tt.count {
 				h.Publish([]state.Event{l.messageSent(7, text)})
 				events, err := joinEvents(quick.takeBatches())
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				taken += len(events)
 			}
 			if want := 2 * tt.count; taken != want {

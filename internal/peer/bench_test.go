@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
@@ -31,9 +32,7 @@ func BenchmarkRaft_AppendEntries(b *testing.B) {
 			a, addr := newLoopbackPair(b)
 			var resp raft.AppendEntriesResponse
 			call := func() {
-				if err := a.AppendEntries("b", raft.ServerAddress(addr), req, &resp); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, a.AppendEntries("b", raft.ServerAddress(addr), req, &resp))
 			}
 			call() // opens the tunnel
 			before := cpuTime(b)
@@ -87,9 +86,7 @@ func newLoopbackPair(b *testing.B) (*RaftTransport, string) {
 	var addrs []string
 	for _, id := range []string{"a", "b"} {
 		lis, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		x := NewTunnels(testOptions(id, func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}))
@@ -125,9 +122,7 @@ func newLoopbackPair(b *testing.B) (*RaftTransport, string) {
 // cpuTime returns the CPU time of this process in nanoseconds.
 func cpuTime(b *testing.B) int64 {
 	var r syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &r))
 	return r.Utime.Nano() + r.Stime.Nano()
 }
 
@@ -138,9 +133,7 @@ func BenchmarkTunnel_Open(b *testing.B) {
 	before := cpuTime(b)
 	for b.Loop() {
 		c, err := a.Dial(b.Context(), Call, "b", "b")
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		_, _ = c.Close(), (<-accepted).Close() // never fail
 	}
 	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N)/1e3, "cpu-us/op")

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -177,15 +178,11 @@ func TestCalls_Backup(t *testing.T) {
 			t.Errorf("%d bytes, %v", got.Len(), err)
 		}
 		fails = chaterr.ErrFault
-		if err := a.Backup(withTimeout(t, time.Minute), "b", "b", io.Discard); !errors.Is(err, chaterr.ErrFault) {
-			t.Errorf("got %v", err)
-		}
+		assert.IsError(t, a.Backup(withTimeout(t, time.Minute), "b", "b", io.Discard), chaterr.ErrFault)
 		_ = <-ended
 		full := errors.New("disk full")
 		more = 1_000_000
-		if err := a.Backup(withTimeout(t, time.Minute), "b", "b", writerFunc(func([]byte) (int, error) { return 0, full })); !errors.Is(err, full) {
-			t.Errorf("got %v", err)
-		}
+		assert.IsError(t, a.Backup(withTimeout(t, time.Minute), "b", "b", writerFunc(func([]byte) (int, error) { return 0, full })), full)
 		if err := <-ended; err == nil {
 			t.Error("the sender got no error")
 		}
@@ -270,9 +267,7 @@ func TestCalls_UnknownMethod(t *testing.T) {
 		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{})
 		err := a.Invoke(withTimeout(t, time.Second), "b", "b", "/raftchat.admin.v1.ClusterService/New",
 			&peerpb.ProbeRequest{}, &peerpb.ProbeResponse{})
-		if !errors.Is(err, chaterr.ErrUpgradeNeeded) {
-			t.Error(err)
-		}
+		assert.IsError(t, err, chaterr.ErrUpgradeNeeded)
 	})
 }
 
@@ -423,9 +418,7 @@ func TestCalls_NotOnHostServer(t *testing.T) {
 		n, _, _ := newCallPair(t, fakeReplica{}, fakeMembership{})
 		cc, err := grpc.NewClient("passthrough:///b", grpc.WithContextDialer(n.Dialer("stranger")),
 			grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer cc.Close()
 		for _, m := range peerpb.PeerService_ServiceDesc.Methods {
 			err := cc.Invoke(t.Context(), "/"+peerpb.PeerService_ServiceDesc.ServiceName+"/"+m.MethodName, &peerpb.ProbeRequest{}, &peerpb.ProbeResponse{})
@@ -451,20 +444,14 @@ func TestCalls_Stop(t *testing.T) {
 		}()
 		time.Sleep(time.Second)
 		start := time.Now()
-		if err := errors.Join(a.Stop(), a.Stop(), b.Stop()); err != nil {
-			t.Error(err)
-		}
-		if err := <-over; !errors.Is(err, chaterr.ErrUnknownOutcome) {
-			t.Errorf("got %v", err)
-		}
+		assert.NoError(t, errors.Join(a.Stop(), a.Stop(), b.Stop()))
+		assert.IsError(t, <-over, chaterr.ErrUnknownOutcome)
 		if took := time.Since(start); took != 0 {
 			t.Errorf("took %v", took)
 		}
 		if _, err := a.Probe(withTimeout(t, time.Second), "b", "b"); !errors.Is(err, chaterr.ErrClosed) {
 			t.Errorf("got %v", err)
 		}
-		if err := NewCalls(NewTunnels(testOptions("c", nil))).Stop(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, NewCalls(NewTunnels(testOptions("c", nil))).Stop())
 	})
 }

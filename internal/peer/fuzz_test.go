@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/peerpb"
 )
@@ -131,7 +132,7 @@ func FuzzConn_Read(f *testing.F) {
 // FuzzSignalFrame: a received frame has only presences that this version knows,
 // and stays the same when a node sends it.
 func FuzzSignalFrame(f *testing.F) {
-	f.Add(must(proto.Marshal(&peerpb.SendSignalsRequest{
+	f.Add(must.Get(proto.Marshal(&peerpb.SendSignalsRequest{
 		AppliedIndex: 7, Presences: map[uint64]uint32{1: 0, 2: 1, 3: 256},
 		Signals: []*peerpb.Signal{{Room: 1, Parent: 2, Account: 3, Name: "typing", Data: []byte{4}}, {}},
 	})))
@@ -155,9 +156,9 @@ func FuzzSignalFrame(f *testing.F) {
 // FuzzForwardResponse: a command for which the leader reports an error never
 // counts as executed, and no other command fails.
 func FuzzForwardResponse(f *testing.F) {
-	rejection := must(proto.Marshal(status.Convert(grpcerr.ToStatus(chaterr.ErrOverloaded)).Proto()))
+	rejection := must.Get(proto.Marshal(status.Convert(grpcerr.ToStatus(chaterr.ErrOverloaded)).Proto()))
 	for _, e := range []*peerpb.CommandError{{Command: 1, Status: rejection}, {Command: 1 << 31, Status: rejection}, {Command: 1}} {
-		f.Add(must(proto.Marshal(&peerpb.ForwardResponse{Results: [][]byte{{1}, nil}, Errors: []*peerpb.CommandError{e}})))
+		f.Add(must.Get(proto.Marshal(&peerpb.ForwardResponse{Results: [][]byte{{1}, nil}, Errors: []*peerpb.CommandError{e}})))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		resp := &peerpb.ForwardResponse{}

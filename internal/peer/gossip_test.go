@@ -10,9 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/memberlist"
 	"google.golang.org/grpc"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/peer/peerpb"
 )
@@ -91,19 +93,6 @@ func newGossipNode(t testing.TB, n *simnet.Net, id string, withMemberlist bool) 
 	return g
 }
 
-// waitUntil waits for a condition, at most two minutes.
-func waitUntil(t testing.TB, what string, ok func() bool) time.Duration {
-	t.Helper()
-	start := time.Now()
-	for !ok() {
-		if time.Since(start) > 2*time.Minute {
-			t.Fatalf("waited two minutes for: %s", what)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	return time.Since(start)
-}
-
 func (g *gossipNode) seesOnly(ids ...string) bool {
 	seen := map[string]bool{}
 	for _, m := range g.list.Members() {
@@ -127,7 +116,7 @@ func TestGossip_Memberlist(t *testing.T) {
 		if joined, err := a.list.Join([]string{SeedName("b")}); joined != 1 || err != nil {
 			t.Fatalf("joined %d, %v", joined, err)
 		}
-		waitUntil(t, "the nodes see each other", func() bool { return a.seesOnly("a", "b") && b.seesOnly("a", "b") })
+		must.Eventually(t, "the nodes see each other", func() bool { return a.seesOnly("a", "b") && b.seesOnly("a", "b") })
 		if !a.hasRemoteState("state of b") || !b.hasRemoteState("state of a") {
 			t.Errorf("the states were not exchanged: %v, %v", a.remoteStates, b.remoteStates)
 		}
@@ -135,27 +124,21 @@ func TestGossip_Memberlist(t *testing.T) {
 			if m.Name != "b" {
 				continue
 			}
-			if err := a.list.SendBestEffort(m, []byte("by packet")); err != nil {
-				t.Error(err)
-			}
-			if got := <-b.messages; got != "by packet" {
-				t.Errorf("got %q", got)
-			}
-			if err := a.list.SendReliable(m, make([]byte, 1<<20)); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, a.list.SendBestEffort(m, []byte("by packet")))
+			assert.Equal(t, "by packet", <-b.messages)
+			assert.NoError(t, a.list.SendReliable(m, make([]byte, 1<<20)))
 			if got := <-b.messages; len(got) != 1<<20 {
 				t.Errorf("got %d bytes", len(got))
 			}
 		}
 		n.Cut("a", "b")
-		took := waitUntil(t, "each regards the other as dead", func() bool { return a.seesOnly("a") && b.seesOnly("b") })
+		took := must.Eventually(t, "each regards the other as dead", func() bool { return a.seesOnly("a") && b.seesOnly("b") })
 		if took > 30*time.Second {
 			t.Errorf("the partition was detected after %v", took)
 		}
 		time.Sleep(time.Minute)
 		n.Heal("a", "b")
-		waitUntil(t, "the nodes see each other again", func() bool {
+		must.Eventually(t, "the nodes see each other again", func() bool {
 			_, _ = a.list.Join([]string{SeedName("b")}) // retried until it succeeds
 			return a.seesOnly("a", "b") && b.seesOnly("a", "b")
 		})
@@ -172,7 +155,7 @@ func TestGossip_PartialPartition(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		waitUntil(t, "the nodes see each other", func() bool {
+		must.Eventually(t, "the nodes see each other", func() bool {
 			return a.seesOnly("a", "b", "c") && b.seesOnly("a", "b", "c") && c.seesOnly("a", "b", "c")
 		})
 		n.Cut("b", "c") // both can still be reached through a
@@ -245,9 +228,7 @@ func TestGossip_Names(t *testing.T) {
 		}
 		for _, name := range []string{"b", "@b"} {
 			c, err := a.gossip.DialAddressTimeout(memberlist.Address{Name: name}, time.Second)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if got := c.RemoteAddr().String(); got != "b" {
 				t.Errorf("%q: got %s", name, got)
 			}
@@ -269,9 +250,7 @@ func TestGossip_Shutdown(t *testing.T) {
 		n := simnet.New(0)
 		a, b := newGossipNode(t, n, "a", false), newGossipNode(t, n, "b", false)
 		c, err := a.gossip.DialAddressTimeout(memberlist.Address{Name: "b"}, time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		<-b.gossip.StreamCh()
 		stop := make(chan struct{})
 		var writers sync.WaitGroup
@@ -288,17 +267,13 @@ func TestGossip_Shutdown(t *testing.T) {
 				}
 			})
 		}
-		if err := a.gossip.Shutdown(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, a.gossip.Shutdown())
 		if _, err := c.Read(make([]byte, 1)); err == nil {
 			t.Error("the stream is still open")
 		}
 		close(stop)
 		writers.Wait()
-		if err := a.gossip.Shutdown(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, a.gossip.Shutdown())
 		if _, err := a.gossip.DialAddressTimeout(memberlist.Address{Name: "b"}, time.Second); err == nil {
 			t.Error("a stream was opened")
 		}

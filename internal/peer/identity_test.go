@@ -19,6 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -40,9 +41,7 @@ type authority struct {
 func newAuthority(t testing.TB) *authority {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a := &authority{key: key, pool: x509.NewCertPool()}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority"},
@@ -53,9 +52,7 @@ func newAuthority(t testing.TB) *authority {
 	if err == nil {
 		a.cert, err = x509.ParseCertificate(der)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a.pool.AddCert(a.cert)
 	return a
 }
@@ -65,17 +62,13 @@ func newAuthority(t testing.TB) *authority {
 func (a *authority) issue(t testing.TB, names ...string) []tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(2), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0), DNSNames: names,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
 }
 
@@ -142,9 +135,7 @@ func TestIdentity_TLS(t *testing.T) {
 				c, err := dial(t, a, tt.purpose, tt.node, "b")
 				synctest.Wait()
 				if tt.want == "" {
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					if got := c.RemoteAddr(); got != (Addr{"b", tt.purpose}) {
 						t.Errorf("the other end is %v", got)
 					}
@@ -176,9 +167,7 @@ func newHello(t testing.TB, x *Tunnels, change func(*peerpb.Hello)) []byte {
 	}
 	change(h)
 	text, err := proto.Marshal(h)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return x.keys.signHello(text)
 }
 
@@ -197,9 +186,7 @@ func TestIdentity_OtherCluster(t *testing.T) {
 		})
 		stream := openUnauthenticatedStream(t, n)
 		recorded := newHello(t, a, func(h *peerpb.Hello) { h.ClusterId, h.To = "d", "b/old" })
-		if err := stream.Send(&peerpb.TunnelRequest{Data: recorded}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stream.Send(&peerpb.TunnelRequest{Data: recorded}))
 		time.Sleep(time.Minute)
 		if len(calls) > 0 {
 			t.Errorf("a recorded hello was reported: %q", calls)
@@ -247,9 +234,7 @@ func TestIdentity_Hello(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n, a, _, accepted := newPair(t, nil)
 				stream := openUnauthenticatedStream(t, n)
-				if err := stream.Send(&peerpb.TunnelRequest{Data: newHello(t, a, tt.change)}); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, stream.Send(&peerpb.TunnelRequest{Data: newHello(t, a, tt.change)}))
 				err := awaitEnd(stream)
 				if status.Code(err) != tt.code || err != nil && !strings.Contains(err.Error(), tt.want) {
 					t.Errorf("got %v, want %v %q", err, tt.code, tt.want)
@@ -333,13 +318,9 @@ func TestIdentity_Impostor(t *testing.T) {
 				}
 				// the purpose does not matter
 				pooled, err := a.acquireConn(poolKey{"a", RaftControl})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				s := openStream(t, pooled.conn)
-				if err := s.Send(&peerpb.TunnelRequest{Data: sent}); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, s.Send(&peerpb.TunnelRequest{Data: sent}))
 				if _, err := s.Recv(); status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), `node "a" cannot accept a caller with the ID "a"`) {
 					t.Errorf("got %v", err)
 				}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // The network loses all packets between two nodes. Both ends of an idle tunnel
@@ -14,9 +16,7 @@ func TestKeepalive_Blackhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, a, _, accepted := newPair(t, nil)
 		c, err := dial(t, a, RaftBulk, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		time.Sleep(time.Minute)
 		n.Blackhole("a", "b")
 		start := time.Now()
@@ -34,9 +34,7 @@ func TestKeepalive_Idle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil)
 		c, err := dial(t, a, GossipPackets, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		other := <-accepted
 		go func() {
 			time.Sleep(time.Hour)
@@ -58,9 +56,7 @@ func TestKeepalive_SlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil)
 		c, err := dial(t, a, RaftBulk, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		const size = 1 << 20
 		// The writer does not close the tunnel. gRPC's window sometimes takes
 		// all data, and Close would then end the tunnel after closeTimeout.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -86,9 +87,7 @@ func TestPendingHandshakes_Eviction(t *testing.T) {
 	add := func(host string) *pendingHandshake {
 		t.Helper()
 		h, err := p.add(host, &Conn{readDeadline: newDeadline()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return h
 	}
 	node, first := add("node"), add("crowd")
@@ -141,9 +140,7 @@ func TestPendingHandshakes_Close(t *testing.T) {
 		s := openStream(t, cc)
 		synctest.Wait()
 		start := time.Now()
-		if err := b.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, b.Close())
 		for _, s := range []grpc.BidiStreamingClient[peerpb.TunnelRequest, peerpb.TunnelResponse]{s, openStream(t, cc)} {
 			if _, err := s.Recv(); status.Code(err) != codes.Unavailable {
 				t.Errorf("got %v", err)
@@ -193,9 +190,7 @@ func TestPendingHandshakes_EmptyFrames(t *testing.T) {
 // so it cannot be evicted.
 func TestHandshake_ExemptsConn(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	accepted := make(chan *Conn, 1)
 	start := func(id string) *Tunnels {
 		x := NewTunnels(Options{ID: id, Secret: []byte("secret"), ClusterID: func() string { return "" }, Logger: zap.NewNop()})

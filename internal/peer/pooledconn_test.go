@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
@@ -33,9 +34,7 @@ func TestPooledConn_Unused(t *testing.T) {
 			}
 		})
 		c, err := dial(t, a, Call, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		calls := NewCalls(a)
 		for i := range 3 {
 			id := fmt.Sprintf("unused-%d", i)
@@ -71,9 +70,7 @@ func TestPooledConn_Unused(t *testing.T) {
 		if f, err := (<-accepted).ReadFrame(); string(f) != "x" || err != nil {
 			t.Errorf("got %q, %v", f, err)
 		}
-		if err := calls.Stop(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, calls.Stop())
 	})
 }
 
@@ -135,9 +132,7 @@ func TestPooledConn_GoAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, _, accepted := newPair(t, nil, grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: time.Minute}))
 		c, err := dial(t, a, RaftBulk, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		other := <-accepted
 		time.Sleep(time.Hour)
 		for _, p := range []Purpose{Call, RaftControl} {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -301,9 +302,7 @@ func TestRaft_SeparateConnections(t *testing.T) {
 			if _, err := appendEntries(p.a, newHeartbeat()); err != nil {
 				t.Error(err)
 			}
-			if err := p.a.RequestVote("b", "b", &raft.RequestVoteRequest{RPCHeader: fromA, Term: 3}, new(raft.RequestVoteResponse)); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, p.a.RequestVote("b", "b", &raft.RequestVoteRequest{RPCHeader: fromA, Term: 3}, new(raft.RequestVoteResponse)))
 			if took := time.Since(start); took > 20*time.Millisecond {
 				t.Errorf("a heartbeat and a vote took %v", took)
 			}
@@ -369,9 +368,7 @@ func TestRaft_Garbage(t *testing.T) {
 				p := newRaftPair(t, nil)
 				p.handle = func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) }
 				c, err := dial(t, p.aTunnels, RaftControl, "b", "b")
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				if _, err := c.Write(garbage); err != nil {
 					t.Fatal(err)
 				}
@@ -404,9 +401,7 @@ func TestRaft_Close(t *testing.T) {
 		<-held
 		start := time.Now()
 		for range 2 {
-			if err := p.b.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, p.b.Close())
 		}
 		for range 2 {
 			if err := <-errs; err == nil {
@@ -419,9 +414,7 @@ func TestRaft_Close(t *testing.T) {
 		if _, err := appendEntries(p.a, newHeartbeat()); err == nil || !strings.Contains(err.Error(), `node "b" does not accept tunnels for raft-control`) {
 			t.Errorf("got %v", err)
 		}
-		if err := p.b.RequestVote("a", "a", &raft.RequestVoteRequest{RPCHeader: fromA, Term: 3}, new(raft.RequestVoteResponse)); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("got %v", err)
-		}
+		assert.IsError(t, p.b.RequestVote("a", "a", &raft.RequestVoteRequest{RPCHeader: fromA, Term: 3}, new(raft.RequestVoteResponse)), net.ErrClosed)
 		again := NewRaftTransport(p.bTunnels, "b", noKnownAddr, 300*time.Millisecond, hclog.NewNullLogger())
 		defer again.Close()
 		go func() {

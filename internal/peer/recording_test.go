@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 
 	"golang.org/x/crypto/chacha20poly1305"
+
+	"example.com/chat/internal/dev/must"
 )
 
 // An attacker has recorded two tunnels, and learns the cluster secret later.
@@ -54,7 +56,7 @@ func TestTunnel_RecordingStaysSecret(t *testing.T) {
 
 			var logged [][]byte
 			for line := range strings.Lines(keyLog.String()) {
-				logged = append(logged, must(hex.DecodeString(strings.Fields(line)[2])))
+				logged = append(logged, must.Get(hex.DecodeString(strings.Fields(line)[2])))
 			}
 			if got := string(r.decrypt(logged)); !strings.Contains(got, question) || !strings.Contains(got, answer) {
 				t.Errorf("the decoder is broken: the keys of the session decrypt only %q", got)
@@ -66,8 +68,8 @@ func TestTunnel_RecordingStaysSecret(t *testing.T) {
 // The attacker's key schedule is that of TLS 1.3. The values are from RFC 8448,
 // section 3.
 func TestHandshakeTrafficSecrets_RFC8448(t *testing.T) {
-	shared := must(hex.DecodeString("8bd4054fb55b9d63fdfbacf9f04b9f0d35e6d63f537563efd46272900f89492d"))
-	transcript := must(hex.DecodeString("860c06edc07858ee8e78f0e7428c58edd6b43f2ca3e6e95f02ed063cf0e1cad8"))
+	shared := must.Get(hex.DecodeString("8bd4054fb55b9d63fdfbacf9f04b9f0d35e6d63f537563efd46272900f89492d"))
+	transcript := must.Get(hex.DecodeString("860c06edc07858ee8e78f0e7428c58edd6b43f2ca3e6e95f02ed063cf0e1cad8"))
 	const want = "b67b7d690cc16c4e75e54213cb2d37b4e9c912bcded9105d42befd59d391ad38"
 	if got := hex.EncodeToString(handshakeTrafficSecrets(make([]byte, 32), shared, transcript)[1]); got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -161,7 +163,7 @@ func (r recording) guessTrafficSecrets(clusterSecret []byte) [][]byte {
 			continue // not every number is a private key
 		}
 		for _, share := range r.keyShares {
-			sharedSecrets = append(sharedSecrets, must(private.ECDH(must(ecdh.P256().NewPublicKey(share)))))
+			sharedSecrets = append(sharedSecrets, must.Get(private.ECDH(must.Get(ecdh.P256().NewPublicKey(share)))))
 		}
 	}
 	guesses := slices.Clone(known)
@@ -177,8 +179,8 @@ func (r recording) guessTrafficSecrets(clusterSecret []byte) [][]byte {
 // of the server (RFC 8446, section 7.1). All later secrets of a session follow
 // from the same inputs.
 func handshakeTrafficSecrets(preSharedKey, shared, transcript []byte) [][]byte {
-	early, empty := must(hkdf.Extract(sha256.New, preSharedKey, nil)), sha256.Sum256(nil)
-	secret := must(hkdf.Extract(sha256.New, shared, expandLabel(early, "derived", empty[:], 32)))
+	early, empty := must.Get(hkdf.Extract(sha256.New, preSharedKey, nil)), sha256.Sum256(nil)
+	secret := must.Get(hkdf.Extract(sha256.New, shared, expandLabel(early, "derived", empty[:], 32)))
 	return [][]byte{
 		expandLabel(secret, "c hs traffic", transcript, 32), expandLabel(secret, "s hs traffic", transcript, 32),
 	}
@@ -187,7 +189,7 @@ func handshakeTrafficSecrets(preSharedKey, shared, transcript []byte) [][]byte {
 func expandLabel(secret []byte, label string, context []byte, size int) []byte {
 	label = "tls13 " + label
 	info := slices.Concat([]byte{0, byte(size), byte(len(label))}, []byte(label), []byte{byte(len(context))}, context)
-	return must(hkdf.Expand(sha256.New, secret, string(info), size))
+	return must.Get(hkdf.Expand(sha256.New, secret, string(info), size))
 }
 
 // decrypt returns the content of all records that one of the traffic secrets
@@ -195,8 +197,8 @@ func expandLabel(secret []byte, label string, context []byte, size int) []byte {
 func (r recording) decrypt(trafficSecrets [][]byte) (content []byte) {
 	for _, secret := range trafficSecrets {
 		ciphers := []cipher.AEAD{
-			must(cipher.NewGCM(must(aes.NewCipher(expandLabel(secret, "key", nil, 16))))),
-			must(chacha20poly1305.New(expandLabel(secret, "key", nil, 32))), // on CPUs without AES instructions
+			must.Get(cipher.NewGCM(must.Get(aes.NewCipher(expandLabel(secret, "key", nil, 16))))),
+			must.Get(chacha20poly1305.New(expandLabel(secret, "key", nil, 32))), // on CPUs without AES instructions
 		}
 		iv, sequence := expandLabel(secret, "iv", nil, 12), byte(0)
 		for _, record := range r.encrypted {
@@ -211,11 +213,4 @@ func (r recording) decrypt(trafficSecrets [][]byte) (content []byte) {
 		}
 	}
 	return content
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -22,9 +24,7 @@ func TestReverse(t *testing.T) {
 		for range 2 * spareTunnels {
 			time.Sleep(time.Millisecond)
 			c, err := dial(t, b, Call, "a", "a")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if frame, err := c.ReadFrame(); string(frame) != "hello b" {
 				t.Fatalf("got %q, %v", frame, err)
 			}

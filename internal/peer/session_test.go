@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -76,9 +77,7 @@ func relayHandshake(t *testing.T) (a, b *relayedEnd) {
 	b.received <- <-a.sent
 	a.received <- <-b.sent
 	b.received <- <-a.sent
-	if err := errors.Join(<-a.handshake, <-b.handshake); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(<-a.handshake, <-b.handshake))
 	return a, b
 }
 
@@ -251,9 +250,7 @@ func TestTunnel_RejectsOtherTLS(t *testing.T) {
 	secret := testOptions("", nil).Secret
 	certificate := func(secret []byte, id string) func(*tls.Config) {
 		cert, err := deriveKeys(secret, id).certificate()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return func(c *tls.Config) { c.Certificates[0] = *cert }
 	}
 	otherKey := deriveKeys([]byte("other"), "b").signingKey
@@ -344,9 +341,7 @@ func TestTunnel_WrongClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := deriveKeys(testOptions("", nil).Secret, "b")
 		cert, err := old.certificate()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		time.Sleep(20 * 365 * 24 * time.Hour)
 		change := func(c *tls.Config) {
 			c.Certificates[0] = *cert
@@ -354,9 +349,7 @@ func TestTunnel_WrongClock(t *testing.T) {
 		}
 		_, dialled := relay(startEnd(t, "a", misbehave(t, true, change)), startEnd(t, "b", (*Tunnels).serverHandshake))
 		accepted, _ := relay(startEnd(t, "a", (*Tunnels).clientHandshake), startEnd(t, "b", misbehave(t, false, change)))
-		if err := errors.Join(dialled, accepted); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(dialled, accepted))
 	})
 }
 
@@ -366,9 +359,7 @@ func TestTunnel_WriteAfterTimeout(t *testing.T) {
 		a, b := relayHandshake(t)
 		_ = a.conn.SetWriteDeadline(time.Now().Add(time.Second)) // never fails, like the call below
 		n, err := a.conn.Write(make([]byte, 2*bufferedFrames*frameSize))
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("got %v", err)
-		}
+		assert.IsError(t, err, os.ErrDeadlineExceeded)
 		_ = a.conn.SetWriteDeadline(time.Time{})
 		for range n / frameSize {
 			b.received <- <-a.sent

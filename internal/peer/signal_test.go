@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
 )
@@ -46,9 +48,7 @@ func TestSendSignals_OnlyServers(t *testing.T) {
 				}
 			})
 		}
-		if err := sendTwice(false); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, sendTwice(false))
 		for _, when := range []string{"during", "before"} {
 			if err := sendTwice(true); !errors.Is(err, chaterr.ErrNoLeader) || received.Load() != 3 {
 				t.Errorf("removed %s the stream: got %v and %d frames, want a rejection and 3", when, err, received.Load())

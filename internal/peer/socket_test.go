@@ -21,6 +21,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/gobwas/ws"
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
@@ -90,9 +91,7 @@ func (s socketSetup) start(t *testing.T) (a, b *Tunnels, server *http.Server) {
 func checkEcho(t *testing.T, a *Tunnels, p Purpose, addr string) {
 	t.Helper()
 	c, err := dial(t, a, p, "b", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = c.Close() }()
 	want := bytes.Repeat([]byte("0123456"), 20_000)
 	go func() { _, _ = c.Write(want) }()
@@ -114,9 +113,7 @@ func TestSocket_OutlastsServer(t *testing.T) {
 		b := nodeinfo.Server{ID: "b", Address: socketURL}
 		a.Preconnect(b)
 		a.AwaitSockets(t.Context())
-		if err := server.Shutdown(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, server.Shutdown(t.Context()))
 		for range 11 {
 			time.Sleep(time.Minute)
 			a.Preconnect(b)
@@ -281,9 +278,7 @@ func TestSocket_RecordedToken(t *testing.T) {
 		var open, received atomic.Int64
 		openSocket := func() net.Conn {
 			conn, err := a.dialSocket(t.Context(), socketURL)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			open.Add(1)
 			go func() { n, _ := io.Copy(io.Discard, conn); received.Store(n); open.Add(-1) }()
 			return conn

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 	"golang.org/x/net/nettest"
@@ -332,19 +333,13 @@ func awaitEnd(stream grpc.BidiStreamingClient[peerpb.TunnelRequest, peerpb.Tunne
 func dialRecorded(t *testing.T, a *Tunnels, p Purpose, sent, received *[][]byte) *Conn {
 	t.Helper()
 	pooled, err := a.acquireConn(poolKey{"b", p})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	s, err := peerpb.NewTunnelServiceClient(pooled.conn).Tunnel(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := newConn(recordingStream{clientStream{s}, sent, received}, func() { _ = s.CloseSend() }, cancel)
 	c.local, c.remote = Addr{a.options.ID, p}, Addr{"b", p}
-	if err := a.clientHandshake(c); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, a.clientHandshake(c))
 	synctest.Wait() // until the last frame of the handshake is recorded
 	return c
 }
@@ -381,9 +376,7 @@ func newUnauthenticatedConn(t *testing.T, n *simnet.Net, from string) *grpc.Clie
 	t.Helper()
 	cc, err := grpc.NewClient("passthrough:///b", grpc.WithContextDialer(n.Dialer(from)),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = cc.Close() })
 	return cc
 }
@@ -391,9 +384,7 @@ func newUnauthenticatedConn(t *testing.T, n *simnet.Net, from string) *grpc.Clie
 func openStream(t *testing.T, cc *grpc.ClientConn) grpc.BidiStreamingClient[peerpb.TunnelRequest, peerpb.TunnelResponse] {
 	t.Helper()
 	s, err := peerpb.NewTunnelServiceClient(cc).Tunnel(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -474,9 +465,7 @@ func TestTunnel_CallerFails(t *testing.T) {
 			caller := newUnauthenticatedConn(t, n, "stranger")
 			stream := openStream(t, caller)
 			for _, frame := range recorded[:2] {
-				if err := stream.Send(&peerpb.TunnelRequest{Data: frame}); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, stream.Send(&peerpb.TunnelRequest{Data: frame}))
 			}
 			if readsAnswer {
 				if _, err := stream.Recv(); err != nil {
@@ -514,14 +503,10 @@ func TestTunnel_Disable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, accepted := newPair(t, nil)
 		raft, err := dial(t, a, RaftBulk, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		<-accepted
 		gossip, err := dial(t, a, GossipStream, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		other := <-accepted
 		start := time.Now()
 		b.Disable(RaftBulk)
@@ -546,9 +531,7 @@ func TestTunnel_StuckPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, accepted := newPair(t, nil)
 		c, err := dial(t, a, RaftBulk, "b", "b")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		<-accepted
 		start := time.Now()
 		_ = c.SetWriteDeadline(start.Add(time.Second))
@@ -595,9 +578,7 @@ func TestTunnel_DeadConnection(t *testing.T) {
 // Without Options.Dial, tunnels use TCP.
 func TestTunnel_TCP(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, a, b, _ := newPair(t, func(a, b *Options) { a.Dial, b.Dial = nil, nil })
 	server := grpc.NewServer()
 	b.Register(server)

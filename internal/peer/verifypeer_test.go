@@ -7,12 +7,12 @@ import (
 	"net"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-
-	"go.uber.org/zap"
 )
 
 // Without a secret, the only proof is a certificate that TLS has verified and
@@ -20,9 +20,7 @@ import (
 func TestVerifyPeer(t *testing.T) {
 	authority := newAuthority(t)
 	cert, err := x509.ParseCertificate(authority.issue(t, "n1")[0].Certificate[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	verified := credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}}
 	unverified := credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}}
 	far := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1)}

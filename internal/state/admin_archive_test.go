@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
@@ -70,9 +71,7 @@ func (h *harness) createRooms(a Actor, n int) (rooms []uint64) {
 		h.nowMS++
 		create := h.newCommand(a, nil, &CreateRoom{Name: "room", Kind: PrivateRoom})
 		for _, r := range h.applyEntry(slices.Repeat([]*Command{create}, min(n-len(rooms), 500))...) {
-			if err := Err(r); err != nil {
-				h.t.Fatal(err)
-			}
+			assert.NoError(h.t, Err(r))
 			rooms = append(rooms, r.Room)
 		}
 	}
@@ -112,9 +111,7 @@ func TestArchive_NoMessageIsMissed(t *testing.T) {
 				}
 			}
 			page, to, hasMore, err := h.newView().EventsSince(reader, from, 1+g.IntN(20), &b)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if resumed, from, more = append(resumed, page...), to, hasMore; g.IntN(4) == 0 {
 				b = Backlog{} // the connection is lost
 			}
@@ -416,9 +413,7 @@ func TestArchive_Reads(t *testing.T) {
 			reads := &readCounter{Reader: v.store}
 			v.store, v.shared = reads, nil
 			v.StopWhen(func() error { reads.n++; return nil })
-			if err := read(v, a.Account); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, read(v, a.Account))
 			return reads.n
 		}
 		if got, want := count(many), count(few); got != want {
@@ -444,9 +439,7 @@ func BenchmarkManyRooms(b *testing.B) {
 				h.applyEntry(sends...)
 				h.events, h.log = nil, nil
 			}
-			if err := h.db.Flush(); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, h.db.Flush())
 			for _, name := range []string{"subscribe", "first page", "badge"} {
 				for _, cache := range []string{"warm", "cold"} {
 					b.Run(name+"/"+cache, func(b *testing.B) {
@@ -458,9 +451,7 @@ func BenchmarkManyRooms(b *testing.B) {
 							if err == nil {
 								err = errors.Join(roomReads[name](v, seller.Account), v.Close())
 							}
-							if err != nil {
-								b.Fatal(err)
-							}
+							assert.NoError(b, err)
 						}
 					})
 				}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -22,14 +23,10 @@ var unknownField = protowire.AppendVarint(protowire.AppendTag(nil, 1000, protowi
 // changes nothing. The entries before it in the batch are kept.
 func TestApply_Halts(t *testing.T) {
 	room, err := proto.Marshal(&fsmpb.CreateRoom{Name: "room"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	entry := func(format uint32, cs ...*Command) []byte {
 		data, err := proto.Marshal(&fsmpb.Entry{Format: format, TimeMs: 1, Commands: cs})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return data
 	}
 	for name, tt := range map[string]struct {
@@ -53,9 +50,7 @@ func TestApply_Halts(t *testing.T) {
 			alice := h.addUser("alice")
 			b := h.state.NewBatch()
 			before, err := EncodeEntry(h.nowMS, []*Command{h.newCommand(alice, nil, &CreateRoom{Name: "before"})})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if _, err := b.Apply(h.index+1, 1, before); err != nil {
 				t.Fatal(err)
 			}
@@ -107,9 +102,7 @@ func TestFormCluster(t *testing.T) {
 	h.checkRejected(Actor{}, nil, &FormCluster{ClusterId: "other"}, chaterr.ErrOtherCluster)
 	h.checkRejected(Actor{}, nil, &FormCluster{}, chaterr.ErrInvalid)
 	h.mustApply(Actor{}, &FormCluster{ClusterId: "c"})
-	if h.state.ClusterID() != "c" {
-		t.Errorf("got %q", h.state.ClusterID())
-	}
+	assert.Equal(t, "c", h.state.ClusterID())
 }
 
 // TestOpen_Newer: Open rejects a state that a newer version has written.
@@ -121,12 +114,8 @@ func TestOpen_Newer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db := openDB(t)
 			v, err := proto.Marshal(meta)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := db.Set([]byte{keyMeta}, v, pebble.NoSync); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, db.Set([]byte{keyMeta}, v, pebble.NoSync))
 			if _, err := Open(db, CurrentLevel); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 				t.Errorf("got %v", err)
 			}
@@ -144,9 +133,7 @@ func FuzzApply(f *testing.F) {
 		&HideMessages{Room: 4, Seqs: []uint64{1}}, &DeleteAccount{PasswordVersion: 1}, &RevokeSession{All: true},
 	} {
 		data, err := EncodeEntry(h.nowMS, []*Command{h.newCommand(alice, h.newULID(), p)})
-		if err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, err)
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -172,9 +159,7 @@ func TestCommit_DeletedRanges(t *testing.T) {
 		h := newHarness(t)
 		b := h.state.NewBatch()
 		for seq := range uint64(maxDeletedRanges) {
-			if err := b.writePebble(change{key: key(keyReactions, 1, seq), end: key(keyReactions, 1, seq+1)}); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, b.writePebble(change{key: key(keyReactions, 1, seq), end: key(keyReactions, 1, seq+1)}))
 		}
 		_, err := b.Commit()
 		if synctest.Wait(); err != nil || h.db.Metrics().Flush.Count != 1 {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // BenchmarkApply applies messages of 200 bytes in 100 rooms, with 256 messages
@@ -34,9 +36,7 @@ func benchmarkApply(b *testing.B, h *harness) {
 			cs = append(cs, h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(rooms[(n+i)%len(rooms)]), Text: text}))
 		}
 		data, err := EncodeEntry(h.nowMS, cs)
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		entries = append(entries, data)
 	}
 	b.ReportAllocs()

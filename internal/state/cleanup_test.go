@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestTrimRoom_Mentions: a command removes fewer messages if they are in many
@@ -44,9 +46,7 @@ func TestTrimRoom_BlockReads(t *testing.T) {
 	for range MaxTrim {
 		h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"})
 	}
-	if err := h.db.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.db.Flush())
 	before := h.db.Metrics().BlockCache
 	first := h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: MaxTrim + 1}).Seq
 	after := h.db.Metrics().BlockCache

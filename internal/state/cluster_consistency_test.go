@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
@@ -96,16 +97,12 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 			if err == nil {
 				err = x.db.Set(k, v, pebble.NoSync)
 			}
-			if err != nil {
-				x.t.Fatal(err)
-			}
+			assert.NoError(x.t, err)
 		}
 	}
 	remove := func(k []byte) func(*harness) {
 		return func(x *harness) {
-			if err := x.db.Delete(k, pebble.NoSync); err != nil {
-				x.t.Fatal(err)
-			}
+			assert.NoError(x.t, x.db.Delete(k, pebble.NoSync))
 		}
 	}
 	first := append(minULID(1767225600000), make([]byte, 0)...)
@@ -158,9 +155,7 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 				t.Errorf("verified is %+v", got)
 			}
 			data, err := EncodeEntry(b.nowMS, []*Command{b.newCommand(Actor{}, nil, verify)})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			batch := b.state.NewBatch()
 			defer func() { _ = batch.Close() }()
 			if _, err := batch.Apply(b.index+1, 1, data); !errors.Is(err, chaterr.ErrDiverged) || !strings.Contains(err.Error(), fmt.Sprintf("before entry %d ", y.Mark)) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -102,9 +103,7 @@ func TestRaiseLevel(t *testing.T) {
 	checkStops := func(what string, c *Command) {
 		t.Helper()
 		data, err := EncodeEntry(h.nowMS, []*Command{c})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		before, b := dumpRecords(t, h.db), h.state.NewBatch()
 		if _, err := b.Apply(h.index+1, 1, data); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 			t.Errorf("%s: got %v", what, err)
@@ -142,9 +141,7 @@ func TestRequiredLevel(t *testing.T) {
 		"a new field that is set": {&HideMessages{Room: 1, Seqs: []uint64{1}}, 99},
 	} {
 		c, err := NewCommand(Actor{}, nil, tt.payload)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got := RequiredLevel(c, 0); got != tt.want {
 			t.Errorf("%s: needs level %d, want %d", name, got, tt.want)
 		}
@@ -164,13 +161,9 @@ func TestUnknownFields_Nested(t *testing.T) {
 	k := &commandKind{payload: payload, messages: []protoreflect.FieldDescriptor{payload.ProtoReflect().Descriptor().Fields().ByName("result")}}
 	for _, field := range [][]byte{nil, unknownField} {
 		result, err := proto.Marshal(&fsmpb.Result{Room: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		p := &fsmpb.Operation{Result: new(Result)}
-		if err := proto.Unmarshal(append(result, field...), p.Result); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, proto.Unmarshal(append(result, field...), p.Result))
 		if got := k.hasUnknownFields(p); got != (field != nil) {
 			t.Errorf("with the field %x: unknown fields: %v", field, got)
 		}

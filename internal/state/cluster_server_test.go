@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
@@ -16,9 +17,7 @@ import (
 func removedServers(h *harness) (servers []string) {
 	h.t.Helper()
 	removed, err := h.newView().RemovedServers()
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	for _, s := range removed {
 		servers = append(servers, s.ServerId+" "+s.Operator)
 	}
@@ -68,9 +67,7 @@ func TestRemoveServers_Invalid(t *testing.T) {
 	h.checkRejected(Actor{}, nil, &RemoveServers{ServerIds: []string{"a"}, Operator: strings.Repeat("x", MaxOperator+1)}, chaterr.ErrInvalid)
 
 	valid, err := proto.Marshal(&RemoveServers{ServerIds: []string{"a"}, Operator: "b"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, letter := range []string{"a", "b"} {
 		payload := []byte(strings.Replace(string(valid), letter, "\xff", 1)) // not UTF-8
 		if r := h.applyEntry(&Command{Kind: fsmpb.Kind_KIND_REMOVE_SERVERS, Payload: payload})[0]; r.Reason != fsmpb.Reason_REASON_INVALID {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -55,9 +57,7 @@ func TestDeterminism(t *testing.T) {
 							t.Fatal(err)
 						}
 					}
-					if err := b.Close(); err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, b.Close())
 				}
 				if g.IntN(8) == 0 { // a restart
 					var err error

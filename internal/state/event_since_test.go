@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 
 	"example.com/chat/internal/base/cursor"
@@ -403,9 +404,7 @@ func TestFirstMessageAfter(t *testing.T) {
 		}
 	}
 	v := h.newView()
-	if err := h.db.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.db.Flush())
 	reads := &readCounter{Reader: v.store}
 	v.store, v.shared = reads, nil
 	for seq, limit := range map[uint64]int{last - 1: 3, last - 8: 9, 0: 15} {

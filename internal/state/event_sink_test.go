@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
@@ -29,9 +30,7 @@ func (h *harness) waitingEvents(name string) (all []SinkEvent) {
 	s, _ := v.Sink(name)
 	for after := (Position{}); s != nil; {
 		events, last, err := v.SinkEvents(s, after, 7)
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		assert.NoError(h.t, err)
 		if last == after {
 			break
 		}

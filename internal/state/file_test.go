@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
@@ -391,9 +392,7 @@ func TestFile_UnusedUploads(t *testing.T) {
 func TestFile_RestoreGrace(t *testing.T) {
 	h, alice, _, _ := newFileRoom(t)
 	unused, orphan := h.upload(alice, "", 1), h.newFileID()
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS}))
 	failed := h.newFileID()
 	h.mustApply(h.addUser("carol"), &ReserveFile{Id: failed})
 	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{failed}})
@@ -417,9 +416,7 @@ func TestFile_TimeInFuture(t *testing.T) {
 	now := h.nowMS
 	h.nowMS += 4 * RestoreGrace.Milliseconds()
 	id := h.upload(alice, "", 1)
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: now}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: now}))
 	if got, err := h.newView().ExpiredUploads(now); !slices.Equal(got, []string{id}) || err != nil {
 		t.Errorf("got %v, %v, want %s", got, err, id)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
@@ -44,9 +45,7 @@ func openDB(t testing.TB) *pebble.DB {
 	// Pebble subtracts its memtables from the cache. Nothing would be left of
 	// the default size, and benchmarks would decompress blocks for each read.
 	db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: quietLogger{}, CacheSize: 16 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		if err := db.Close(); err != nil {
 			t.Error(err)
@@ -65,9 +64,7 @@ func newHarness(t testing.TB) *harness {
 	t.Helper()
 	db := openDB(t)
 	s, err := Open(db, CurrentLevel)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.cache.limit, s.recentOperations.limit = 2000, 10 // so small that entries are often dropped
 	s.importFilter.size = 1
 
@@ -81,9 +78,7 @@ func newHarness(t testing.TB) *harness {
 func (h *harness) applyEntry(cs ...*Command) []*Result {
 	h.t.Helper()
 	data, err := EncodeEntry(h.nowMS, cs)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.applyBatch([]loggedEntry{{index: h.index + 1, data: data}})
 	return h.log[len(h.log)-1].results
 }
@@ -95,9 +90,7 @@ func (h *harness) applyBatch(entries []loggedEntry) {
 	b := h.state.NewBatch()
 	for _, e := range entries {
 		results, err := b.Apply(e.index, 1, e.data)
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		assert.NoError(h.t, err)
 		for i, want := range e.results {
 			if !proto.Equal(results[i], want) {
 				h.t.Fatalf("entry %d, command %d: got %v, want %v", e.index, i, results[i], want)
@@ -107,9 +100,7 @@ func (h *harness) applyBatch(entries []loggedEntry) {
 		h.log = append(h.log, loggedEntry{e.index, e.data, results})
 	}
 	events, err := b.Commit()
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.events = append(h.events, events...)
 }
 
@@ -148,9 +139,7 @@ func (h *harness) applyRandom(g *statetest.Generator, n int) {
 func (h *harness) newCommand(a Actor, op []byte, p proto.Message) *Command {
 	h.t.Helper()
 	c, err := NewCommand(a, op, p)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return c
 }
 
@@ -201,9 +190,7 @@ func (h *harness) login(account, version uint64) Actor {
 func (h *harness) newView() *View {
 	h.t.Helper()
 	v, err := h.state.NewView(func() {})
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() {
 		if err := v.Close(); err != nil {
 			h.t.Error(err)
@@ -233,25 +220,19 @@ func (h *harness) checkRejected(a Actor, op []byte, p proto.Message, want error)
 func dumpRecords(t testing.TB, db *pebble.DB) []byte {
 	t.Helper()
 	it, err := db.NewIter(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer it.Close()
 	var b bytes.Buffer
 	for ok := it.First(); ok; ok = it.Next() {
 		v := it.Value()
 		if it.Key()[0] == keyMeta {
 			var meta fsmpb.Meta
-			if err := proto.Unmarshal(v, &meta); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, proto.Unmarshal(v, &meta))
 			v = fmt.Appendf(nil, "%d %s", meta.LastId, meta.ClusterId)
 		}
 		fmt.Fprintf(&b, "%x=%x\n", it.Key(), v)
 	}
-	if err := it.Error(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, it.Error())
 	return b.Bytes()
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 )
 
@@ -27,9 +28,7 @@ func BenchmarkHash(b *testing.B) {
 				cs = append(cs, h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(room), Text: strings.Repeat("x", 200)}))
 			}
 			data, err := EncodeEntry(h.nowMS, cs)
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			entries = append(entries, data)
 		}
 		n += 8 * 16
@@ -62,9 +61,7 @@ func changesOf(b *testing.B, batch *Batch) (changes []change) {
 	r := batch.pebbleBatch.Reader()
 	for {
 		kind, k, v, ok, err := r.Next()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		if !ok {
 			break
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 )
 
@@ -69,9 +71,7 @@ func TestRequester_CannotDelete(t *testing.T) {
 		send := r.newCommand(tt.sender, nil, &SendMessage{Target: ToRoom(tt.room), Text: "x", Type: tt.messageType})
 		send.Exempt, send.Requester = true, &r.eve.Account
 		sent := r.applyEntry(send)[0]
-		if err := Err(sent); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, Err(sent))
 		r.checkRejected(r.eve, nil, &DeleteMessages{Room: tt.room, Seqs: []uint64{sent.Seq}, ByHost: true}, tt.want)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -189,9 +191,7 @@ func TestImportMessages_ReleasedUser(t *testing.T) {
 	h.mustApply(Actor{}, &AdminDeleteAccount{Name: "ada", Erase: true})
 	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
 	h.addUser("ada")
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "restored", NowMS: h.nowMS}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "restored", NowMS: h.nowMS}))
 	if r := h.mustApply(Actor{}, c); r.ImportOutcomes[0] != ImportRoomDeleted {
 		t.Errorf("got %v, want no messages for the new account with the name", r)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 )
 
@@ -186,9 +188,7 @@ func TestCleanReactions_Meanwhile(t *testing.T) {
 	react(r.eve, "y")
 	remove("x")
 	prepared, err := r.newView().NextCleanReactions(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	react(last, "x")
 	remove("y")
 	r.mustApply(Actor{}, prepared)

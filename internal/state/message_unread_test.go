@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
@@ -38,9 +39,7 @@ func (r *unreadRoom) send(from Actor, n int, m *SendMessage) *Result {
 	}
 	m.Text += "x"
 	last := r.applyEntry(slices.Repeat([]*Command{r.newCommand(from, nil, m)}, n)...)[n-1]
-	if err := Err(last); err != nil {
-		r.t.Fatal(err)
-	}
+	assert.NoError(r.t, Err(last))
 	return last
 }
 

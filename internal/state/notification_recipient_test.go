@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
@@ -340,9 +341,7 @@ func TestRecipients_Random(t *testing.T) {
 			events, v := h.takeEvents("push"), h.newView()
 			for _, e := range events {
 				page, _, err := v.Recipients(&e, 0, 1000, func(uint64) bool { return false })
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				for _, r := range page {
 					if r.Action == CloseNotification || r.FirstSeq == 0 {
 						continue

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 )
 
@@ -25,9 +27,7 @@ func TestResetForNewCluster_WrongTime(t *testing.T) {
 	// all sessions have expired
 	h.checkRejected(alice, h.newULID(), send, chaterr.ErrUnauthenticated)
 
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}))
 	if ok, err := h.newView().SessionActive(alice); err != nil || ok {
 		t.Errorf("the session is alive: %v, %v", ok, err)
 	}
@@ -47,15 +47,11 @@ func TestResetForNewCluster_RightTime(t *testing.T) {
 	h.addUser("bob")
 	op, send := h.newULID(), &SendMessage{Target: ToUser("bob"), Text: "hello"}
 	h.apply(alice, op, send)
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS - time.Minute.Milliseconds()}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS - time.Minute.Milliseconds()}))
 	if r := h.apply(alice, op, send); Err(r) != nil || !r.Duplicate {
 		t.Errorf("got %v", r)
 	}
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "e", EndSessions: true, NowMS: h.nowMS}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "e", EndSessions: true, NowMS: h.nowMS}))
 	if r := h.apply(alice, op, send); !errors.Is(Err(r), chaterr.ErrUnauthenticated) {
 		t.Errorf("got %v", r)
 	}
@@ -70,9 +66,7 @@ func TestResetForNewCluster_FutureRecords(t *testing.T) {
 	alice := h.addUser("alice")
 	send := &SendMessage{Target: ToUser("alice"), Text: "hello"}
 	room := h.apply(alice, h.newULID(), send).Room
-	if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}))
 	h.nowMS = now
 	alice = h.login(alice.Account, 1)
 	for range 3 {
@@ -93,9 +87,7 @@ func TestResetForNewCluster_NewIDs(t *testing.T) {
 	used := map[uint64]bool{newHarness(t).addUser("alice").Account: true}
 	for i := range int64(2) {
 		h := newHarness(t)
-		if err := h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS + i*time.Minute.Milliseconds()}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: h.nowMS + i*time.Minute.Milliseconds()}))
 		id := h.addUser("bob").Account
 		if used[id] {
 			t.Errorf("two clusters have assigned the ID %d", id)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
@@ -38,9 +39,7 @@ func TestOperation_Mismatch(t *testing.T) {
 	h := newHarness(t)
 	alice, bob := h.addUser("alice"), h.addUser("bob")
 	op := h.newULID()
-	if err := Err(h.apply(alice, op, &SendMessage{Target: ToUser("bob"), Text: "one"})); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, Err(h.apply(alice, op, &SendMessage{Target: ToUser("bob"), Text: "one"})))
 	h.checkRejected(alice, op, &SendMessage{Target: ToUser("bob"), Text: "two"}, chaterr.ErrOperationMismatch)
 	h.checkRejected(alice, op, &CreateRoom{Name: "one"}, chaterr.ErrOperationMismatch)
 	// The same ID is another operation for another account.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
@@ -45,9 +46,7 @@ func (h *harness) checkUsage() {
 func (h *harness) usage(id uint64) Usage {
 	h.t.Helper()
 	u, err := h.newView().Usage(id)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return u
 }
 

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestCache: the cache returns the last value of a key or nothing, never drops
@@ -70,16 +72,12 @@ func TestCache_DiscardedBatch(t *testing.T) {
 	alice := h.addUser("alice")
 	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
 	data, err := EncodeEntry(h.nowMS, []*Command{h.newCommand(alice, h.newULID(), &SendMessage{Target: ToRoom(room), Text: "lost"}), h.newCommand(alice, nil, &RevokeSession{})})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := h.state.NewBatch()
 	if _, err := b.Apply(h.index+1, 1, data); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Close())
 	if r := h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "first"}); r.Seq != 1 {
 		t.Errorf("the first message has number %d", r.Seq)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/state/statetest"
@@ -62,9 +63,7 @@ func TestSharedReads(t *testing.T) {
 		}
 		close(work)
 		readers.Wait()
-		if err := stopSharing(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, stopSharing())
 	}
 }
 
@@ -112,8 +111,6 @@ func TestSharedReads_NewCluster(t *testing.T) {
 		if active, err := h.newView().SessionActive(alice); active != want || err != nil {
 			t.Errorf("the session is active: %t, %v, want %t", active, err, want)
 		}
-		if err := h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS, EndSessions: true}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS, EndSessions: true}))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -77,9 +78,7 @@ func TestCluster_PowerLoss(t *testing.T) {
 		}
 		var got []string
 		for m, err := range alice.History(t.Context(), client.ToUser("alice"), client.Query{}) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got = append(got, m.Text)
 		}
 		if want := []string{"2", "1", "0"}; !slices.Equal(got, want) {
@@ -138,9 +137,7 @@ func testFailovers(t *testing.T, opts ...Option) {
 	for _, n := range c.Nodes { // with a new client for each node
 		var got []string
 		for m, err := range c.Client("alice", n).History(t.Context(), client.ToUser("alice"), client.Query{}) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got = append(got, m.Text)
 		}
 		if slices.Reverse(got); !slices.Equal(got, want) {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -145,9 +146,7 @@ func TestDiscovery_AllNodesReplaced(t *testing.T) {
 				c := &replaceableCluster{fakeCluster: newFakeCluster(t)}
 				cl := c.newClient(c.addNode().fakeNode, c.addNode().fakeNode, c.addNode().fakeNode)
 				s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				for replaced := range 12 {
 					c.addNode()
 					time.Sleep(time.Second)
@@ -248,9 +247,7 @@ func TestDiscovery_LimitedRate(t *testing.T) {
 					}
 				}
 				cl, err := Dial(t.Context(), addrs, append(tt.options, WithDialer(c.net.Dialer("client")))...)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				dialed.Store(true)
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 				defer cancel()
@@ -283,9 +280,7 @@ func TestEndpointList_Update(t *testing.T) {
 	l.add("given:1")
 	l.add("other:1")
 	update(true, []string{"n1:1", "n2:1"}, "given:1", "n1:1", "n2:1", "other:1")
-	if err := l.prefer("n2:1"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, l.prefer("n2:1"))
 	n2, err := l.pick()
 	if err != nil || n2.endpoint.addr != "n2:1" {
 		t.Fatalf("picked %v, %v", n2, err)
@@ -294,9 +289,7 @@ func TestEndpointList_Update(t *testing.T) {
 	l.release(n2)
 	update(false, []string{"n4:1"}, "n2:1", "n4:1", "n3:1", "given:1", "other:1")
 	update(true, []string{"n4:1"}, "n4:1", "given:1", "other:1")
-	if err := l.close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, l.close())
 }
 
 // When a node shuts down, its streams name the servers of the cluster, which
@@ -330,9 +323,7 @@ func TestDiscovery_StreamTrailer(t *testing.T) {
 				n.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error { return end(s) }
 				n.connect = func(s connectServer) error { return end(s) }
 				cl, err := Dial(t.Context(), []string{"n1:1"}, append(tt.options, WithDialer(c.net.Dialer("client")))...)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				if err := tt.call(ctx, cl); err == nil {
@@ -341,9 +332,7 @@ func TestDiscovery_StreamTrailer(t *testing.T) {
 				if got := cl.Endpoints(); !sameElements(got, tt.want) {
 					t.Errorf("the client knows %q, want %q", got, tt.want)
 				}
-				if err := cl.Close(); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, cl.Close())
 			})
 		})
 	}

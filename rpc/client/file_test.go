@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat/internal/base/chaterr"
@@ -203,9 +204,7 @@ func TestDownload_Ends(t *testing.T) {
 			{func(*Download) { cl.Close() }, ErrClosed},
 		} {
 			d, err := cl.Download(ctx, "chat-file:a")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			tt.end(d)
 			synctest.Wait()
 			if _, err := io.ReadAll(d); !errors.Is(err, tt.want) {

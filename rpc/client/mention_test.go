@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestFindMentions shares its table with the test of the JavaScript client.
 func TestFindMentions(t *testing.T) {
 	data, err := os.ReadFile("testdata/mentions.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var table struct {
 		Members []Account
 		Cases   []struct {
@@ -23,9 +23,7 @@ func TestFindMentions(t *testing.T) {
 			Everyone bool
 		}
 	}
-	if err := json.Unmarshal(data, &table); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(data, &table))
 	for _, c := range table.Cases {
 		names, everyone := FindMentions(c.Text, table.Members)
 		if !slices.Equal(names, c.Mentions) || everyone != c.Everyone {

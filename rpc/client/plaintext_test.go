@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/chatpb"
 )
@@ -51,9 +53,7 @@ func TestPlaintext_StaysOnMachine(t *testing.T) {
 					return resolvedConn{conn, tt.remote}, err
 				}))
 				cl, err := Dial(ctx, []string{tt.endpoint}, options...)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				defer func() { _ = cl.Close() }()
 				if _, err := cl.Login(ctx, "alice", "secret"); !errors.Is(err, tt.want) || received.Load() != (err == nil) {
 					t.Errorf("Login: got %v, want %v; received: %v", err, tt.want, received.Load())
@@ -91,11 +91,7 @@ func TestPlaintext_OtherNode(t *testing.T) {
 			return nil
 		}
 		cl := c.newClient(local)
-		if err := cl.Prefer(remote.addr); err != nil {
-			t.Fatal(err)
-		}
-		if err := cl.Logout(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, cl.Prefer(remote.addr))
+		assert.NoError(t, cl.Logout(t.Context()))
 	})
 }

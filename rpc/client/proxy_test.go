@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -23,9 +24,7 @@ import (
 func dialThrough(t *testing.T, dial func(context.Context, string) (net.Conn, error)) *Client {
 	t.Helper()
 	cl, err := Dial(t.Context(), []string{"proxy:1"}, WithDialer(dial), WithToken("chs_token"), WithoutDiscovery())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = cl.Close() }) // never fails
 	return cl
 }
@@ -63,9 +62,7 @@ func TestProxy_ErrorsWithoutReason(t *testing.T) {
 					t.Errorf("got %v after the attempts %q", err, calls)
 				}
 				s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				if got := receiveSeqs(t, s, 2); !slices.Equal(got, []uint64{1, 2}) {
 					t.Errorf("got %v, want 1 and 2", got)
 				}
@@ -115,9 +112,7 @@ func TestProxy_SharedAddress(t *testing.T) {
 				// The second connection of each client is unlucky, too.
 				sender, reader := dialThrough(t, c.balance(new(atomic.Int32), bad, bad, good)), dialThrough(t, c.balance(new(atomic.Int32), bad, bad, good))
 				s, err := reader.Subscribe(t.Context(), SubscribeOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				fault(c, bad, &broken)
 				if d := elapsed(func() { receiveSeqs(t, s, 1) }); d > 10*time.Second {
 					t.Errorf("the event arrived after %v", d)
@@ -211,9 +206,7 @@ func TestCall_SlowLink(t *testing.T) {
 			}
 		}
 		s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		receiveSeqs(t, s, 1)
 	})
 }

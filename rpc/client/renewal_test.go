@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -74,9 +75,7 @@ func startIssuer(t *testing.T, c *fakeCluster, rejection error) (*issuer, *Clien
 		return rejection
 	}
 	cl, err := Dial(t.Context(), []string{n.addr}, WithDialer(c.net.Dialer("client")), WithTokenFunc(i.token))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = cl.Close() }) // never fails
 	return i, cl
 }
@@ -105,9 +104,7 @@ func TestTokenFunc_Shared(t *testing.T) {
 						t.Error("the subscription has reported an interruption")
 					}
 				}})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				i.expire()
 				var senders sync.WaitGroup
 				for range 20 {
@@ -151,9 +148,7 @@ func TestTokenFunc_Fails(t *testing.T) {
 				i, cl := startIssuer(t, newFakeCluster(t), tokenRejections["node"])
 				var live atomic.Bool
 				s, err := cl.Subscribe(t.Context(), SubscribeOptions{OnLive: live.Store})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				end := make(chan struct{})
 				defer close(end)
 				f := func() (string, error) { return fault(end) }
@@ -174,9 +169,7 @@ func TestTokenFunc_Fails(t *testing.T) {
 				if got := receiveSeqs(t, s, 2); !slices.Equal(got, []uint64{1, 2}) || !live.Load() {
 					t.Errorf("got %v, and live is %t", got, live.Load())
 				}
-				if err := sendHello(t.Context(), cl); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, sendHello(t.Context(), cl))
 			})
 		})
 	}
@@ -189,9 +182,7 @@ func TestTokenFunc_LoggedOut(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			i, cl := startIssuer(t, newFakeCluster(t), tokenRejections["interceptor"])
 			s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if none := func() (string, error) { return "", nil }; byHost {
 				i.fault.Store(&none)
 			} else if err := cl.Logout(t.Context()); err != nil {
@@ -221,17 +212,13 @@ func TestLogout_EndsSubscriptions(t *testing.T) {
 				return errors.Join(s.Send(messageFrame(1, 0)), waitDone(s.Context()))
 			}
 			cl, err := Dial(t.Context(), []string{n.addr}, WithDialer(c.net.Dialer("client")), option)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer cl.Close()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			for range 2 { // the first logout must not end a later subscription
 				s, err := cl.Subscribe(ctx, SubscribeOptions{})
-				if err := errors.Join(err, cl.Logout(ctx)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, errors.Join(err, cl.Logout(ctx)))
 				if _, err := s.Next(ctx); !errors.Is(err, ErrUnauthenticated) {
 					t.Errorf("%s: Next has returned %v", name, err)
 				}
@@ -261,9 +248,7 @@ func TestSubscribe_LastingDenial(t *testing.T) {
 			cl := c.newClient(n, down)
 			down.kill()
 			s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			receiveSeqs(t, s, 1)
 			time.Sleep(time.Until(repairTime))
 			receiveSeqs(t, s, 1)

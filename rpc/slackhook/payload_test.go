@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 var mrkdwnCases = []struct{ mrkdwn, want string }{
@@ -93,9 +95,7 @@ func FuzzConvertPayload(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, input string) {
 		asText, err := json.Marshal(object{"text": input})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, body := range [][]byte{[]byte(input), asText} {
 			got, err := convertPayload(body)
 			if err == nil && (strings.TrimSpace(got) == "" || len(got) > maxTextBytes || !utf8.ValidString(got)) {

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
@@ -46,21 +47,14 @@ func newFixture(t *testing.T) *fixture {
 	c := chattest.New(t, 1)
 	f := &fixture{cluster: c, alice: c.Client("alice"), bot: c.Client("alerts")}
 	room, err := f.bot.CreateRoom(t.Context(), "ops")
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = f.alice.JoinRoom(t.Context(), "ops")
-	must(t, err)
+	assert.NoError(t, err)
 	core, logs := observer.New(zap.DebugLevel)
 	f.hook, f.roomID, f.logs = Hook{Name: "ops", Token: rand.Text(), To: client.ToRoom(room.ID)}, room.ID, logs
 	f.handler, err = NewHandler(f.bot, zap.New(core), f.hook)
-	must(t, err)
+	assert.NoError(t, err)
 	return f
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (f *fixture) request(method, token string, body io.Reader) string {
@@ -91,7 +85,7 @@ func TestHandler(t *testing.T) {
 
 		var messages []client.Message
 		for m, err := range f.alice.History(ctx, f.hook.To, client.Query{OldestFirst: true}) {
-			must(t, err)
+			assert.NoError(t, err)
 			messages = append(messages, m)
 		}
 		if len(messages) != 2 {
@@ -103,15 +97,15 @@ func TestHandler(t *testing.T) {
 
 		thief, err := client.Dial(ctx, []string{f.cluster.Nodes[0].Addr},
 			client.WithDialer(f.cluster.Dialer("thief")), client.WithTrustedNetwork(), client.WithToken(token))
-		must(t, err)
+		assert.NoError(t, err)
 		defer thief.Close()
 		if _, err := thief.Messages(ctx, f.roomID, 1); !errors.Is(err, client.ErrUnauthenticated) {
 			t.Errorf("a read with the token of the hook: got %v, want %v", err, client.ErrUnauthenticated)
 		}
 
-		must(t, f.bot.DeleteRoom(ctx, f.roomID))
+		assert.NoError(t, f.bot.DeleteRoom(ctx, f.roomID))
 		expect("POST", token, hello, "404 channel_not_found")
-		must(t, f.bot.Logout(ctx))
+		assert.NoError(t, f.bot.Logout(ctx))
 		expect("POST", token, hello, "403 action_prohibited")
 		f.cluster.Nodes[0].Kill()
 		expect("POST", token, hello, "503 service_unavailable")
@@ -135,9 +129,9 @@ func TestHandler_Limits(t *testing.T) {
 		"remote bot": func(t *testing.T, c *chattest.Cluster) (*client.Client, error) {
 			ctx, host := t.Context(), c.Leader().Admin()
 			_, err := host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "alerts", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT})
-			must(t, err)
+			assert.NoError(t, err)
 			created, err := host.CreateToken(ctx, &adminpb.CreateTokenRequest{User: "alerts"})
-			must(t, err)
+			assert.NoError(t, err)
 			return client.Dial(ctx, []string{c.Nodes[0].Addr},
 				client.WithDialer(c.Dialer("hook")), client.WithTrustedNetwork(), client.WithToken(created.Token))
 		},
@@ -148,15 +142,15 @@ func TestHandler_Limits(t *testing.T) {
 					o.Limits = chat.Limits{MessagesPerSecond: 2}
 				}))
 				alerts, err := dial(t, c)
-				must(t, err)
+				assert.NoError(t, err)
 				defer alerts.Close()
 				ctx, host, hook := t.Context(), c.Leader().Admin(), Hook{Token: rand.Text(), To: client.ToKey("ops")}
 				_, err = host.EnsureRoom(ctx, admin.Room{Key: "ops", Members: []string{"alerts"}})
-				must(t, err)
+				assert.NoError(t, err)
 				_, err = host.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{QuotaBytes: new(int64(16 << 10))})
-				must(t, err)
+				assert.NoError(t, err)
 				handler, err := NewHandler(alerts, nil, hook)
-				must(t, err)
+				assert.NoError(t, err)
 				flood := func() (w *httptest.ResponseRecorder) {
 					for i := 0; i == 0 || i < 20 && w.Code == http.StatusOK; i++ {
 						w = httptest.NewRecorder()
@@ -230,13 +224,13 @@ func TestAlertmanager(t *testing.T) {
 	server := httptest.NewServer(f.handler)
 	defer server.Close()
 	events, err := f.alice.Subscribe(ctx, client.SubscribeOptions{})
-	must(t, err)
+	assert.NoError(t, err)
 
 	address := startAlertmanager(ctx, t, fmt.Sprintf(alertmanagerConfig, server.URL+"/"+f.hook.Token))
 	resp, err := http.Post("http://"+address+"/api/v2/alerts", "application/json", strings.NewReader(`[{
 		"labels": {"alertname": "DiskFull", "instance": "db1"},
 		"annotations": {"summary": ":fire: *97 %* used, see <https://wiki.example/disk|the runbook>"}}]`))
-	must(t, err)
+	assert.NoError(t, err)
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.Status)
@@ -245,7 +239,7 @@ func TestAlertmanager(t *testing.T) {
 	const want = "🔴 **[[FIRING:1] DiskFull (db1)](https://alerts.example/#/alerts?receiver=chat)**\n" +
 		"🔥 **97 %** used, see [the runbook](https://wiki.example/disk)"
 	for e, err := range events.All(ctx) {
-		must(t, err)
+		assert.NoError(t, err)
 		if e.Kind == client.MessageSent {
 			if e.Message.Text != want {
 				t.Errorf("got %q, want %q", e.Message.Text, want)
@@ -261,13 +255,13 @@ func TestAlertmanager(t *testing.T) {
 func startAlertmanager(ctx context.Context, t *testing.T, config string) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o600))
 	cmd := exec.CommandContext(ctx, "prometheus-alertmanager", "--config.file=config.yaml", "--storage.path=.",
 		"--web.listen-address=127.0.0.1:0", "--web.external-url=https://alerts.example", "--cluster.listen-address=")
 	cmd.Dir = dir
 	logs, err := cmd.StderrPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_, _ = io.Copy(t.Output(), logs)
 		_ = cmd.Wait() // it was killed

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -114,9 +115,7 @@ func (h *fileHost) attach(path string, user []string) string {
 	h.t.Helper()
 	sent := &chatpb.SendResponse{}
 	body := h.call(user, "MessageService/Send", `{"target":{"user":"bob"},"attachments":[{"uri":%q}]}`, uriOf(path))
-	if err := protojson.Unmarshal([]byte(body), sent); err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, protojson.Unmarshal([]byte(body), sent))
 	return fmt.Sprintf(`{"roomId":%q,"seqs":[%d]}`, sent.Receipt.RoomId, sent.Receipt.Seq)
 }
 
@@ -125,9 +124,7 @@ func (h *fileHost) sign(path string, user []string) string {
 	h.t.Helper()
 	signed := &chatpb.BatchGetFileURLsResponse{}
 	body := h.call(user, "FileService/BatchGetFileURLs", `{"uris":["https://other.example",%q]}`, uriOf(path))
-	if err := protojson.Unmarshal([]byte(body), signed); err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, protojson.Unmarshal([]byte(body), signed))
 	if len(signed.Urls) == 0 {
 		return ""
 	}
@@ -399,9 +396,7 @@ func TestDownload_Corrupt(t *testing.T) {
 		alice, content := h.login("alice"), photo(100_000)
 		path := h.upload(content, alice)
 		for _, corrupt := range []string{content[:99_999] + "?", content[:70_000]} {
-			if err := h.bucket.Put(t.Context(), path, strings.NewReader(corrupt), int64(len(corrupt))); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, h.bucket.Put(t.Context(), path, strings.NewReader(corrupt), int64(len(corrupt))))
 			r, _ := http.NewRequestWithContext(t.Context(), "GET", h.url(h.sign(path, alice)), nil) // the URL is valid
 			if res, err := h.client.Do(r); err == nil {
 				if n, err := io.Copy(io.Discard, res.Body); err == nil {
@@ -411,9 +406,7 @@ func TestDownload_Corrupt(t *testing.T) {
 			}
 		}
 		h.expect("FILE_CORRUPT", path, append(alice, "Range", "bytes=0-9")...)
-		if err := h.bucket.Delete(t.Context(), path); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.bucket.Delete(t.Context(), path))
 		h.expect("FILE_CORRUPT", path, alice...)
 		if logged := h.errors.TakeAll(); len(logged) != 1 {
 			t.Errorf("logged %v, want one line", logged)

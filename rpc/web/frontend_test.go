@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat/rpc/web"
@@ -43,22 +44,16 @@ type fileResponse struct {
 func getFile(t *testing.T, h http.Handler, name string, header ...string) fileResponse {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), "GET", "http://node.example/chat/"+name, http.NoBody)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r.Header.Set("Origin", allowedOrigin)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
 	res, err := (&http.Client{Transport: handlerTransport{h}}).Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return fileResponse{res.StatusCode, res.Header, string(body)}
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/grpc"
@@ -76,9 +77,7 @@ func startHost(t *testing.T, o testOptions) *testHost {
 		h.startNode(addr, chat.Options{Logger: zap.New(core), NodeID: fmt.Sprintf("n%d", i+1), Seeds: addrs, BootstrapExpect: count})
 	}
 	for _, n := range h.nodes {
-		if err := n.Ready(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Ready(t.Context()))
 	}
 	return h
 }
@@ -101,9 +100,7 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 		h.options.chat(&o)
 	}
 	node, err := chat.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n := &testNode{Node: node, addr: addr, httpAddr: strings.Replace(addr, "8443", "80", 1), grpcServer: grpc.NewServer(serverOptions...)}
 	h.nodes = append(h.nodes, n)
 	node.Register(n.grpcServer)
@@ -190,9 +187,7 @@ func (h *testHost) dialGRPC(addr string) *grpc.ClientConn {
 	dial := h.network.Dialer("grpc")
 	conn, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(transport),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, addr) }))
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() { _ = conn.Close() }) // a second time in some tests
 	return conn
 }
@@ -205,16 +200,12 @@ func (h *testHost) url(path string) string { return "http://" + h.nodes[0].httpA
 func (h *testHost) do(c *http.Client, method, url string, body io.Reader, header ...string) *http.Response {
 	h.t.Helper()
 	r, err := http.NewRequestWithContext(h.t.Context(), method, url, body)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
 	res, err := c.Do(r)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() { _ = res.Body.Close() }) // the network may be gone
 	return res
 }
@@ -229,9 +220,7 @@ func (h *testHost) post(method, body string, header ...string) (status int, resp
 func readAll(t *testing.T, r io.Reader) string {
 	t.Helper()
 	data, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(data)
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/internal/guard"
 )
 
@@ -57,9 +59,7 @@ func TestHandler_UnreadFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHost(t, testOptions{})
 		res, err := h.newHTTPClient(2).Get(h.url("openapi.yaml"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		time.Sleep(3 * time.Minute)
 		if n, err := io.Copy(io.Discard, res.Body); err == nil {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"connectrpc.com/connect"
+	"github.com/alecthomas/assert/v2"
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -50,9 +51,7 @@ func methodPath(m protoreflect.MethodDescriptor) string {
 func newMessage(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
 	t.Helper()
 	message, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return message.New().Interface()
 }
 
@@ -80,9 +79,7 @@ func (s testSocket) call(m protoreflect.MethodDescriptor, request proto.Message,
 	if f := r.GetFailure(); f != nil {
 		return outcome{code: connect.Code(f.Code).String(), reason: f.Reason, message: f.Message}
 	}
-	if err := proto.Unmarshal(r.GetResponse(), response); err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, proto.Unmarshal(r.GetResponse(), response))
 	return outcome{response: response, index: r.Index}
 }
 
@@ -91,9 +88,7 @@ func (h *testHost) callHTTP(c *http.Client, contentType string, marshal func(pro
 	return func(m protoreflect.MethodDescriptor, request proto.Message, header []string) (o outcome) {
 		h.t.Helper()
 		data, err := marshal(request)
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		assert.NoError(h.t, err)
 		res := h.do(c, http.MethodPost, h.url(methodPath(m)), bytes.NewReader(data), append([]string{"Content-Type", contentType}, header...)...)
 		body := readAll(h.t, res.Body)
 		if res.StatusCode != http.StatusOK {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/web"
 )
 
@@ -70,9 +72,7 @@ func TestHandler_Ready(t *testing.T) {
 			}
 		}
 		check("ready", http.StatusOK)
-		if err := h.nodes[0].Drain(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.nodes[0].Drain(t.Context()))
 		check("ready", http.StatusServiceUnavailable)
 		for _, path := range []string{"", "app.js", "session.json", "admin", "admin/app.js"} {
 			check(path, http.StatusOK)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -31,9 +32,7 @@ func TestHandler_ClosesConnWhenStalled(t *testing.T) {
 					r, _ := http.NewRequestWithContext(httptrace.WithClientTrace(t.Context(), trace), "POST", h.url("raftchat.v1.ClusterService/GetSettings"), strings.NewReader("{}"))
 					r.Header.Set("Content-Type", "application/json")
 					res, err := c.Do(r)
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					readAll(t, res.Body)
 					synctest.Wait()
 				}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
@@ -76,18 +77,14 @@ func TestScript_Files(t *testing.T) {
 	}
 
 	archive, err := zip.OpenReader(export)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer archive.Close()
 	if len(archive.File) != 2 || !strings.HasSuffix(archive.File[1].Name, "-grüße.txt") {
 		t.Fatalf("the export has %d files: %v", len(archive.File), archive.File)
 	}
 	for i, want := range []string{"chat-file:", "hello"} {
 		f, err := archive.File[i].Open()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got := readAll(t, f); !strings.Contains(got, want) { // also checks the CRC
 			t.Errorf("%s has %q, want %q", archive.File[i].Name, got, want)
 		}

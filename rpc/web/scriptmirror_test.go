@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
@@ -58,16 +59,10 @@ func runRandomMirrors(t *testing.T, seed int) {
 	var trace strings.Builder
 	cmd.Stderr = &trace
 	commands, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	replies, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	for lines := bufio.NewScanner(commands); lines.Scan(); {
 		var verb string
 		var i int

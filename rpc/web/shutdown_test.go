@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/gobwas/ws"
 )
 
@@ -35,9 +36,7 @@ func TestHandler_ServerShutdown(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		if err := n.httpServer.Shutdown(ctx); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.httpServer.Shutdown(ctx))
 		for _, s := range streams {
 			var end string
 			for frame, err := s.next(); err == nil; frame, err = s.next() {

@@ -15,6 +15,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/gobwas/ws"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -60,9 +61,7 @@ func (h *testHost) dialSocket(header ...string) (testSocket, error) {
 func (h *testHost) openSocket(header ...string) testSocket {
 	h.t.Helper()
 	s, err := h.dialSocket(header...)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return s
 }
 
@@ -74,18 +73,14 @@ func withToken(token string) *chatpb.SocketRequest {
 func (s testSocket) start(method string, request proto.Message, fields *chatpb.SocketRequest) uint32 {
 	s.t.Helper()
 	id, err := s.Start(method, request, fields)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return id
 }
 
 func (s testSocket) receive() *chatpb.SocketResponse {
 	s.t.Helper()
 	r, err := s.Receive()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return r
 }
 
@@ -284,9 +279,7 @@ func TestSocket_Calls(t *testing.T) {
 			ids = append(ids, s.start("ClusterService/GetStatus", &chatpb.GetStatusRequest{}, nil))
 		}
 		s.checkCall(nil, "OVERLOADED")
-		if err := s.Send(&chatpb.SocketRequest{Id: ids[0], Cancel: true}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Send(&chatpb.SocketRequest{Id: ids[0], Cancel: true}))
 		s.answer(ids[0])
 
 		stopped := make(chan error)
@@ -305,9 +298,7 @@ func TestSocket_Calls(t *testing.T) {
 		if got := s.closeCode(); got != ws.StatusGoingAway {
 			t.Errorf("the socket closed with %d", got)
 		}
-		if err := <-stopped; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-stopped)
 	})
 }
 
@@ -455,9 +446,7 @@ func TestSocket_SlowCalls(t *testing.T) {
 		var dropped atomic.Int32
 		for range 70 {
 			s := h.openSocket()
-			if err := s.SendFrame(ws.NewFrame(ws.OpBinary, false, make([]byte, 9<<10))); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.SendFrame(ws.NewFrame(ws.OpBinary, false, make([]byte, 9<<10))))
 			go func() {
 				s.closeCode()
 				dropped.Add(1)

@@ -19,6 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat/internal/dev/simnet"
@@ -31,20 +32,14 @@ import (
 func newTLSConfig(t *testing.T) *tls.Config {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), NotBefore: time.Now(), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"*.sim"}, IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AddCert(cert)
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, RootCAs: roots}
@@ -74,9 +69,7 @@ func TestSplit(t *testing.T) {
 				}
 				for _, sent := range []string{"", "GE", "\x16\x03\x01\x02\x00\x01"} {
 					conn, err := h.network.Dialer("silent")(t.Context(), h.nodes[0].addr)
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					start := time.Now()
 					if _, err := io.WriteString(conn, sent); err != nil {
 						t.Fatal(err)
@@ -115,9 +108,7 @@ func TestSplit_Close(t *testing.T) {
 				}
 				dial := func(sent string) net.Conn {
 					conn, err := network.Dialer("client")(t.Context(), "host")
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					if _, err := io.WriteString(conn, sent); err != nil {
 						t.Fatal(err)
 					}
@@ -126,9 +117,7 @@ func TestSplit_Close(t *testing.T) {
 				waiting := dial(bytesForClosing)
 				synctest.Wait()
 				for range 2 { // the second time without an effect
-					if err := closing.Close(); err != nil {
-						t.Error(err)
-					}
+					assert.NoError(t, closing.Close())
 				}
 				if _, err := closing.Accept(); !errors.Is(err, net.ErrClosed) {
 					t.Errorf("Accept after Close: %v", err)
@@ -140,9 +129,7 @@ func TestSplit_Close(t *testing.T) {
 				}
 				dial(bytesForOther)
 				conn, err := other.Accept()
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				got := make([]byte, len(bytesForOther))
 				if _, err := io.ReadFull(conn, got); err != nil || string(got) != bytesForOther {
 					t.Errorf("got %q, %v", got, err)
@@ -198,9 +185,7 @@ func TestSplit_Exhausted(t *testing.T) {
 		if _, err := chatpb.NewClusterServiceClient(h.dialGRPC("host:80")).GetStatus(t.Context(), &chatpb.GetStatusRequest{}); err == nil || !strings.Contains(err.Error(), "unknown service") {
 			t.Errorf("gRPC: %v", err)
 		}
-		if err := httpServer.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, httpServer.Close())
 		grpcServer.Stop()
 		if !strings.Contains(logged.String(), "too many open files") {
 			t.Errorf("the log contains %q", logged.String())

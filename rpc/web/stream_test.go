@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -72,9 +73,7 @@ func (h *testHost) openEvents(c *http.Client, header ...string) testStream {
 func (s testStream) mustNext(t *testing.T) string {
 	t.Helper()
 	frame, err := s.next()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return frame
 }
 
@@ -116,9 +115,7 @@ func TestHandler_Stream(t *testing.T) {
 						t.Errorf("%s: got %s", name, frame)
 					}
 				}
-				if err := h.nodes[0].Drain(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, h.nodes[0].Drain(t.Context()))
 				end := ""
 				for frame, err := stream.next(); err == nil; frame, err = stream.next() {
 					end = frame
@@ -378,9 +375,7 @@ func TestEvents_End(t *testing.T) {
 		if s := h.openEvents(c, append([]string{"Accept", "text/event-stream"}, alice...)...); s.StatusCode != http.StatusUnauthorized {
 			t.Errorf("after the logout, a new connection: %s", s.Status)
 		}
-		if err := h.nodes[0].Drain(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.nodes[0].Drain(t.Context()))
 		s = h.openEvents(c, append([]string{"Accept", "text/event-stream"}, bob...)...)
 		if retry, end := s.mustNext(t), s.mustNext(t); s.StatusCode != http.StatusOK || retry != "retry: 3000\n" || !strings.Contains(end, `"reason":"DRAINING"`) {
 			t.Errorf("while the node stops: %s %s %s", s.Status, retry, end)
@@ -408,9 +403,7 @@ func TestStop(t *testing.T) {
 		start := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := h.nodes[0].stop(ctx); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, h.nodes[0].stop(ctx))
 		if d := time.Since(start); d > 5*time.Second {
 			t.Errorf("it took %v", d)
 		}

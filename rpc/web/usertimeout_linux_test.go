@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/sys/unix"
 )
 
@@ -11,25 +12,17 @@ import (
 // has disappeared after 20 s.
 func TestSplit_UserTimeout(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	forGRPC, forHTTP := Split(l)
 	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := client.Write([]byte("GET / HTTP/1.1\r\n")); err != nil {
 		t.Fatal(err)
 	}
 	conn, err := forHTTP.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	raw, err := conn.(*replayConn).Conn.(*net.TCPConn).SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var timeout int
 	var optionErr error
 	if err := raw.Control(func(fd uintptr) {
@@ -38,8 +31,6 @@ func TestSplit_UserTimeout(t *testing.T) {
 		t.Errorf("the timeout is %d ms, %v, %v", timeout, err, optionErr)
 	}
 	for _, c := range []interface{ Close() error }{client, conn, forGRPC, forHTTP} {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.Close())
 	}
 }

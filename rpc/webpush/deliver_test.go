@@ -15,13 +15,12 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
 
 const endpoint = "https://fcm.googleapis.com/"
-
-func check(err error) { must(0, err) }
 
 // scene has the room "plans" of ada and ben, and the phone of ben, which acts
 // as push-worker.js does.
@@ -65,27 +64,27 @@ func newScene(t *testing.T, nodes int) *scene {
 		o.Sinks = map[string]chat.Sink{"push": {Deliver: sender.Deliver}}
 	}))
 	s.ada, s.ben = s.cluster.Client("ada"), s.cluster.Client("ben")
-	s.room = must(s.ada.CreatePrivateRoom(s.ctx, "plans", "ben")).ID
-	must(s.ben.AcceptInvitation(s.ctx, s.room))
+	s.room = must.Get(s.ada.CreatePrivateRoom(s.ctx, "plans", "ben")).ID
+	must.Get(s.ben.AcceptInvitation(s.ctx, s.room))
 	time.Sleep(time.Second) // until the sink runs on the new leader
 	s.setEndpoint(s.ben, endpoint)
 	return s
 }
 
 func (s *scene) setEndpoint(c *client.Client, endpoint string) {
-	check(c.UpdateSession(s.ctx, client.SessionUpdate{PushToken: new(newToken(endpoint))}))
+	must.Do(c.UpdateSession(s.ctx, client.SessionUpdate{PushToken: new(newToken(endpoint))}))
 }
 
 func (s *scene) send(text string, mentions ...string) uint64 {
-	return must(s.ada.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: text, Mentions: mentions})).Seq
+	return must.Get(s.ada.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: text, Mentions: mentions})).Seq
 }
 
 func (s *scene) edit(seq uint64, text string, mentions ...string) {
-	must(s.ada.Edit(s.ctx, s.room, seq, client.Draft{Text: text, Mentions: mentions}))
+	must.Get(s.ada.Edit(s.ctx, s.room, seq, client.Draft{Text: text, Mentions: mentions}))
 }
 
 func (s *scene) configure(settings client.NotificationSettings) {
-	check(s.ben.UpdateNotificationSettings(s.ctx, s.room, settings))
+	must.Do(s.ben.UpdateNotificationSettings(s.ctx, s.room, settings))
 }
 
 // expect checks the texts and the badge that the phone shows, and how often it
@@ -94,7 +93,7 @@ func (s *scene) expect(texts string, badge, alerts int) {
 	s.t.Helper()
 	for time.Sleep(100 * time.Millisecond); len(s.service.received) > 0; {
 		var n notification
-		check(json.Unmarshal([]byte(<-s.service.received), &n))
+		must.Do(json.Unmarshal([]byte(<-s.service.received), &n))
 		s.badge = n.Badge
 		count := len(s.shown)
 		s.shown = slices.DeleteFunc(s.shown, func(old notification) bool {
@@ -132,13 +131,13 @@ func TestDeliver_FollowsMessage(t *testing.T) {
 			s.expect("one", 1, 1)
 			s.send("two")
 			s.expect("two", 2, 2)
-			check(s.ben.MarkRead(s.ctx, s.room, 1))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, 1))
 			s.expect("two", 1, 2)
-			check(s.ben.MarkRead(s.ctx, s.room, 2))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, 2))
 			s.expect("", 0, 2)
 			s.send("three")
 			s.expect("three", 1, 3)
-			must(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "an answer without MarkRead"}))
+			must.Get(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "an answer without MarkRead"}))
 			s.expect("", 0, 3)
 		},
 		"edited, deleted, hidden": func(s *scene) {
@@ -146,17 +145,17 @@ func TestDeliver_FollowsMessage(t *testing.T) {
 			s.expect("the door code is 4711", 1, 1)
 			s.edit(seq, "the door code is 0815")
 			s.expect("the door code is 0815", 1, 1)
-			check(s.ada.Delete(s.ctx, s.room, seq))
+			must.Do(s.ada.Delete(s.ctx, s.room, seq))
 			s.expect("", 0, 1)
 			seq = s.send("spoiler")
 			s.expect("spoiler", 1, 2)
-			check(s.ben.Hide(s.ctx, s.room, seq))
+			must.Do(s.ben.Hide(s.ctx, s.room, seq))
 			s.expect("", 0, 2)
 		},
 		"mentioned by an edit": func(s *scene) {
 			s.configure(client.NotificationSettings{Level: client.NotifyMentions})
 			seq := s.send("who can check this?")
-			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, seq))
 			s.expect("", 0, 0)
 			s.edit(seq, "@ben?", "ben")
 			s.expect("@ben?", 1, 1)
@@ -166,12 +165,14 @@ func TestDeliver_FollowsMessage(t *testing.T) {
 			s.expect("", 0, 1)
 			s.edit(seq, "@ben again", "ben")
 			time.Sleep(100 * time.Millisecond)
-			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, seq))
 			s.expect("", 0, 1)
 		},
 		"muted with its threads": func(s *scene) {
-			root := must(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "root"})).Seq
-			reply := func(text string) { must(s.ada.Send(s.ctx, client.ToThread(s.room, root), client.Draft{Text: text})) }
+			root := must.Get(s.ben.Send(s.ctx, client.ToRoom(s.room), client.Draft{Text: "root"})).Seq
+			reply := func(text string) {
+				must.Get(s.ada.Send(s.ctx, client.ToThread(s.room, root), client.Draft{Text: text}))
+			}
 			reply("before")
 			s.expect("before", 1, 1)
 			s.configure(client.NotificationSettings{MuteEndTime: time.Now().Add(3 * time.Second)})
@@ -180,29 +181,29 @@ func TestDeliver_FollowsMessage(t *testing.T) {
 			s.send("muted", "ben")
 			s.expect("", 0, 1)
 			time.Sleep(3 * time.Second)
-			if got := must(s.cluster.Nodes[0].Badge(t.Context(), "ben")); got != 3 {
+			if got := must.Get(s.cluster.Nodes[0].Badge(t.Context(), "ben")); got != 3 {
 				s.t.Errorf("the badge is %d after the mute, want 3", got)
 			}
 			reply("after")
 			s.expect("after", 4, 2)
 		},
 		"invited": func(s *scene) {
-			room := must(s.ada.CreatePrivateRoom(s.ctx, "party", "ben")).ID
+			room := must.Get(s.ada.CreatePrivateRoom(s.ctx, "party", "ben")).ID
 			s.expect(invited, 0, 1)
 			if got := s.shown[0].Title; got != "ada in party" {
 				s.t.Errorf("the title is %q", got)
 			}
-			must(s.ben.AcceptInvitation(s.ctx, room))
+			must.Get(s.ben.AcceptInvitation(s.ctx, room))
 			s.expect("", 0, 1)
 		},
 		"removed, blocked": func(s *scene) {
 			s.send("secret")
 			s.expect("secret", 1, 1)
-			check(s.ada.SetRole(s.ctx, s.room, "ben", client.RoleNone))
+			must.Do(s.ada.SetRole(s.ctx, s.room, "ben", client.RoleNone))
 			s.expect("", 0, 1)
-			must(s.ada.Send(s.ctx, client.ToUser("ben"), client.Draft{Text: "insult"}))
+			must.Get(s.ada.Send(s.ctx, client.ToUser("ben"), client.Draft{Text: "insult"}))
 			s.expect("insult", 1, 2)
-			check(s.ben.Block(s.ctx, "ada"))
+			must.Do(s.ben.Block(s.ctx, "ada"))
 			s.expect("", 0, 2)
 		},
 	}
@@ -228,7 +229,7 @@ func TestDeliver_NewLeader(t *testing.T) {
 		s.expect("the door code is 4711", 1, 1)
 		time.Sleep(2 * time.Second) // until the sink has committed its position
 		s.cluster.Leader().Stop()
-		check(s.ada.Delete(s.ctx, s.room, seq))
+		must.Do(s.ada.Delete(s.ctx, s.room, seq))
 		time.Sleep(2 * time.Second)
 		s.expect("", 0, 1)
 	})
@@ -239,13 +240,13 @@ func TestDeliver_NewLeader(t *testing.T) {
 func TestDeliver_NoNeedlessUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScene(t, 1)
-		defer must(s.ben.Subscribe(s.ctx, client.SubscribeOptions{})).Close()
+		defer must.Get(s.ben.Subscribe(s.ctx, client.SubscribeOptions{})).Close()
 		time.Sleep(time.Second)
 		for range 3 {
 			seq := s.send("hello")
 			s.edit(seq, "hello!")
 			s.expect("", 0, 0)
-			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, seq))
 		}
 		if s.expect("", 0, 0); s.requests.Load() > 0 {
 			t.Errorf("%d requests", s.requests.Load())
@@ -265,8 +266,8 @@ func TestDeliver_BadEndpoints(t *testing.T) {
 		for i, endpoint := range endpoints {
 			user := fmt.Sprint("user", i)
 			c := s.cluster.Client(user)
-			check(s.ada.SetRole(s.ctx, s.room, user, client.RoleInvited))
-			must(c.AcceptInvitation(s.ctx, s.room))
+			must.Do(s.ada.SetRole(s.ctx, s.room, user, client.RoleInvited))
+			must.Get(c.AcceptInvitation(s.ctx, s.room))
 			time.Sleep(100 * time.Millisecond)
 			s.setEndpoint(c, endpoint)
 			s.setEndpoint(s.cluster.Client(user), endpoint)
@@ -324,7 +325,7 @@ func TestDeliver_Outage(t *testing.T) {
 		outage(503, func() {
 			seq := s.send("read")
 			time.Sleep(time.Second)
-			check(s.ben.MarkRead(s.ctx, s.room, seq))
+			must.Do(s.ben.MarkRead(s.ctx, s.room, seq))
 		})
 		s.expect("", 0, 0)
 		for i, status := range []int32{400, 401, 413, 503} {

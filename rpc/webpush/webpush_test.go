@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/client"
 )
 
@@ -30,21 +31,14 @@ const (
 	browserAuth    = "BTBZMqHH6r4Tts7J_aSIgg"
 )
 
-func must[T any](result T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return result
-}
-
-func decode(s string) []byte { return must(base64URL.DecodeString(s)) }
+func decode(s string) []byte { return must.Get(base64URL.DecodeString(s)) }
 
 func newToken(endpoint string) string {
 	return fmt.Sprintf(`{"endpoint":%q,"expirationTime":null,"keys":{"p256dh":%q,"auth":%q}}`, endpoint, browserPublic, browserAuth)
 }
 
 func newSender(t *testing.T) *Sender {
-	s := must(New(make([]byte, 32), "mailto:admin@example.com", zap.NewNop()))
+	s := must.Get(New(make([]byte, 32), "mailto:admin@example.com", zap.NewNop()))
 	t.Cleanup(s.Close)
 	return s
 }
@@ -52,8 +46,8 @@ func newSender(t *testing.T) *Sender {
 func TestEncrypt_RFC8291(t *testing.T) {
 	var sub subscription
 	sub.Keys.P256dh, sub.Keys.Auth = browserPublic, browserAuth
-	key := must(ecdh.P256().NewPrivateKey(decode("yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw")))
-	got := must(encryptWith(key, decode("DGv6ra1nlYgDCS1FRnbzlw"), sub, []byte("When I grow up, I want to be a watermelon")))
+	key := must.Get(ecdh.P256().NewPrivateKey(decode("yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw")))
+	got := must.Get(encryptWith(key, decode("DGv6ra1nlYgDCS1FRnbzlw"), sub, []byte("When I grow up, I want to be a watermelon")))
 	want := "DGv6ra1nlYgDCS1FRnbzlwAAEABBBP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A_" +
 		"yl95bQpu6cVPTpK4Mqgkf1CXztLVBSt2Ks3oZwbuwXPXLWyouBWLVWGNWQexSgSxsj_Qulcy4a-fN"
 	if got := base64URL.EncodeToString(got); got != want {
@@ -73,7 +67,7 @@ func newPushService(t *testing.T) pushService {
 }
 
 func (p pushService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch body := must(io.ReadAll(r.Body)); {
+	switch body := must.Get(io.ReadAll(r.Body)); {
 	case r.URL.Path == "/slow":
 		<-r.Context().Done()
 	case r.URL.Path == "/404":
@@ -86,9 +80,9 @@ func (p pushService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 	default:
 		salt, key, sealed := body[:16], body[21:86], body[86:]
-		shared := must(must(ecdh.P256().NewPrivateKey(decode(browserPrivate))).ECDH(must(ecdh.P256().NewPublicKey(key))))
+		shared := must.Get(must.Get(ecdh.P256().NewPrivateKey(decode(browserPrivate))).ECDH(must.Get(ecdh.P256().NewPublicKey(key))))
 		aead, nonce, _ := newCipher(shared, decode(browserAuth), salt, slices.Concat(decode(browserPublic), key))
-		p.received <- strings.TrimSuffix(string(must(aead.Open(nil, nonce, sealed, nil))), "\x02")
+		p.received <- strings.TrimSuffix(string(must.Get(aead.Open(nil, nonce, sealed, nil))), "\x02")
 		w.WriteHeader(http.StatusCreated)
 	}
 }
@@ -102,7 +96,7 @@ func (p pushService) isAuthorized(r *http.Request) bool {
 	}
 	err := json.Unmarshal(decode(parts[1]), &claims)
 	hash, signature, lifetime := sha256.Sum256([]byte(parts[0]+"."+parts[1])), decode(parts[2]), time.Until(time.Unix(claims.Exp, 0))
-	public := must(ecdsa.ParseUncompressedPublicKey(elliptic.P256(), decode(key)))
+	public := must.Get(ecdsa.ParseUncompressedPublicKey(elliptic.P256(), decode(key)))
 	return err == nil && key == p.serverKey && claims.Aud == "https://"+r.Host && claims.Sub != "" && lifetime > 0 && lifetime <= 24*time.Hour &&
 		ecdsa.Verify(public, hash[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:]))
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/bench/internal/harness"
 )
 
@@ -22,9 +24,7 @@ func TestMain(m *testing.M) {
 func runJob(t *testing.T, job harness.Job) map[string]float64 {
 	t.Helper()
 	driver, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	job.Warm, job.For, job.Dir = 10*time.Millisecond, 50*time.Millisecond, t.TempDir()
 	job.Texts = "../DESIGN.md"
 	figures := map[string]float64{}

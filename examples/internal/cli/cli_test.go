@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -30,9 +31,7 @@ func startNode(t *testing.T) string {
 func listenLocally(t *testing.T) net.Listener {
 	t.Helper()
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = lis.Close() })
 	return lis
 }
@@ -42,9 +41,7 @@ func listenLocally(t *testing.T) net.Listener {
 func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 	t.Helper()
 	node, err := chat.New(chat.Options{NodeID: "server1", DataDir: t.TempDir(), Advertise: advertise, BootstrapExpect: 1, PublicDirectory: true, Test: &testknobs.Knobs{CheapHashes: true}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := grpc.NewServer()
 	node.Register(server)
 	go func() { _ = server.Serve(lis) }() // ends with Stop
@@ -54,9 +51,7 @@ func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 			t.Error(err)
 		}
 	})
-	if err := node.Ready(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, node.Ready(t.Context()))
 }
 
 // relay forwards connections to a node, and can interrupt them.
@@ -120,13 +115,9 @@ func (r *relay) setDown(down bool) {
 func stdinFile(t *testing.T, text string) *os.File {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "stdin")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	f, err := os.Open(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	return f
 }
@@ -166,9 +157,7 @@ func TestRun_NoServer(t *testing.T) {
 // TestRun_CorruptSession checks that the error names the file and gives advice.
 func TestRun_CorruptSession(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "session.json")
-	if err := os.WriteFile(file, []byte(`{"user":`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte(`{"user":`), 0o600))
 	if code, _, errs := runOnce(t, "", "--servers", "127.0.0.1:1", "--session", file, "list"); code != 1 || !strings.Contains(errs, file) || !strings.Contains(errs, "log in again") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
@@ -227,9 +216,7 @@ func TestRun_Interactive(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _, _ = r.Close(), w.Close() }()
 	var out outputBuffer
 	done := make(chan int, 1)
@@ -267,9 +254,7 @@ func TestRun_Reconnects(t *testing.T) {
 	t.Parallel()
 	node := startRelay(t)
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _, _ = r.Close(), w.Close() }()
 	var out outputBuffer
 	done := make(chan int, 1)
@@ -282,9 +267,7 @@ func TestRun_Reconnects(t *testing.T) {
 	out.waitFor(t, `{"connection":"lost"}`)
 	node.setDown(false)
 	out.waitFor(t, `{"connection":"back"}`)
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	if code := <-done; code != 0 {
 		t.Errorf("exit code %d", code)
 	}
@@ -368,9 +351,7 @@ func TestRun_SessionOfOtherCluster(t *testing.T) {
 	otherServers, withTLS := saved, saved
 	otherServers.Servers, withTLS.TLS = []string{"chat.example:443"}, true
 	for i, k := range []savedSession{saved, otherServers, withTLS} {
-		if err := errors.Join(err, k.save()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, k.save()))
 		if code, _, errs := runOnce(t, "", "--servers", addr, "--session", file, "rooms"); (code == 0) != (i == 0) {
 			t.Errorf("session %d: exit code %d, %s", i, code, errs)
 		}

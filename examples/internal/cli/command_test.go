@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -334,9 +336,7 @@ func TestCommands_ThreadWithoutRoot(t *testing.T) {
 			alice.enter("/thread #lobby:1 earlier", "")
 			time.Sleep(10 * time.Second)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		alice.enter("/thread #lobby:1 later", "")
 		alice.enter("/thread #lobby:1", "later")
 	})

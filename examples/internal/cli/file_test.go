@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -15,9 +17,7 @@ import (
 func TestFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	gif := []byte("GIF89a\x28\x00\x1e\x00\x00\x00\x00") // the header for 40 × 30 pixels
-	if err := errors.Join(os.WriteFile("my  cat.gif", gif, 0o600), os.Mkdir("in", 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.WriteFile("my  cat.gif", gif, 0o600), os.Mkdir("in", 0o700)))
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)
 		alice, bob := newTestUser(t, c), newTestUser(t, c)
@@ -45,17 +45,13 @@ func TestFiles(t *testing.T) {
 
 		// The sender chooses the name.
 		f, err := os.Open("my  cat.gif")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer f.Close()
 		file, err := alice.client.Upload(t.Context(), f, client.UploadOptions{Name: "../.profile"})
 		if err == nil {
 			_, err = alice.client.Send(t.Context(), client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		c.Bucket.Fail(errors.New("down"))
 		bob.enter("/download 3 in", "the storage for files is unavailable")
 		c.Bucket.Heal()

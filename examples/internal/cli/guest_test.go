@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat/rpc/adminpb"
@@ -21,9 +22,7 @@ func TestCommands_GuestsAndSettings(t *testing.T) {
 		admin, alice, guest := c.Nodes[0].Admin(), newTestUser(t, c), newTestUser(t, c)
 		must := func(_ any, err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		alice.enter("register alice", "registered")
 		guest.enter("guest", "accepts no new accounts of this kind; ask an operator for an account\n")

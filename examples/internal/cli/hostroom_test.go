@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -19,9 +21,7 @@ func TestCommands_HostRoom(t *testing.T) {
 		alice.enter("register alice", "registered")
 		room, err := host.EnsureRoom(ctx, admin.Room{Key: "order:4711", Members: []string{"alice"}})
 		_, postErr := host.Post(ctx, room.ID, client.Draft{Type: "order", Text: "Order placed"})
-		if err := errors.Join(err, postErr, alice.client.Archive(ctx, room.ID)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, postErr, alice.client.Archive(ctx, room.ID)))
 		alice.enter("", "") // discards what the subscription has printed
 		alice.enter("/messages #order:4711", "(system): Order placed")
 	})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestSavedSession checks that concurrent programs always leave a complete
@@ -17,9 +19,7 @@ func TestSavedSession(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "session.json")
 	for _, name := range []string{file, file + ".tmp"} {
-		if err := os.WriteFile(name, []byte("{}"), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name, []byte("{}"), 0o644))
 	}
 	var work sync.WaitGroup
 	for i := range 8 {
@@ -39,9 +39,7 @@ func TestSavedSession(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("got %v, %v", info, err)
 	}
-	if err := (savedSession{file: file}).save(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, (savedSession{file: file}).save())
 	// the file that this test has created
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || left[0].Name() != "session.json.tmp" {
 		t.Errorf("left behind: %v, %v", left, err)

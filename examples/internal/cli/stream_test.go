@@ -1,10 +1,11 @@
 package cli
 
 import (
-	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
+
+	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
@@ -17,9 +18,7 @@ func TestCommands_Stream(t *testing.T) {
 		ctx, host, alice := t.Context(), c.Nodes[0].Admin(), newTestUser(t, c)
 		check := func(err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		alice.enter("register alice", "registered")
 		room, err := host.EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"alice"}})
@@ -52,9 +51,7 @@ func TestCommands_Stream(t *testing.T) {
 		begin("A long")
 		alice.enter("", "(system): (writing; /stop 4)\n")
 		alice.enter("/stop 4", "  4 | A long\n  4 | (stopped)\n")
-		if err := w.Close(); !errors.Is(err, client.ErrStreamEnded) {
-			t.Errorf("got %v, want ErrStreamEnded", err)
-		}
+		assert.IsError(t, w.Close(), client.ErrStreamEnded)
 		alice.enter("/messages", "A long (stopped)\n")
 	})
 }

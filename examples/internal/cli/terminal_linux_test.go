@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/charmbracelet/x/vt"
 	"golang.org/x/sys/unix"
 )
@@ -21,17 +22,11 @@ import (
 func openTerminal(t *testing.T) (keyboard, tty *os.File) {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = keyboard.Close() })
-	if err := unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
 	n, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if tty, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -58,9 +53,7 @@ func TestRun_Interrupted(t *testing.T) {
 	echoes := func() bool {
 		t.Helper()
 		state, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return state.Lflag&unix.ECHO != 0
 	}
 	if echoes() {
@@ -127,13 +120,9 @@ func (u *testTerminal) resize(width int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.emulator.Resize(width, 24)
-	if err := unix.IoctlSetWinsize(int(u.tty.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: uint16(width)}); err != nil {
-		u.t.Fatal(err)
-	}
+	assert.NoError(u.t, unix.IoctlSetWinsize(int(u.tty.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: uint16(width)}))
 	// The terminal is not that of this process, so the kernel sends no signal.
-	if err := unix.Kill(os.Getpid(), unix.SIGWINCH); err != nil {
-		u.t.Fatal(err)
-	}
+	assert.NoError(u.t, unix.Kill(os.Getpid(), unix.SIGWINCH))
 }
 
 // screen returns the text on the screen, with ▏ before the cursor.

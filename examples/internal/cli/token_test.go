@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
@@ -37,9 +38,7 @@ func TestCommands_HostUsers(t *testing.T) {
 		newUser := func(id string) *testUser {
 			u := newTestUser(t, c)
 			u.client = c.Client(id)
-			if err := errors.Join(u.useToken(t.Context()), u.startListening(t.Context())); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(u.useToken(t.Context()), u.startListening(t.Context())))
 			return u
 		}
 		me, ada, abe, other := newUser("id|me"), newUser("id|aB"), newUser("id|Ab"), newUser("id|x")
@@ -81,9 +80,7 @@ func TestRun_Token(t *testing.T) {
 	}
 	expect(chattest.Password, "register alice", "registered")
 	saved, err := loadSession(session)
-	if err := errors.Join(err, os.Remove(session), os.WriteFile(file, []byte(saved.Token+"\n"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, os.Remove(session), os.WriteFile(file, []byte(saved.Token+"\n"), 0o600)))
 	t.Setenv(tokenVariable, saved.Token)
 	expect("/profile\n", "", "alice")
 	if _, _, errs := runOnce(t, "", append(args, "upload", "alice", "no file")...); !strings.Contains(errs, "no file") {

@@ -7,22 +7,20 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 func write(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "config.json")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	return name
 }
 
 func TestRead(t *testing.T) {
 	f, err := Read(write(t, `{"servers":{"b":"h:2","a":"h:1"},"id":"a","port":8001,"data-dir":"there","join":["a:1","b:1"],"leave":true}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := map[string]string{"id": "a", "port": "8001", "data-dir": "there", "join": "a:1,b:1", "leave": "true"}
 	if !slices.Equal(f.Addrs(), []string{"h:1", "h:2"}) || !maps.Equal(f.Flags, want) {
 		t.Errorf("got %+v", f)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/spf13/pflag"
 )
 
@@ -51,9 +52,7 @@ func TestCheckServers(t *testing.T) {
 // format.
 func TestTLS_Rejects(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, []byte("text"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte("text"), 0o600))
 	for args, want := range map[string]string{
 		"--tls-ca none":                             "--tls-ca: open none",
 		"--tls-ca " + file:                          "contains no certificate",
@@ -64,9 +63,7 @@ func TestTLS_Rejects(t *testing.T) {
 		var f TLS
 		s := pflag.NewFlagSet("", pflag.ContinueOnError)
 		f.AddFlags(s)
-		if err := s.Parse(strings.Fields(args)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Parse(strings.Fields(args)))
 		if _, err := f.Config(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}

@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // In any other order, a power loss could leave an incomplete file, or none.
 func TestPublishFile_Durable(t *testing.T) {
 	dir := t.TempDir()
 	temp := filepath.Join(dir, "temp")
-	if err := os.WriteFile(temp, []byte("x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(temp, []byte("x"), 0o600))
 	var got []string
 	err := publishFile(temp, filepath.Join(dir, "final"),
 		func(from, to string) error { got = append(got, "rename"); return os.Rename(from, to) },

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // newCertificate returns a certificate with a serial number, and its key, in
@@ -21,19 +23,13 @@ import (
 func newCertificate(t *testing.T, serial int64, moreHosts ...string) (cert, key []byte) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}}
 	template.DNSNames = append(template.DNSNames, moreHosts...)
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
 }
 
@@ -44,12 +40,8 @@ func TestTLS_Renewed(t *testing.T) {
 	problems := 0
 	f := TLS{cert: filepath.Join(dir, "cert"), key: filepath.Join(dir, "key"), OnError: func(error) { problems++ }}
 	replace := func(name string, text []byte) {
-		if err := os.WriteFile(name+".new", text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(name+".new", name); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name+".new", text, 0o600))
+		assert.NoError(t, os.Rename(name+".new", name))
 	}
 	cert, key := newCertificate(t, 1, "a.example.com", "*.example.org")
 	replace(f.cert, cert)
@@ -59,9 +51,7 @@ func TestTLS_Renewed(t *testing.T) {
 	f.ca = filepath.Join(dir, "ca")
 	replace(f.ca, slices.Concat(cert, renewed, fewerHosts))
 	c, err := f.Config()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := c.Clone()
 	server.ClientAuth = tls.RequireAnyClientCert
 	client := c.Clone()
@@ -74,12 +64,8 @@ func TestTLS_Renewed(t *testing.T) {
 		accepting, dialling := tls.Server(a, server), tls.Client(b, client)
 		done := make(chan error, 1)
 		go func() { done <- accepting.Handshake() }()
-		if err := dialling.Handshake(); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, dialling.Handshake())
+		assert.NoError(t, <-done)
 		for name, conn := range map[string]*tls.Conn{"server": dialling, "client": accepting} {
 			if got := conn.ConnectionState().PeerCertificates[0].SerialNumber; got.Int64() != serial {
 				t.Errorf("the %s has certificate %v, want %d", name, got, serial)

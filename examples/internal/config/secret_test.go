@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestNodeSecret_AtOnce checks that nodes that start at the same time in a new
@@ -48,12 +50,8 @@ func TestNodeSecret_Named(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string, mode os.FileMode) string {
 		name = filepath.Join(dir, name)
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(name, mode); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+		assert.NoError(t, os.Chmod(name, mode))
 		return name
 	}
 	beside, named, inEnv := strings.Repeat("b", 32), strings.Repeat("n", 32), strings.Repeat("e", 32)

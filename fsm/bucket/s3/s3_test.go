@@ -15,6 +15,8 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -47,9 +49,7 @@ func openFake(t *testing.T, handler http.HandlerFunc) *Bucket {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	b, err := Open("s3://chat?region=test&endpoint="+server.URL, WithCredentials("HIDDEN-ID", "HIDDEN"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -90,15 +90,11 @@ func TestObject_BrokenConnection(t *testing.T) {
 			http.ServeContent(w, r, "a.bin", time.Now(), content)
 		})
 		r, err := b.Open(t.Context(), "a")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got, err := io.ReadAll(r); string(got) != c.want || (err == nil) != (c.want == data) {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
 		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Close())
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/s3test"
 )
@@ -31,9 +33,7 @@ func TestSeaweedFS(t *testing.T) {
 func mustOpen(t *testing.T, url string, opts ...Option) *Bucket {
 	t.Helper()
 	b, err := Open(url, opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 

@@ -19,6 +19,7 @@ import (
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 )
 
@@ -149,12 +150,12 @@ func (c *fakeCluster) truncate() { c.change(func() { c.first = uint64(len(c.entr
 func (c *fakeCluster) contents() *buckettest.Memory {
 	b := buckettest.NewMemory()
 	for key, data := range c.bucket.Objects("") {
-		must(0, b.Put(c.t.Context(), key, bytes.NewReader(data), int64(len(data))))
+		must.Get(0, b.Put(c.t.Context(), key, bytes.NewReader(data), int64(len(data))))
 	}
 	return b
 }
 
-func (c *fakeCluster) bases() []Base { return must(ListBases(c.t.Context(), c.contents(), c.id)) }
+func (c *fakeCluster) bases() []Base { return must.Get(ListBases(c.t.Context(), c.contents(), c.id)) }
 
 // reach returns the last entry to which the log leads from a base.
 func (c *fakeCluster) reach(s Base) uint64 {

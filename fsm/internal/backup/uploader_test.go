@@ -14,6 +14,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
@@ -299,7 +300,7 @@ func TestUploader_Corruption(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *fakeCluster) {
 				c.work(3 * time.Second)
-				must(0, corruption(c))
+				must.Get(0, corruption(c))
 				time.Sleep(testWindow / 2)
 				c.expectComplete()
 			})
@@ -409,7 +410,7 @@ func TestExpiry_EarlierClusters(t *testing.T) {
 		third := startCluster(t, "a-third", first.bucket)
 		for i, want := range [][]string{{"a-third", "c", "second"}, {"a-third", "second"}, {"a-third"}} {
 			time.Sleep(testWindow * 2 / 5)
-			if got := must(ListClusters(t.Context(), first.bucket)); !slices.Equal(got, want) {
+			if got := must.Get(ListClusters(t.Context(), first.bucket)); !slices.Equal(got, want) {
 				t.Errorf("step %d: the bucket has the clusters %q, want %q", i, got, want)
 			}
 			if i == 0 && first.reach(first.bases()[0]) != first.applied() {

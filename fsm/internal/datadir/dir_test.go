@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -26,9 +27,7 @@ import (
 func TestOpenMemory(t *testing.T) {
 	disk := memdisk.New()
 	d, err := OpenMemory(disk, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	serverID := d.ServerID()
 	if _, err := OpenMemory(disk, "a"); !errors.Is(err, chaterr.ErrDataDirInUse) {
 		t.Errorf("while the directory is open: %v", err)
@@ -39,9 +38,7 @@ func TestOpenMemory(t *testing.T) {
 	entry := raft.Log{Index: 1, Term: 7, Data: []byte("x")}
 	snapshots := filepath.Join(d.StateDir(), "snapshots")
 	err = errors.Join(disk.Files().MkdirAll(snapshots, 0o700), d.SyncStateDir())
-	if err := errors.Join(err, raftlog.SetTerm(d.log, 7), d.log.StoreLog(&entry), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, raftlog.SetTerm(d.log, 7), d.log.StoreLog(&entry), d.Close()))
 	disk.Crash()
 	if _, err := disk.Files().Stat(snapshots); err != nil {
 		t.Errorf("after SyncStateDir: %v", err)
@@ -51,9 +48,7 @@ func TestOpenMemory(t *testing.T) {
 	}
 	term, err := raftlog.Term(d.log)
 	var got raft.Log
-	if err := errors.Join(err, d.log.GetLog(1, &got), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, d.log.GetLog(1, &got), d.Close()))
 	if d.ServerID() != serverID || term != 7 || string(got.Data) != "x" {
 		t.Errorf("server ID %q, want %q; term %d; entry %q", d.ServerID(), serverID, term, got.Data)
 	}
@@ -71,30 +66,20 @@ func TestOpen_Rejects(t *testing.T) {
 		"a flipped bit": {func(t *testing.T, path string) {
 			name := filepath.Join(path, identityFile)
 			b, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			b[10] ^= 1
-			if err := os.WriteFile(name, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(name, b, 0o600))
 		}, "a", chaterr.ErrCorrupt},
 		"a newer format": {replaceIdentity(`{"format":2,"node_id":"a","serverID":"x"}`), "a", chaterr.ErrUpgradeNeeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "data", "a")
 			d, err := Open(path, "a")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := d.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, d.Close())
 			tt.prepare(t, path)
 			before, err := os.ReadFile(filepath.Join(path, identityFile))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if _, err := Open(path, tt.nodeID); !errors.Is(err, tt.want) {
 				t.Errorf("got %v, want %v", err, tt.want)
 			}
@@ -111,9 +96,7 @@ func TestOpen_Rejects(t *testing.T) {
 func replaceIdentity(text string) func(*testing.T, string) {
 	return func(t *testing.T, path string) {
 		t.Helper()
-		if err := os.WriteFile(filepath.Join(path, identityFile), []byte(text+"\n"+checksum(text)+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(path, identityFile), []byte(text+"\n"+checksum(text)+"\n"), 0o600))
 	}
 }
 
@@ -140,24 +123,16 @@ func TestOpen_MissingFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "data")
 			d, err := Open(path, "a")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := errors.Join(d.log.StoreLogs(newEntries(500)), d.Close()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, errors.Join(d.log.StoreLogs(newEntries(500)), d.Close()))
 			for _, name := range tt.missing {
-				if err := os.RemoveAll(filepath.Join(path, name)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, os.RemoveAll(filepath.Join(path, name)))
 			}
 			if d, err = Open(path, "a"); !errors.Is(err, tt.want) {
 				t.Errorf("got %v, want %v", err, tt.want)
 			}
 			if err == nil {
-				if err := d.Close(); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, d.Close())
 			}
 		})
 	}
@@ -168,9 +143,7 @@ func TestOpen_MissingFiles(t *testing.T) {
 func TestOpen_LittleSpace(t *testing.T) {
 	on := vfs.NewMem()
 	at := raftlog.Location{Memory: memdisk.New(), FS: diskfs.FS{FS: on}, Path: "/data"}
-	if err := at.FS.MakeDir(at.Path); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, at.FS.MakeDir(at.Path))
 	on.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: minFreeSpace - 1, TotalBytes: 1 << 30})
 	_, err := OpenAt(at, "a")
 	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "/data has 16777215 bytes of free space and needs 16777216") {
@@ -181,12 +154,8 @@ func TestOpen_LittleSpace(t *testing.T) {
 	}
 	on.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: minFreeSpace, TotalBytes: 1 << 30})
 	d, err := OpenAt(at, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := d.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, d.Close())
 }
 
 // TestOpen_Locked opens a directory a second time, before and after Close.
@@ -194,21 +163,15 @@ func TestOpen_Locked(t *testing.T) {
 	heavy.Only(t)
 	path := t.TempDir()
 	d, err := Open(path, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := Open(path, "a"); !errors.Is(err, chaterr.ErrDataDirInUse) {
 		t.Errorf("Open: %v", err)
 	}
-	if err := d.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, d.Close())
 	if d, err = Open(path, "a"); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, d.Close())
 }
 
 // TestOpen_Private checks that only the owner has access to a new directory,
@@ -216,12 +179,8 @@ func TestOpen_Locked(t *testing.T) {
 func TestOpen_Private(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	d, err := Open(path, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := d.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, d.Close())
 	err = filepath.WalkDir(path, func(name string, e os.DirEntry, err error) error {
 		if err != nil || !e.IsDir() { // the mode of the directory protects its files
 			return err
@@ -232,19 +191,13 @@ func TestOpen_Private(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(path, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.Chmod(path, 0o755))
 	if _, err := Open(path, "a"); err == nil {
 		t.Error("Open accepted a directory that other users can read")
 	}
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, nil, 0o600))
 	if _, err := Open(file, "a"); err == nil {
 		t.Error("Open accepted a file")
 	}
@@ -258,15 +211,11 @@ func TestDataDir_FSGroup(t *testing.T) {
 	path := filepath.Join(volume, "chat")
 	for _, first := range []bool{true, false, false} {
 		d, err := Open(path, "a")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if info, err := os.Stat(path); err != nil || info.Mode() != fs.ModeDir|0o700 {
 			t.Errorf("mode %v, %v", info.Mode(), err)
 		}
-		if err := d.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, d.Close())
 		err = filepath.WalkDir(volume, func(name string, e fs.DirEntry, err error) error {
 			if err != nil || !e.IsDir() {
 				return errors.Join(err, os.Chmod(name, 0o660))
@@ -277,9 +226,7 @@ func TestDataDir_FSGroup(t *testing.T) {
 			// as after a crash while Open creates the directory
 			err = errors.Join(err, os.Remove(filepath.Join(path, identityFile)))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "use a new directory inside it") {
 		t.Errorf("the root of the volume: %v", err)
@@ -294,14 +241,10 @@ func TestDataDir_FSGroup(t *testing.T) {
 func TestDir_Durable(t *testing.T) {
 	path := t.TempDir()
 	d, err := Open(path, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	serverID := d.ServerID()
 	c := nodeinfo.Cluster{ID: "c", Servers: []nodeinfo.Info{{ID: "a", Address: "x:1", ServerID: serverID}, {ID: "b", Address: "y:1", ServerID: "i"}}}
-	if err := errors.Join(d.Promise("7.a"), d.Adopt(c), d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(d.Promise("7.a"), d.Adopt(c), d.Close()))
 	if d, err = Open(path, "a"); err != nil {
 		t.Fatal(err)
 	}
@@ -311,9 +254,7 @@ func TestDir_Durable(t *testing.T) {
 		t.Errorf("got %q, %q, %+v", d.ServerID(), d.Promised(), got)
 	}
 	other, err := Open(t.TempDir(), "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = other.Close() }()
 	if other.ServerID() == serverID {
 		t.Error("two directories have the same serverID")
@@ -343,21 +284,13 @@ func TestOpen_ConcurrentStart(t *testing.T) {
 	at := DiskLocation(path)
 	at.FS.FS = &concurrentStart{FS: at.FS.FS, run: func() {
 		d, err := OpenAt(DiskLocation(path), "a")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := errors.Join(d.Promise("attempt"), d.Close()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, errors.Join(d.Promise("attempt"), d.Close()))
 	}}
 	d, err := OpenAt(at, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got := d.Promised(); got != "attempt" {
 		t.Errorf("the promise is %q", got)
 	}
-	if err := d.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, d.Close())
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/state"
@@ -23,9 +25,7 @@ func TestGolden(t *testing.T) {
 	}
 	current := golden.Path(state.CurrentLevel, "dir")
 	if golden.ShouldWrite(t, state.CurrentLevel) {
-		if err := cmp.Or(os.MkdirAll(current, 0o777), writeIdentity(diskfs.FS{FS: diskfs.Disk}, current, want)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, cmp.Or(os.MkdirAll(current, 0o777), writeIdentity(diskfs.FS{FS: diskfs.Disk}, current, want)))
 	}
 	for level := 1; level <= state.CurrentLevel; level++ {
 		dir := golden.Path(level, "dir")

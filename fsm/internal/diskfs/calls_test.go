@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestCalls_PausedProcess: an operation that is old only because the process
@@ -15,8 +17,6 @@ func TestCalls_PausedProcess(t *testing.T) {
 		call.start = call.start.Add(-time.Hour)
 		time.AfterFunc(1500*time.Millisecond, func() { calls.End(call) })
 		time.AfterFunc(time.Minute, func() { close(stop) })
-		if err := calls.Watch(8*time.Second, stop); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, calls.Watch(8*time.Second, stop))
 	})
 }

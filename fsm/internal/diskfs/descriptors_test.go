@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
@@ -31,9 +32,7 @@ func TestWatched_LacksDescriptors(t *testing.T) {
 			synctest.Wait()
 			var fault error
 			w.OnFailure(func(err error) { fault = err })
-			if err := (FS{w}).WriteFile("a", nil); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, (FS{w}).WriteFile("a", nil))
 			for name, open := range map[string]func() error{
 				"create": func() error { return FS{w}.WriteFile("c", nil) },
 				"open":   func() error { _, err := w.Open("a"); return err },
@@ -51,9 +50,7 @@ func TestWatched_LacksDescriptors(t *testing.T) {
 				t.Errorf("after %v: %v, fault %v", took, err, fault)
 			}
 			close(stop)
-			if err := <-watched; err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, <-watched)
 		})
 	}
 }
@@ -62,16 +59,10 @@ func TestWatched_LacksDescriptors(t *testing.T) {
 // after it was renamed. It is opened under its new name.
 func TestWatched_ReusesRenamed(t *testing.T) {
 	on := vfs.NewMem()
-	if err := (FS{on}).WriteFile("old", []byte("content")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, (FS{on}).WriteFile("old", []byte("content")))
 	f, err := NewWatched(&renamesFirst{FS: on}).ReuseForWrite("old", "new", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, f.Close())
 	if b, err := (FS{on}).ReadFile("new"); string(b) != "content" || err != nil {
 		t.Errorf("%q, %v", b, err)
 	}

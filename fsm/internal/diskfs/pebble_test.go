@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
@@ -23,9 +24,7 @@ func TestTableFile_Yields(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for name, want := range map[string]bool{"000001.sst": true, "000002.log": false} {
 		f, err := pebbleFS{vfs.NewMem(), &faults{}}.Create(name, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		const blocks = 100
 		ran := 0
 		for range blocks {
@@ -41,9 +40,7 @@ func TestTableFile_Yields(t *testing.T) {
 		if got := ran > blocks/2; got != want { // Go itself may change goroutines now and then
 			t.Errorf("%s: %d of %d times another goroutine ran", name, ran, blocks)
 		}
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close())
 	}
 }
 
@@ -55,9 +52,7 @@ func TestTableFile_Sleeps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		create := func() vfs.File {
 			f, err := pebbleFS{vfs.NewMem(), &faults{}}.Create("000001.sst", vfs.WriteCategoryUnspecified)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			return f
 		}
 		f := create()
@@ -79,13 +74,9 @@ func TestTableFile_Sleeps(t *testing.T) {
 		rests(0, 0)
 		other := create()
 		rests(1, pauseLength)
-		if err := other.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, other.Close())
 		rests(0, 0)
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, f.Close())
 	})
 }
 
@@ -97,18 +88,12 @@ func TestOpenPebble_Compacts(t *testing.T) {
 		o := &pebble.Options{L0CompactionThreshold: 2, LBaseMaxBytes: 64 << 10}
 		o.TargetFileSizes[0] = 4 << 10
 		db, err := OpenPebble(FS{FS: vfs.NewMem()}, "db", o, zap.NewNop(), func(err error) { t.Error(err) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		value := make([]byte, 1<<10)
 		for i := range uint64(5_000) {
-			if err := db.Set(binary.BigEndian.AppendUint64(nil, i*2654435761%5_000), value, pebble.NoSync); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, db.Set(binary.BigEndian.AppendUint64(nil, i*2654435761%5_000), value, pebble.NoSync))
 			if i%100 == 99 {
-				if err := db.Flush(); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, db.Flush())
 			}
 		}
 		synctest.Wait() // fake time stands still, so no timer has run
@@ -116,9 +101,7 @@ func TestOpenPebble_Compacts(t *testing.T) {
 		if m.Compact.Count < 10 || m.Compact.NumInProgress > 0 || m.Levels[0].Sublevels > 2 {
 			t.Errorf("%d compactions, %d in progress, %d sublevels are left", m.Compact.Count, m.Compact.NumInProgress, m.Levels[0].Sublevels)
 		}
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, db.Close())
 	})
 }
 
@@ -131,30 +114,20 @@ func TestOpenPebble_PendingCompactions(t *testing.T) {
 		o := options()
 		o.FS, o.DisableAutomaticCompactions, o.L0StopWritesThreshold = fs, true, 100
 		db, err := pebble.Open("db", o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for i := range 20 {
-			if err := errors.Join(db.Set([]byte("key"), []byte{byte(i)}, pebble.Sync), db.Flush()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(db.Set([]byte("key"), []byte{byte(i)}, pebble.Sync), db.Flush()))
 		}
-		if err := db.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, db.Close())
 		slow := make(chan struct{})
 		db, err = OpenPebble(FS{FS: slowTables{fs, slow}}, "db", options(), zap.NewNop(), func(err error) { t.Error(err) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		close(slow)
 		synctest.Wait()
 		if m := db.Metrics(); m.Compact.Count == 0 || m.Levels[0].Sublevels > 2 {
 			t.Errorf("%d compactions, %d sublevels are left", m.Compact.Count, m.Levels[0].Sublevels)
 		}
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, db.Close())
 	})
 }
 
@@ -164,29 +137,19 @@ func TestOpenPebble_CorruptTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		db, err := pebble.Open("db", &pebble.Options{FS: fs, DisableAutomaticCompactions: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for i := range 4 {
-			if err := errors.Join(db.Set([]byte("key"), bytes.Repeat([]byte{byte(i)}, 1000), pebble.Sync), db.Flush()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(db.Set([]byte("key"), bytes.Repeat([]byte{byte(i)}, 1000), pebble.Sync), db.Flush()))
 		}
-		if err := db.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, db.Close())
 		names, err := fs.List("db")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, name := range names {
 			if filepath.Ext(name) != ".sst" {
 				continue
 			}
 			b, err := fs.UnsafeGetFileDataBuffer("db/" + name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			b[20] ^= 1
 		}
 		reported := 0
@@ -196,17 +159,13 @@ func TestOpenPebble_CorruptTable(t *testing.T) {
 				<-enough
 			}
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		synctest.Wait()
 		if reported == 0 || reported > 10 {
 			t.Errorf("%d faults were reported", reported)
 		}
 		close(enough)
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, db.Close())
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -46,13 +47,9 @@ func TestOpenPebble_WriteFails(t *testing.T) {
 			if err != nil {
 				t.Fatalf("call %d: value %d of %d: %v", at, i, acknowledged, err)
 			}
-			if err := c.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, c.Close())
 		}
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, db.Close())
 	}
 }
 
@@ -89,15 +86,11 @@ func TestPebbleFS_RemovesTables(t *testing.T) {
 	fs := pebbleFS{disk, faults}
 	for _, name := range []string{"000001.sst", "MANIFEST-000002", "000003.sst"} {
 		f, err := fs.Create(name, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := f.Write([]byte("x")); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.Close())
 	}
 	faults.add(syscall.ENOSPC)
 	names, err := disk.List("")
@@ -112,9 +105,7 @@ func TestPebbleFS_ManifestIsDurable(t *testing.T) {
 	const name = "/MANIFEST-000001"
 	on := vfs.NewCrashableMem()
 	f, err := pebbleFS{on, &faults{}}.Create(name, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	if _, err := on.CrashClone(vfs.CrashCloneCfg{}).Stat(name); err != nil {
 		t.Errorf("after a power loss: %v", err)

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -80,9 +81,7 @@ func put(ctx context.Context, b bucket.Bucket, key string) error {
 
 func want(t *testing.T, got, want error) {
 	t.Helper()
-	if !errors.Is(got, want) {
-		t.Fatalf("got %v, want %v", got, want)
-	}
+	assert.IsError(t, got, want)
 }
 
 func wantFinding(t *testing.T, b *Bucket, want cluster.Code) {

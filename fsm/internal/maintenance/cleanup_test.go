@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -38,9 +39,7 @@ func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
 		Dir: "/state", FS: vfs.NewMem(), Logger: zap.NewNop(),
 		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(err error) { t.Error(err) },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	l := &fakeLeader{FSM: f, t: t}
 	account := l.mustApply(&state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
@@ -86,9 +85,7 @@ func (l *fakeLeader) apply(actor state.Actor, payload proto.Message) (*state.Res
 func (l *fakeLeader) mustApply(payload proto.Message) *state.Result {
 	l.t.Helper()
 	result, err := l.apply(l.actor, payload)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	assert.NoError(l.t, err)
 	return result
 }
 
@@ -122,9 +119,7 @@ func TestCleanup_ErasureInTurns(t *testing.T) {
 	l.mustApply(&state.DeleteAccount{PasswordVersion: 1, Erase: true})
 	erased := erasedRooms{}
 	for pass, want := range []int{2, 1, 0} { // the reply and the account; the account; nothing
-		if err := c.eraseAccount(t.Context(), l.actor.Account, erased, time.Time{}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.eraseAccount(t.Context(), l.actor.Account, erased, time.Time{}))
 		got, err := readState(c, func(v *state.View) (int, error) {
 			seqs, _, _ := v.MessagesOf(l.actor.Account, thread, 1, 10)
 			accounts, err := v.ErasedAccounts()
@@ -144,9 +139,7 @@ func TestCleanup_HeldName(t *testing.T) {
 		if l.ahead = 30*24*time.Hour + time.Minute; want != nil {
 			l.ahead -= 2 * time.Minute
 		}
-		if err := c.removeExpiredData(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.removeExpiredData(t.Context()))
 		_, err := l.apply(state.Actor{}, &state.RegisterAccount{Name: "alice", PasswordHash: "h"})
 		if !errors.Is(err, want) {
 			t.Errorf("after %v: got %v, want %v", l.ahead, err, want)
@@ -161,9 +154,7 @@ func TestCleanup_FullQueue(t *testing.T) {
 	l.sendExpired(messages, time.Minute)
 	var commands atomic.Int64
 	l.reject = func() bool { return commands.Add(1) == 2 } // the first command is proposed alone
-	if err := c.trimAllRooms(t.Context()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, c.trimAllRooms(t.Context()))
 	l.expectRemoved(c, messages)
 }
 
@@ -191,9 +182,7 @@ func TestCleanup_Invitations(t *testing.T) {
 		l.mustApply(&state.SetRole{Room: l.room, Name: "bob", Role: state.RoleInvited})
 		for _, past := range []time.Duration{-time.Minute, time.Minute} {
 			l.ahead = state.InvitationLifetime + past
-			if err := c.removeExpiredData(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.removeExpiredData(t.Context()))
 			isOpen, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(v.TimeMS() + 1) })
 			if err != nil || isOpen != (past < 0) {
 				t.Errorf("%v after the expiry, the invitation is open: %v, %v", past, isOpen, err)

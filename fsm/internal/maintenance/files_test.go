@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/store"
@@ -44,9 +46,7 @@ func (f *fileTest) List(ctx context.Context, prefix, after string) iter.Seq2[str
 }
 
 func (f *fileTest) put(name string) {
-	if err := f.Put(f.t.Context(), state.FileKeyPrefix+name, strings.NewReader(""), 0); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.Put(f.t.Context(), state.FileKeyPrefix+name, strings.NewReader(""), 0))
 }
 
 func (f *fileTest) upload() (id string) {
@@ -116,9 +116,7 @@ func TestFiles_UnusedUpload(t *testing.T) {
 	f.sendFile()
 	for i, after := range []time.Duration{day - time.Minute, day + time.Minute} {
 		f.ahead = after
-		if err := f.files.cleanup.removeExpiredData(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.files.cleanup.removeExpiredData(t.Context()))
 		f.expectObjects(after, 2-i, nil)
 	}
 }
@@ -131,9 +129,7 @@ func TestFiles_BackupWindow(t *testing.T) {
 		base, err := backup.WriteBase(t.Context(), f, cluster, time.Now().Add(start), func(io.Writer) (store.Position, error) {
 			return store.Position{Index: 1}, nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return base
 	}
 	f.sendAndDelete()
@@ -143,9 +139,7 @@ func TestFiles_BackupWindow(t *testing.T) {
 	writeBase("present", time.Hour)
 	for _, base := range older {
 		f.expectObjects(30*day, 1, nil)
-		if err := backup.DeleteBase(t.Context(), f, base); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, backup.DeleteBase(t.Context(), f, base))
 	}
 	f.expectObjects(30*day, 0, nil)
 }

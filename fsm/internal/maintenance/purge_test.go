@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -48,9 +49,7 @@ func (r *stoppedReplica) TrimLog(time.Duration) error {
 func TestPurge_WaitsForLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, err := store.Open(store.Options{Dir: "/", FS: vfs.NewMem(), Logger: zap.NewNop(), Fault: func(err error) { t.Error(err) }})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		time.Sleep(7 * 24 * time.Hour)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

@@ -3,6 +3,8 @@ package raftlog
 import (
 	"reflect"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // A node that forgets its vote in a power loss can vote twice in one term.
@@ -14,17 +16,13 @@ func TestOpen_SyncsVotes(t *testing.T) {
 	dir := t.TempDir()
 	for _, create := range []bool{true, false} {
 		l, err := diskLocation(dir).Open(create)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		db := reflect.ValueOf(l.files.values).Elem().FieldByName("conn").Elem()
 		for _, option := range []string{"NoSync", "NoGrowSync"} {
 			if db.FieldByName(option).Bool() {
 				t.Errorf("create %t: bbolt runs with %s, so votes are not durable", create, option)
 			}
 		}
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, l.Close())
 	}
 }

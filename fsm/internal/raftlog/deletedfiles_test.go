@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -15,9 +16,7 @@ import (
 func TestEntryStore_DeletedSegments(t *testing.T) {
 	on := diskfs.FS{FS: vfs.NewMem()}
 	s, err := openEntryStore(on, "log", true, false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i := range uint64(3) {
 		names, err := on.List("log")
 		for _, name := range names {
@@ -25,11 +24,7 @@ func TestEntryStore_DeletedSegments(t *testing.T) {
 				_ = on.Remove("log/" + name) // Pebble may have removed it
 			}
 		}
-		if err := errors.Join(err, s.db.Flush(), s.StoreLog(&raft.Log{Index: i + 1})); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, s.db.Flush(), s.StoreLog(&raft.Log{Index: i + 1})))
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Close())
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -27,12 +28,8 @@ func TestEntryStore_Reopened(t *testing.T) {
 		})
 	}
 	s, err := openEntryStore(on, "log", true, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(s.StoreLogs(want), s.DeleteRange(1, 300), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, errors.Join(s.StoreLogs(want), s.DeleteRange(1, 300), s.Close()))
 	if s, err = openEntryStore(on, "log", false, true); err != nil {
 		t.Fatal(err)
 	}
@@ -41,26 +38,20 @@ func TestEntryStore_Reopened(t *testing.T) {
 	}
 	for _, w := range want[300:] {
 		var got raft.Log
-		if err := s.GetLog(w.Index, &got); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.GetLog(w.Index, &got))
 		if !got.AppendedAt.Equal(w.AppendedAt) || !bytes.Equal(got.Data, w.Data) || !bytes.Equal(got.Extensions, w.Extensions) ||
 			got.Index != w.Index || got.Term != w.Term || got.Type != w.Type {
 			t.Fatalf("got %+v, want %+v", got, w)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, s.Close())
 }
 
 // The space of deleted entries becomes free although nothing else is written.
 func TestEntryStore_FreesSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := openEntryStore(diskfs.FS{FS: vfs.NewMem()}, "log", true, false)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		const entries, size = 8, 16 << 10
 		random, data := rand.NewChaCha8([32]byte{}), make([]byte, size)
 		for i := range uint64(entries) {
@@ -72,9 +63,7 @@ func TestEntryStore_FreesSpace(t *testing.T) {
 		if n := s.db.Metrics().Total().TablesSize; n > 2*size {
 			t.Errorf("the tables have %d bytes for one entry of %d", n, size)
 		}
-		if err := errors.Join(err, s.Close()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(err, s.Close()))
 	})
 }
 
@@ -83,9 +72,7 @@ func TestEntryStore_FreesSpace(t *testing.T) {
 func TestEntryStore_LongLog(t *testing.T) {
 	const entries, size = 1000, 1000
 	s, err := openEntryStore(diskfs.FS{FS: vfs.NewMem()}, "log", true, false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer s.Close()
 	random := rand.NewChaCha8([32]byte{})
 	for i := range uint64(entries) {
@@ -93,9 +80,7 @@ func TestEntryStore_LongLog(t *testing.T) {
 		_, _ = random.Read(l.Data) // never fails
 		err = errors.Join(err, s.StoreLog(l))
 	}
-	if err := errors.Join(err, s.DeleteRange(500, 500), s.db.Flush()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, s.DeleteRange(500, 500), s.db.Flush()))
 	if e, err := s.readExtent(100 * size); err != nil || e.First != 1 || e.Last != entries || e.Bytes < entries*size || e.Bytes > entries*size*11/10 {
 		t.Errorf("got %+v, %v", e, err)
 	}
@@ -111,23 +96,17 @@ func TestEntryStore_Segments(t *testing.T) {
 	for range 8 {
 		synctest.Test(t, func(t *testing.T) {
 			s, err := openEntryStore(diskfs.FS{FS: vfs.NewMem()}, "log", true, false)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			var starts []uint64
 			for i, flushes := uint64(1), int64(0); len(starts) < 3; i++ {
-				if err := s.StoreLogs([]*raft.Log{{Index: i, Term: 1, Data: make([]byte, 128<<10)}}); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, s.StoreLogs([]*raft.Log{{Index: i, Term: 1, Data: make([]byte, 128<<10)}}))
 				synctest.Wait()
 				if n := s.db.Metrics().Flush.Count; n > flushes {
 					starts, flushes = append(starts, i), n
 				}
 			}
 			segments[fmt.Sprint(starts)]++
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, s.Close())
 		})
 	}
 	if len(segments) < 3 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/diskfs"
@@ -29,9 +30,7 @@ type testLog struct {
 func openTestLog(t testing.TB, dir string) testLog {
 	t.Helper()
 	l, err := diskLocation(dir).Open(true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() }) // some tests corrupt or close it
 	return testLog{l, dir}
 }
@@ -55,9 +54,7 @@ func TestGolden(t *testing.T) {
 	}
 	for level := 1; level <= state.CurrentLevel; level++ {
 		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS(golden.Path(level, "dir"))); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.CopyFS(dir, os.DirFS(golden.Path(level, "dir"))))
 		l := openTestLog(t, dir)
 		for _, want := range entries {
 			var got raft.Log
@@ -101,22 +98,16 @@ func TestLocation_OpenCorrupt(t *testing.T) {
 			dir := t.TempDir()
 			l := openTestLog(t, dir)
 			storeEntries(t, l, newEntries(1, 500, 1, "some text"))
-			if err := errors.Join(SetTerm(l, 1), l.Close(), tt.corruption(dir)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(SetTerm(l, 1), l.Close(), tt.corruption(dir)))
 			opened, err := diskLocation(dir).Open(tt.create)
-			if !errors.Is(err, tt.want) {
-				t.Errorf("got %v, want %v", err, tt.want)
-			}
+			assert.IsError(t, err, tt.want)
 			if err != nil {
 				return
 			}
 			if left, _ := filepath.Glob(filepath.Join(dir, "*.new")); len(left) > 0 {
 				t.Errorf("temporary files remain: %v", left)
 			}
-			if err := opened.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, opened.Close())
 		})
 	}
 }
@@ -195,14 +186,10 @@ func TestLocation_Verify(t *testing.T) {
 			dir := t.TempDir()
 			l := openTestLog(t, dir)
 			storeEntries(t, l, newEntries(1, 10, 1, "x"))
-			if err := errors.Join(SetTerm(l, 1), tt.corruption(l), l.Close()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(SetTerm(l, 1), tt.corruption(l), l.Close()))
 			var reported []error
 			first, last, err := diskLocation(dir).Verify(func(err error) { reported = append(reported, err) })
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			if tt.want == "" {
 				if len(reported) > 0 || first != 1 || last != 10 {
 					t.Errorf("entries %d to %d, reported %v", first, last, reported)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/base/memdisk"
 )
@@ -15,9 +17,7 @@ func TestLog_PowerLoss(t *testing.T) {
 	open := func(create bool) *Log {
 		t.Helper()
 		l, err := Location{Memory: disk, FS: diskfs.FS{FS: disk.Files()}, Path: "/"}.Open(create)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return l
 	}
 	l := open(true)
@@ -33,15 +33,11 @@ func TestLog_PowerLoss(t *testing.T) {
 		// The kernel may write the old summary to the disk at any time.
 		err := errors.Join(l.files.summary.Sync(), step.change())
 		disk.Crash() // before Close, which would sync
-		if err := errors.Join(err, l.Close()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, l.Close()))
 		l = open(false)
 		if got := l.ExtentAtOpen(); got.First != step.first || got.Last != step.last {
 			t.Errorf("got entries %d to %d, want %d to %d", got.First, got.Last, step.first, step.last)
 		}
 	}
-	if err := l.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, l.Close())
 }

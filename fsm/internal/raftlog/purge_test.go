@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/diskfs"
@@ -22,9 +23,7 @@ func TestLog_Purge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		dir, text := t.TempDir(), rand.Text()
 		location := Location{Dir: dir, FS: diskfs.FS{FS: diskfs.Disk}, Path: dir}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/diskfs"
@@ -18,17 +19,11 @@ func BenchmarkStorage(b *testing.B) {
 		b.Run(fmt.Sprint("batch=", batch), func(b *testing.B) {
 			fs := diskfs.FS{FS: diskfs.NewWatched(diskfs.Disk)}
 			dir := filepath.Join(b.TempDir(), "data")
-			if err := fs.MakeDir(dir); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, fs.MakeDir(dir))
 			l, err := Location{Dir: dir, FS: fs, Path: dir}.Open(true)
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			s, err := NewStorage(l, time.Minute, func(err error) { b.Error(err) })
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			const trailing = 8192
 			data, first, last := make([]byte, 300), uint64(1), uint64(0)
 			for b.Loop() {
@@ -37,21 +32,15 @@ func BenchmarkStorage(b *testing.B) {
 					last++
 					logs[i] = &raft.Log{Index: last, Term: 1, Data: data}
 				}
-				if err := s.StoreLogs(logs); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, s.StoreLogs(logs))
 				if last > first+2*trailing {
-					if err := s.DeleteRange(first, last-trailing); err != nil {
-						b.Fatal(err)
-					}
+					assert.NoError(b, s.DeleteRange(first, last-trailing))
 					first = last - trailing + 1
 				}
 			}
 			b.ReportMetric(float64(last)/b.Elapsed().Seconds(), "entries/s")
 			b.StopTimer()
-			if err := l.Close(); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, l.Close())
 		})
 	}
 }

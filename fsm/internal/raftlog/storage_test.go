@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/diskfs"
@@ -33,9 +34,7 @@ func TestStorage_SetSnapshot(t *testing.T) {
 				storeEntries(t, inner, tt.log)
 			}
 			s := &snapshotLog{LogStore: inner}
-			if err := s.setSnapshot(tt.index, tt.term); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.setSnapshot(tt.index, tt.term))
 			if err := s.setSnapshot(tt.index-1, 1); err != nil { // an older snapshot has no effect
 				t.Fatal(err)
 			}
@@ -152,17 +151,11 @@ func TestFailStopStore_Hangs(t *testing.T) {
 func TestStorage_BusError(t *testing.T) {
 	l := openTestLog(t, t.TempDir())
 	values := make([]byte, 100<<10)
-	if err := errors.Join(l.Set([]byte("a"), values), l.Set([]byte("b"), values)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(l.Set([]byte("a"), values), l.Set([]byte("b"), values)))
 	var reported error
 	s, err := NewStorage(l.Log, 1<<40, func(err error) { reported = err })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(filepath.Join(l.dir, boltFile), 2*pageSize); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.Truncate(filepath.Join(l.dir, boltFile), 2*pageSize))
 	if returns(func() { _, _ = s.Get([]byte("a")) }) || reported == nil {
 		t.Errorf("reported %v", reported)
 	}
@@ -174,18 +167,12 @@ func TestStorage_Reopened(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 2 {
 		l, err := Location{Dir: dir, FS: diskfs.FS{FS: diskfs.Disk}, Path: dir}.Open(round == 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s, err := NewStorage(l, time.Minute, func(err error) { t.Error(err) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if round == 0 {
 			storeEntries(t, s, newEntries(1, 600, 3, "data"))
-			if err := errors.Join(storeVote(s, 3, "c"), SetTerm(s, 4)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(storeVote(s, 3, "c"), SetTerm(s, 4)))
 		}
 		var e raft.Log
 		for _, i := range []uint64{1, 88, 89, 600} { // some of them are in the cache
@@ -196,8 +183,6 @@ func TestStorage_Reopened(t *testing.T) {
 		if term, err := Term(s); term != 4 || err != nil || readVoteText(t, s) != "3 c" {
 			t.Errorf("got term %d, %v, vote %s", term, err, readVoteText(t, s))
 		}
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, l.Close())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -21,9 +22,7 @@ func newEntries(from, to, term uint64, data string) (logs []*raft.Log) {
 
 func storeEntries(t testing.TB, s raft.LogStore, logs []*raft.Log) {
 	t.Helper()
-	if err := s.StoreLogs(logs); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.StoreLogs(logs))
 }
 
 // corruptStore changes all entries that it returns.
@@ -58,9 +57,7 @@ func TestChecksumStore_Entries(t *testing.T) {
 			t.Errorf("StoreLogs has changed the caller's entry %d", l.Index)
 		}
 		var got raft.Log
-		if err := s.GetLog(l.Index, &got); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.GetLog(l.Index, &got))
 		if got.Term != l.Term || got.Type != l.Type || !bytes.Equal(got.Data, l.Data) || !bytes.Equal(got.Extensions, l.Extensions) {
 			t.Errorf("got %+v, want %+v", got, l)
 		}
@@ -90,9 +87,7 @@ func TestChecksumStore_Entries(t *testing.T) {
 func TestChecksumStore_Values(t *testing.T) {
 	inner := raft.NewInmemStore()
 	s := checksumStore{inner}
-	if err := errors.Join(s.SetUint64([]byte("n"), 7), s.Set([]byte("s"), []byte("value"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.SetUint64([]byte("n"), 7), s.Set([]byte("s"), []byte("value"))))
 	if n, err := s.GetUint64([]byte("n")); n != 7 || err != nil {
 		t.Errorf("got %d, %v", n, err)
 	}
@@ -104,22 +99,16 @@ func TestChecksumStore_Values(t *testing.T) {
 	}
 	for _, key := range []string{"n", "s"} {
 		good, err := inner.Get([]byte(key))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for bit := range len(good) * 8 {
 			bad := bytes.Clone(good)
 			bad[bit/8] ^= 1 << (bit % 8)
-			if err := inner.Set([]byte(key), bad); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, inner.Set([]byte(key), bad))
 			if v, err := s.Get([]byte(key)); !errors.Is(err, chaterr.ErrCorrupt) {
 				t.Fatalf("%s with bit %d flipped: got %q, %v", key, bit, v, err)
 			}
 		}
-		if err := inner.Set([]byte("other"), good); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, inner.Set([]byte("other"), good))
 		if _, err := s.Get([]byte("other")); !errors.Is(err, chaterr.ErrCorrupt) {
 			t.Errorf("value of another key: got %v", err)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -80,9 +81,7 @@ func TestUpstream_VerifyLeader(t *testing.T) {
 		b := newBareCluster(t, 5)
 		leader := b.rafts[b.ids[0]]
 		for _, id := range b.ids[1:3] {
-			if err := leader.DemoteVoter(raft.ServerID(id), 0, time.Second).Error(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, leader.DemoteVoter(raft.ServerID(id), 0, time.Second).Error())
 		}
 		for _, id := range b.ids[3:] {
 			b.disconnect(b.ids[0], id)
@@ -104,9 +103,7 @@ func TestUpstream_AddressReuse(t *testing.T) {
 		for _, id := range dead {
 			b.disconnect(leader, id)
 			b.disconnect(alive, id)
-			if err := b.rafts[id].Shutdown().Error(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, b.rafts[id].Shutdown().Error())
 		}
 		b.testNetwork[leader].Connect(raft.ServerAddress(dead[0]), b.testNetwork[alive].InmemTransport)
 		if err := b.rafts[leader].Apply([]byte("x"), time.Second).Error(); err != nil {
@@ -202,16 +199,12 @@ func TestUpstream_SnapshotUnread(t *testing.T) {
 		c.LocalID, c.LogOutput, c.NoSnapshotRestoreOnStart = "a", io.Discard, true
 		f := &recordingFSM{}
 		r, err := raft.NewRaft(c, f, d, d, snaps, w["a"])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		waitUntil(t, "it leads", func() bool { return r.Barrier(time.Second).Error() == nil })
 		if n := f.count(); n >= 50 {
 			t.Errorf("the state machine was given %d commands", n)
 		}
-		if err := r.Shutdown().Error(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Shutdown().Error())
 	})
 }
 
@@ -221,18 +214,14 @@ func TestUpstream_SnapshotUnread(t *testing.T) {
 func TestUpstream_CorruptSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	snaps, err := raft.NewFileSnapshotStore(dir, 2, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, w := raft.NewInmemTransport("a")
 	for i, index := range []uint64{10, 20} {
 		sink, err := snaps.Create(1, index, 1, voters("a"), 1, w)
 		if err == nil {
 			_, err = io.WriteString(sink, "a,b,c")
 		}
-		if err := errors.Join(err, sink.Close()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, sink.Close()))
 		if i == 0 {
 			// the names of snapshots contain the time in milliseconds
 			time.Sleep(2 * time.Millisecond)
@@ -240,16 +229,12 @@ func TestUpstream_CorruptSnapshot(t *testing.T) {
 	}
 	d := raft.NewInmemStore()
 	put(t, d, entries(21, 25, 1, "x"))
-	if err := d.SetUint64([]byte("CurrentTerm"), 1); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, d.SetUint64([]byte("CurrentTerm"), 1))
 	newest, err := filepath.Glob(filepath.Join(dir, "snapshots", "1-20-*", "state.bin"))
 	if err != nil || len(newest) != 1 {
 		t.Fatalf("%v, %v", newest, err)
 	}
-	if err := os.WriteFile(newest[0], bytes.Repeat([]byte{0}, 5), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(newest[0], bytes.Repeat([]byte{0}, 5), 0o600))
 	c := raft.DefaultConfig()
 	c.LocalID, c.LogOutput = "a", io.Discard
 	defer func() {

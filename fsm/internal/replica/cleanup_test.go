@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/internal/replica/admission"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
@@ -55,14 +57,10 @@ func (l *clientLoad) sendTogether(r *Replica, n int) {
 // room.
 func (l *clientLoad) removedMessages(r *Replica) uint64 {
 	v, err := r.View()
-	if err != nil {
-		l.sim.t.Fatal(err)
-	}
+	assert.NoError(l.sim.t, err)
 	defer v.Close()
 	room, err := v.Room(l.actor.Account, l.room)
-	if err != nil {
-		l.sim.t.Fatal(err)
-	}
+	assert.NoError(l.sim.t, err)
 	return max(room.FirstSeq, 1) - 1
 }
 

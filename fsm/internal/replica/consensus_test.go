@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -147,7 +149,5 @@ func TestFailedInstallation(t *testing.T) {
 
 // trimLog takes a snapshot, and deletes the entries before it.
 func (m *machine) trimLog() {
-	if err := errors.Join(m.node().replica.Snapshot(), m.node().replica.TrimLog(0)); err != nil {
-		m.sim.t.Fatal(err)
-	}
+	assert.NoError(m.sim.t, errors.Join(m.node().replica.Snapshot(), m.node().replica.TrimLog(0)))
 }

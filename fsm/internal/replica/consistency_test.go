@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -26,35 +28,17 @@ func (m *machine) corruptState(room uint64) {
 	t.Helper()
 	m.sim.corrupt = true
 	dir, err := stateDirOf(m.fs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	db, err := pebble.Open(dir, &pebble.Options{FS: m.fs, Logger: silentLogger{}, FormatMajorVersion: pebble.FormatValueSeparation})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	k := binary.BigEndian.AppendUint64([]byte{'r'}, room)
 	v, closer, err := db.Get(k)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var rec fsmpb.Room
 	err = errors.Join(proto.Unmarshal(v, &rec), closer.Close())
 	rec.LastSeq += 100
 	v, err2 := proto.Marshal(&rec)
-	if err := errors.Join(err, err2, db.Set(k, v, pebble.Sync), db.Close()); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// waitFor waits up to a minute of fake time.
-func waitFor(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for start := time.Now(); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > time.Minute {
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
+	assert.NoError(t, errors.Join(err, err2, db.Set(k, v, pebble.Sync), db.Close()))
 }
 
 // TestCompareStates checks that equal states are verified, also on a node that
@@ -69,7 +53,7 @@ func TestCompareStates(t *testing.T) {
 		}
 		sent := s.leader().node().replica.Applied()
 		f.start()
-		waitFor(t, "all verify", func() bool {
+		must.Eventually(t, "all verify", func() bool {
 			for _, m := range s.machines {
 				if m.node().replica.Consistency().Verified <= sent {
 					return false
@@ -96,12 +80,12 @@ func TestCompareStates_Diverged(t *testing.T) {
 			runSimulation(t, func(s *simulation, l *clientLoad) {
 				t := s.t
 				bad := s.followers()[0]
-				waitFor(t, "it has the room", s.hasConverged)
+				must.Eventually(t, "it has the room", s.hasConverged)
 				bad.stop()
 				bad.corruptState(l.room)
 				bad.start()
 				if tt.leader {
-					waitFor(t, "it leads", func() bool {
+					must.Eventually(t, "it leads", func() bool {
 						if s.leader() == bad {
 							return true
 						}
@@ -113,7 +97,7 @@ func TestCompareStates_Diverged(t *testing.T) {
 						return s.leader() == bad
 					})
 				}
-				waitFor(t, "it accepts a message", func() bool {
+				must.Eventually(t, "it accepts a message", func() bool {
 					_, err := l.sendThrough(bad, "one")
 					return err == nil
 				})
@@ -128,7 +112,7 @@ func TestCompareStates_Diverged(t *testing.T) {
 					bad.crash()
 					bad.start()
 				}
-				waitFor(t, "a node without faults accepts messages", func() bool {
+				must.Eventually(t, "a node without faults accepts messages", func() bool {
 					m := s.leader()
 					if m == nil || m.node().replica.Err() != nil {
 						return false
@@ -136,17 +120,17 @@ func TestCompareStates_Diverged(t *testing.T) {
 					_, err := l.sendThrough(m, "two")
 					return err == nil
 				})
-				waitFor(t, "its state is replaced", func() bool {
+				must.Eventually(t, "its state is replaced", func() bool {
 					all, err := bad.fs.List(filepath.Join(dataRoot, "fsm"))
 					hasCopy := slices.ContainsFunc(all, func(name string) bool { return strings.HasPrefix(name, "diverged-") })
 					return err == nil && hasCopy && bad.node().replica.Err() == nil
 				})
 				verified := bad.node().replica.Consistency().Verified
-				waitFor(t, "it accepts messages", func() bool {
+				must.Eventually(t, "it accepts messages", func() bool {
 					_, err := l.sendThrough(bad, "three")
 					return err == nil
 				})
-				waitFor(t, "its new state is verified", func() bool { return bad.node().replica.Consistency().Verified > verified })
+				must.Eventually(t, "its new state is verified", func() bool { return bad.node().replica.Consistency().Verified > verified })
 				s.converge()
 				s.compareStates()
 			})

@@ -9,12 +9,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
 
@@ -74,20 +76,14 @@ func (h *crashHistory) computeStates(t *testing.T) {
 	on := newMemFS(t)
 	for i := uint64(0); i <= uint64(len(h.entries)); i++ {
 		f, err := store.Open(store.Options{Dir: dataRoot, FS: on, Logger: zap.NewNop(), Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(err error) { t.Error(err) }})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if i > 0 && h.entries[i].Type == raft.LogCommand {
 			f.Apply(h.entries[i])
 		}
 		h.lastCommand[i] = f.Applied()
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.Close())
 		sum, err := hashStateIn(on, dataRoot)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.stateHashes[h.lastCommand[i]] = sum
 	}
 }
@@ -115,9 +111,7 @@ func (h *crashHistory) checkRestart(t *testing.T, c *powerLoss) {
 	s.compareEvery = 24 * time.Hour
 	s.votes = maps.Clone(h.votes)
 	m := s.machines[0]
-	if err := m.restoreDisk(c); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.restoreDisk(c))
 	p := m.attachPower(1)
 	s.run()
 	if !sameContents(p.initialContents, c.contents) && !sameContents(p.initialContents, c.nextContents) {
@@ -186,12 +180,10 @@ func testClusterPowerLosses(t *testing.T) {
 			t.Fatalf("%s does not write", m.id)
 		}
 		m.crash()
-		if err := m.restoreDisk(c); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.restoreDisk(c))
 		m.attachPower(uint64(i + 3))
 		m.start()
-		waitFor(t, "there is a leader after "+c.place, func() bool { return s.leader() != nil })
+		must.Eventually(t, "there is a leader after "+c.place, func() bool { return s.leader() != nil })
 	}
 	l.stopAndCheck()
 	if !s.hasViolations() {

@@ -22,6 +22,7 @@ import (
 	"example.com/chat/fsm/internal/raftlog"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
 
@@ -183,7 +184,7 @@ func startFaultyCluster(t *testing.T, d *faultyDisk) *faultyCluster {
 	c := &faultyCluster{simulation: s, machine: s.machines[0], tasks: make(chan func()), done: make(chan struct{}), rng: rand.New(rand.NewPCG(1, 7))}
 	c.machine.faultyDisk = d
 	go c.taskLoop()
-	waitFor(t, "there is a leader", func() bool { return s.leader() != nil })
+	must.Eventually(t, "there is a leader", func() bool { return s.leader() != nil })
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"example.com/chat/internal/dev/heavy"
@@ -66,18 +67,14 @@ func TestReplica_RenewSnapshot(t *testing.T) {
 		s.run()
 		l, m := startLoad(s, 0), s.leader()
 		r, f := m.node().replica, m.node().fsm
-		if err := l.sendBytes(m, 9<<20); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, l.sendBytes(m, 9<<20))
 		time.Sleep(3 * time.Second)
 		if n := r.LogBytesAfterSnapshot(); n > 1<<20 {
 			t.Errorf("the log has %d bytes after the snapshot", n)
 		}
 		// A purge compacts all tables.
 		pace := func(context.Context, uint64) error { time.Sleep(time.Millisecond); return nil }
-		if err := f.Purge(t.Context(), pace, func(context.Context) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.Purge(t.Context(), pace, func(context.Context) error { return nil }))
 		if total, replaced := f.SnapshotSpace(); replaced < total/2 {
 			t.Fatalf("the purge has replaced only %d of %d bytes", replaced, total)
 		}

@@ -2,10 +2,11 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
@@ -32,8 +33,6 @@ func TestForward_NotApplied(t *testing.T) {
 		result := make(chan error, 1)
 		s.followers()[0].node().replica.Submit(t.Context(), []*state.Command{registerCommand("alice")},
 			func(_ int, _ *state.Result, err error) { result <- err })
-		if err := <-result; !errors.Is(err, chaterr.ErrUnknownOutcome) {
-			t.Errorf("got %v, want ErrUnknownOutcome", err)
-		}
+		assert.IsError(t, <-result, chaterr.ErrUnknownOutcome)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/must"
 )
 
 // TestReplica_Hangs checks that a hanging write makes the node fail after
@@ -47,7 +48,7 @@ func TestReplica_Hangs(t *testing.T) {
 				if id := n.dir.Cluster().ID; id != "sim" { // Cluster does not wait for the disk
 					t.Errorf("got %q", id)
 				}
-				waitFor(t, "another leads", func() bool { return s.leader() != nil && s.leader() != m })
+				must.Eventually(t, "another leads", func() bool { return s.leader() != nil && s.leader() != m })
 				if _, err := l.sendThrough(s.leader(), "after"); err != nil {
 					t.Error(err)
 				}
@@ -74,7 +75,7 @@ func TestReplica_LeaderLogHangs(t *testing.T) {
 		defer old.disk.writeDelay.Store(0)
 		start := time.Now()
 		go func() { _, _ = l.sendThrough(old, "hangs") }()
-		waitFor(t, "another leads", func() bool {
+		must.Eventually(t, "another leads", func() bool {
 			return slices.ContainsFunc(s.machines, func(m *machine) bool { return m != old && m.node().replica.Leading() })
 		})
 		if d := time.Since(start); d > 5*time.Second || !old.node().replica.HasFailedAsLeader() {

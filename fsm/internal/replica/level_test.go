@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
@@ -71,9 +72,7 @@ func TestPropose_AboveLevel(t *testing.T) {
 			}
 		}
 		b, err := proto.Marshal(nextLevelCommand)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, _, err := leader.Forwarded(t.Context(), [][]byte{b}); !errors.Is(err, chaterr.ErrUpgradeNeeded) {
 			t.Errorf("the leader returned to a node that forwards: %v", err)
 		}
@@ -81,9 +80,7 @@ func TestPropose_AboveLevel(t *testing.T) {
 		if now := leader.Applied(); now != applied {
 			t.Errorf("entries %d to %d were written", applied+1, now)
 		}
-		if err := leader.RaiseLevel(nextLevel); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, leader.RaiseLevel(nextLevel))
 		s.converge()
 		for _, m := range s.machines {
 			if r, err := m.node().replica.Propose(t.Context(), nextLevelCommand); err != nil || state.Err(r) != nil {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
@@ -83,9 +84,7 @@ func TestReplica_LogForAbsentFollower(t *testing.T) {
 		leader, follower := s.leader(), s.followers()[0]
 		sendAndTruncate := func() {
 			l.sendLarge(leader, testLogBytes*3/4/testMessageBytes)
-			if err := leader.node().replica.Snapshot(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, leader.node().replica.Snapshot())
 		}
 		if sendAndTruncate(); leader.logBytes() > testLogBytes/2 {
 			t.Errorf("the log has %d bytes while all followers respond", leader.logBytes())

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/go-hclog"
@@ -229,9 +230,7 @@ func (l *lossyTransport) RequestVote(id raft.ServerID, a raft.ServerAddress, req
 // start starts the node. The start may fail because of a simulated disk fault.
 func (m *machine) start() {
 	m.sim.t.Helper()
-	if err := m.tryStart(); err != nil {
-		m.sim.t.Fatal(err)
-	}
+	assert.NoError(m.sim.t, m.tryStart())
 	if err := m.startErr; err != nil && !errors.Is(err, errDiskFault) && !errors.Is(err, chaterr.ErrCorrupt) && !errors.Is(err, errPower) {
 		m.sim.t.Errorf("start %s: %v", m.id, err)
 	}
@@ -424,9 +423,7 @@ const dataRoot = "/data"
 func newMemFS(t testing.TB) *vfs.MemFS {
 	t.Helper()
 	on := vfs.NewCrashableMem()
-	if err := (diskfs.FS{FS: on}).MakeDir(dataRoot); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, (diskfs.FS{FS: on}).MakeDir(dataRoot))
 	return on
 }
 

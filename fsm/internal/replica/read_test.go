@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -54,19 +55,13 @@ func startRealNodes(b *testing.B, n int) (all []*Replica, leader *Replica) {
 func startRealNode(b *testing.B, path string, c nodeinfo.Cluster, self nodeinfo.Info, lis net.Listener) *Replica {
 	b.Helper()
 	dir, err := datadir.Open(path, self.ID)
-	if err != nil {
-		b.Fatal(err)
-	}
-	if err := dir.Adopt(c); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
+	assert.NoError(b, dir.Adopt(c))
 	var r *Replica
 	f, err := store.Open(store.Options{
 		Dir: dir.StateDir(), Logger: zap.NewNop(), Skipped: func() {}, Publish: func([]state.Event) {}, Fault: func(err error) { r.Fail(err) },
 	})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	tunnels := peer.NewTunnels(peer.Options{
 		ID: self.ID, Cluster: c.ID, ClusterID: func() string { return c.ID }, Secret: bytes.Repeat([]byte("s"), 32), Logger: zap.NewNop(),
 	})
@@ -83,9 +78,7 @@ func startRealNode(b *testing.B, path string, c nodeinfo.Cluster, self nodeinfo.
 	tunnels.Register(server)
 	go func() { _ = server.Serve(lis) }()
 	calls.Serve(r, noMembership{}, nil)
-	if err := r.Start(); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, r.Start())
 	b.Cleanup(func() {
 		_ = r.Close()
 		_ = calls.Stop()

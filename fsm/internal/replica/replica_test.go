@@ -11,10 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -115,9 +117,7 @@ func TestBootstrap(t *testing.T) {
 					err := faulty.startErr
 					for _, m := range s.machines {
 						if n := m.node(); n != nil && adoptLater {
-							if err := n.dir.Adopt(s.cluster()); err != nil {
-								t.Fatal(err)
-							}
+							assert.NoError(t, n.dir.Adopt(s.cluster()))
 							if e := n.replica.Bootstrap(); m == faulty {
 								err = errors.Join(err, e)
 							} else if e != nil {
@@ -179,21 +179,15 @@ func TestReplica_CorruptEntry(t *testing.T) {
 		m := s.followers()[0]
 		m.crash()
 		index, err := m.disk.LastIndex()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var e raft.Log
 		for e.Type != raft.LogCommand || len(e.Data) == 0 {
-			if err := m.disk.GetLog(index, &e); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, m.disk.GetLog(index, &e))
 			index--
 		}
 		e.Data = append([]byte{}, e.Data...)
 		e.Data[len(e.Data)-1] ^= 1
-		if err := m.disk.InmemStore.StoreLog(&e); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.disk.InmemStore.StoreLog(&e))
 		m.start()
 		if m.node() != nil || !errors.Is(m.startErr, chaterr.ErrCorrupt) || !strings.Contains(m.startErr.Error(), fmt.Sprint("entry ", e.Index)) {
 			t.Errorf("got %v", m.startErr)
@@ -318,7 +312,7 @@ func TestReplica_StuckTransfer(t *testing.T) {
 			t.Log(err)
 		}
 		start := time.Now()
-		waitFor(t, "a message is taken", func() bool {
+		must.Eventually(t, "a message is taken", func() bool {
 			_, err := l.sendThrough(old, "on")
 			return err == nil
 		})

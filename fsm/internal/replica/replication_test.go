@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -193,9 +194,7 @@ func TestReplica_AddressChangeDelaysResponses(t *testing.T) {
 			t.Error("a response was received while raft wrote the change")
 		}
 		leader.disk.writeDelay.Store(0)
-		if err := <-changed; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-changed)
 		call.Wait()
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -60,23 +61,17 @@ func (c *powerLoss) flipBit(t *testing.T, r *rand.Rand) string {
 	var walk func(dir string)
 	walk = func(dir string) {
 		names, err := c.fs.List(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, name := range names {
 			path := filepath.Join(dir, name)
 			info, err := c.fs.Stat(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if info.IsDir() {
 				walk(path)
 				continue
 			}
 			b, err := c.fs.UnsafeGetFileDataBuffer(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if len(b) > 0 {
 				all[path] = b
 			}
@@ -109,9 +104,7 @@ func (h *crashHistory) checkCorruptNode(t *testing.T, c *powerLoss) string {
 	s.votes = maps.Clone(h.votes)
 	m := s.machines[0]
 	m.hasCorruption = true
-	if err := m.restoreDisk(c); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.restoreDisk(c))
 	m.attachPower(1)
 	if err := m.tryStart(); err != nil {
 		return "refused by New"
@@ -205,9 +198,7 @@ func (h *crashHistory) readSnapshots(t *testing.T, m *machine) string {
 	for _, meta := range all {
 		on := newMemFS(t)
 		to, err := store.Open(store.Options{Dir: dataRoot, FS: on, Logger: zap.NewNop(), Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for range 3 { // raft tries again
 			if err = installSnapshot(from, to, meta); err == nil || from.Err() != nil {
 				break

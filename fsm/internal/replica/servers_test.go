@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/peer/nodeinfo"
@@ -22,18 +24,14 @@ func TestMarkRemoved(t *testing.T) {
 		s.converge()
 		for _, m := range s.machines {
 			r, now := m.node().replica, time.Now()
-			if err := r.MarkRemoved(t.Context(), []string{"x/1", "y/1"}, "ann"); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, r.MarkRemoved(t.Context(), []string{"x/1", "y/1"}, "ann"))
 			got, err := r.RemovedServers()
 			if err != nil || len(got) != 2 || got[0] != (nodeinfo.Removal{ServerID: "x/1", Operator: "ann", Time: got[0].Time}) || got[0].Time.Sub(now).Abs() > time.Second {
 				t.Errorf("%s: got %v, %v", m.id, got, err)
 			}
 			// one node may have many marks, for different directories
 			many := slices.Repeat([]string{"x/1", "y/1"}, state.MaxRemove)
-			if err := r.MarkKept(t.Context(), many); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, r.MarkKept(t.Context(), many))
 			if got, err := r.RemovedServers(); err != nil || len(got) > 0 {
 				t.Errorf("%s: after MarkKept: got %v, %v", m.id, got, err)
 			}
@@ -48,9 +46,7 @@ func TestMarkRemoved(t *testing.T) {
 func serversVersion(t *testing.T, r *Replica) uint64 {
 	t.Helper()
 	_, version, err := r.Servers()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return version
 }
 
@@ -63,9 +59,7 @@ func TestChangeServers_Outdated(t *testing.T) {
 		startLoad(s, 0)
 		r, other := s.leader().node().replica, s.followers()[0].id
 		outdated := serversVersion(t, r)
-		if err := r.AddNonvoter("new", "new", outdated); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, r.AddNonvoter("new", "new", outdated))
 		current := serversVersion(t, r)
 		for name, change := range map[string]func() error{
 			"AddNonvoter": func() error { return r.AddNonvoter("newer", "newer", outdated) },
@@ -90,9 +84,7 @@ func TestPropose_Removed(t *testing.T) {
 		s.run()
 		l := startLoad(s, 0)
 		leader, removed := s.leader().node().replica, s.followers()[0]
-		if err := leader.Remove(removed.id, serversVersion(t, leader)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, leader.Remove(removed.id, serversVersion(t, leader)))
 		r, random, start := removed.node().replica, rand.New(rand.NewPCG(1, 2)), time.Now()
 		for i := 0; r.Leader() != ""; i++ { // until it notices that the leader is unresponsive
 			began := time.Now()
@@ -149,9 +141,7 @@ func TestReplica_LearnsOfRemoval(t *testing.T) {
 		leader := s.leader().node().replica
 		for i, removed := range s.followers()[:2] {
 			time.Sleep(time.Second) // raft's next message is then delayed, because it has no news
-			if err := leader.Remove(removed.id, serversVersion(t, leader)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, leader.Remove(removed.id, serversVersion(t, leader)))
 			time.Sleep(100 * time.Millisecond)
 			if servers, _, err := removed.node().replica.Servers(); err != nil || len(servers) != 3-i {
 				t.Errorf("%s has the servers %v, %v", removed.id, servers, err)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
@@ -68,19 +69,13 @@ func leaveBehind(s *simulation, l *clientLoad, bytes int, snapshot bool) (leader
 	leader, follower = s.leader(), s.followers()[0]
 	follower.crash()
 	time.Sleep(3 * time.Second) // until no message for the follower can contain the new entries
-	if err := l.sendBytes(leader, bytes); err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, l.sendBytes(leader, bytes))
 	if snapshot {
 		r := leader.node().replica
 		run := r.raft.Load()
-		if err := run.await(run.Snapshot()); err != nil {
-			s.t.Fatal(err)
-		}
+		assert.NoError(s.t, run.await(run.Snapshot()))
 		newest, _ := leader.node().fsm.Snapshots().Newest()
-		if err := r.storage.DeleteRange(0, newest.Index-1); err != nil {
-			s.t.Fatal(err)
-		}
+		assert.NoError(s.t, r.storage.DeleteRange(0, newest.Index-1))
 	}
 	return leader, follower
 }
@@ -292,9 +287,7 @@ func TestTransfer_NoProgress(t *testing.T) {
 		})
 		leader, follower := s.leader(), s.followers()[0]
 		link.to.Store(follower.addr)
-		if err := l.sendBytes(leader, 1); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, l.sendBytes(leader, 1))
 		for range heavy.Choose(40, 300) {
 			time.Sleep(time.Second)
 			if d := time.Since(time.Unix(0, link.lastDrop.Load())); d > maxAttempt {

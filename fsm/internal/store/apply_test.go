@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -133,9 +134,7 @@ func TestApply_StopsAtBadEntry(t *testing.T) {
 			if _, err := fsm.View(); !errors.Is(err, chaterr.ErrFault) {
 				t.Errorf("view: got %v", err)
 			}
-			if err := fsm.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, fsm.Close())
 			if tt.corruption != nil {
 				return // the corruption was never flushed, so it is lost
 			}
@@ -243,12 +242,8 @@ func TestFSM_DiskFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fsm := newTestFSM(t)
 			fsm.applyAll(makeLog(t, 20), 10)
-			if err := os.Rename(fsm.store.dir, fsm.store.dir+"-lost"); err != nil {
-				t.Fatal(err)
-			}
-			if err := use(fsm); !errors.Is(err, chaterr.ErrFault) {
-				t.Errorf("got %v", err)
-			}
+			assert.NoError(t, os.Rename(fsm.store.dir, fsm.store.dir+"-lost"))
+			assert.IsError(t, use(fsm), chaterr.ErrFault)
 			if err := fsm.Err(); !errors.Is(err, chaterr.ErrFault) || !strings.Contains(err.Error(), fsm.dir) {
 				t.Errorf("got %v", err)
 			}
@@ -281,9 +276,7 @@ func TestFSM_WaitApplied(t *testing.T) {
 			synctest.Wait()
 		}
 		wait(t.Context(), 10)
-		if err := <-got; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-got)
 		wait(t.Context(), 20)
 		fsm.applyAll(logs[10:19], 1)
 		synctest.Wait()
@@ -291,9 +284,7 @@ func TestFSM_WaitApplied(t *testing.T) {
 			t.Errorf("WaitApplied returned before the entry: %v", <-got)
 		}
 		fsm.applyAll(logs[19:30], 5)
-		if err := <-got; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-got)
 		errCancelled := errors.New("cancelled")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		wait(ctx, 50)
@@ -306,9 +297,7 @@ func TestFSM_WaitApplied(t *testing.T) {
 		leader.applyAll(logs, 10)
 		wait(t.Context(), 40)
 		fsm.installStream(leader.readStream(leader.takeSnapshot(logs[39])))
-		if err := <-got; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-got)
 		wait(t.Context(), 41)
 		fsm.Fail(errCancelled)
 		if err := <-got; !errors.Is(err, chaterr.ErrFault) || !errors.Is(err, errCancelled) {
@@ -317,9 +306,7 @@ func TestFSM_WaitApplied(t *testing.T) {
 		if n := len(fsm.applied.waiters); n > 0 {
 			t.Errorf("%d waiters are left", n)
 		}
-		if err := errors.Join(fsm.Close(), leader.Close()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(fsm.Close(), leader.Close()))
 	})
 }
 
@@ -332,14 +319,10 @@ func TestFSM_Close(t *testing.T) {
 		leader.applyAll(logs, 10)
 		fsm.applyAll(logs[:20], 10)
 		old, err := fsm.View()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		fsm.installStream(leader.readStream(leader.takeSnapshot(logs[39])))
 		now, err := fsm.View()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		closed := make(chan error, 1)
 		go func() { closed <- fsm.Close() }()
 		for _, v := range []*state.View{now, old} {
@@ -353,22 +336,16 @@ func TestFSM_Close(t *testing.T) {
 			if _, err := fsm.View(); !errors.Is(err, chaterr.ErrClosed) {
 				t.Errorf("a new view: got %v", err)
 			}
-			if err := v.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, v.Close())
 		}
-		if err := errors.Join(<-closed, fsm.Close()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(<-closed, fsm.Close()))
 		if _, err := fsm.Snapshot(); err == nil {
 			t.Error("Snapshot succeeds on a closed FSM")
 		}
 		if got := listDir(t, fsm.dir); len(got) != 2 {
 			t.Errorf("remaining files %v", got)
 		}
-		if err := leader.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, leader.Close())
 	})
 }
 
@@ -378,17 +355,13 @@ func TestFSM_CloseAfterFault(t *testing.T) {
 		fsm := newTestFSM(t)
 		fsm.applyAll(makeLog(t, 20), 10)
 		v, err := fsm.View()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		fsm.Fail(errors.New("disk"))
 		start := time.Now()
 		if err := fsm.Close(); !errors.Is(err, chaterr.ErrFault) || time.Since(start) != closeTimeout {
 			t.Errorf("after %v got %v", time.Since(start), err)
 		}
-		if err := v.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, v.Close())
 		synctest.Wait()
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
@@ -33,9 +34,7 @@ func newBackup(t *testing.T, largeRecords int) (*testFSM, []byte) {
 	}
 	fsm.takeSnapshot(logs[len(logs)-1])
 	var backup bytes.Buffer
-	if err := fsm.WriteBackup(&backup); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fsm.WriteBackup(&backup))
 	if names := listDir(t, fsm.dir, "snapshots"); len(names) != 1 {
 		t.Errorf("the backup has left the directories %q", names)
 	}
@@ -45,24 +44,18 @@ func newBackup(t *testing.T, largeRecords int) (*testFSM, []byte) {
 func importBackup(t *testing.T, backup []byte) *testFSM {
 	t.Helper()
 	fsm := newTestFSM(t)
-	if err := errors.Join(fsm.Snapshots().Import(bytes.NewReader(backup)), fsm.InstallNewestSnapshot()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(fsm.Snapshots().Import(bytes.NewReader(backup)), fsm.InstallNewestSnapshot()))
 	return fsm
 }
 
 // omitHashes gives all records the values that they have in a backup.
 func (f *testFSM) omitHashes() {
 	it, err := f.store.db.NewIter(nil)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := state.BackupValue(it.Key(), it.Value())
-		if err != nil {
-			f.t.Fatal(err)
-		}
+		assert.NoError(f.t, err)
 		f.setRecord(it.Key(), value)
 	}
 }
@@ -72,9 +65,7 @@ func (f *testFSM) omitHashes() {
 func TestWriteCopy(t *testing.T) {
 	original, _ := newBackup(t, 0)
 	var records bytes.Buffer
-	if err := original.WriteCopy(&records); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, original.WriteCopy(&records))
 	compareStates(t, importBackup(t, records.Bytes()), original)
 }
 
@@ -110,9 +101,7 @@ func TestBackup_ConfirmsNoGuess(t *testing.T) {
 		apply(alice, &state.UpdateRoom{Room: room, Topic: new("")})
 		fsm.takeSnapshot(last)
 		var backup bytes.Buffer
-		if err := fsm.WriteBackup(&backup); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, fsm.WriteBackup(&backup))
 		return backup.Bytes()
 	}
 	if !bytes.Equal(backupAfter("735194"), backupAfter("000000")) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/state"
@@ -56,12 +57,8 @@ func (g *messageGenerator) mustApply(cmd *state.Command) *state.Result {
 	g.t.Helper()
 	g.index++
 	rs, err := Results(g.m.Apply(newEntry(g.t, g.index, logStart, cmd)))
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	if err := state.Err(rs[0]); err != nil {
-		g.t.Fatal(err)
-	}
+	assert.NoError(g.t, err)
+	assert.NoError(g.t, state.Err(rs[0]))
 	return rs[0]
 }
 
@@ -86,9 +83,7 @@ func (g *messageGenerator) nextEntry(n int) *raft.Log {
 func cpuTime(b testing.TB) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
@@ -121,9 +116,7 @@ func BenchmarkApply(b *testing.B) {
 		longest = max(longest, time.Since(start))
 		logs = logs[n:]
 	}
-	if err := fsm.Close(); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, fsm.Close())
 	b.ReportMetric(float64(longest.Nanoseconds()), "longest-ns")
 	b.ReportMetric(float64((cpuTime(b)-before).Nanoseconds())/float64(b.N), "cpu-ns/op")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -50,9 +51,7 @@ func TestOpen_AfterCrash(t *testing.T) {
 		}, 30},
 		"while a snapshot was removed": {func(t *testing.T, dir string) {
 			old := findFile(t, dir, "snapshots", "*")
-			if err := errors.Join(os.Rename(old, old+tempSuffix), os.Remove(filepath.Join(old+tempSuffix, "manifest"))); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(os.Rename(old, old+tempSuffix), os.Remove(filepath.Join(old+tempSuffix, "manifest"))))
 		}, 30},
 		"before old snapshots were removed": {func(t *testing.T, dir string) {
 			copyTree(t, filepath.Join(later.dir, "snapshots", at50), filepath.Join(dir, "snapshots", at50))
@@ -79,12 +78,8 @@ func TestOpen_AfterCrash(t *testing.T) {
 		"damaged MANIFEST": {func(t *testing.T, dir string) {
 			manifest := findFile(t, dir, "state-00000001", "MANIFEST*")
 			b, err := os.ReadFile(manifest)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(manifest, b[:100], 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, os.WriteFile(manifest, b[:100], 0o600))
 		}, 30},
 		"lost state and snapshots": {func(t *testing.T, dir string) {
 			removeTree(t, filepath.Join(dir, "state-00000001"))
@@ -114,9 +109,7 @@ func TestOpen_AfterCrash(t *testing.T) {
 			}
 			fsm.applyAll(logs[from:], 7)
 			compareStates(t, fsm, want)
-			if err := fsm.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, fsm.Close())
 			again := openFSM(t, dir) // after a regular Close, no entry has to be replayed
 			compareStates(t, again, want)
 		})
@@ -125,16 +118,12 @@ func TestOpen_AfterCrash(t *testing.T) {
 
 func copyTree(t testing.TB, from, to string) {
 	t.Helper()
-	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 func removeTree(t testing.TB, path string) {
 	t.Helper()
-	if err := os.RemoveAll(path); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(path))
 }
 
 // Corruption that a crash cannot cause makes Open fail. The error contains the
@@ -155,9 +144,7 @@ func TestOpen_Corrupt(t *testing.T) {
 		}, os.ErrNotExist},
 		"file in the directory of snapshots": {func(t *testing.T, dir string) string {
 			path := filepath.Join(dir, "snapshots", "file")
-			if err := os.WriteFile(path, nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(path, nil, 0o600))
 			return path
 		}, nil},
 		"table of the state": {func(t *testing.T, dir string) string {
@@ -167,9 +154,7 @@ func TestOpen_Corrupt(t *testing.T) {
 		}, nil},
 		"Pebble format of the state": {func(t *testing.T, dir string) string {
 			old := findFile(t, dir, "state-00000001", "marker.format*")
-			if err := os.Rename(old, strings.TrimSuffix(old, filepath.Ext(old))+".999"); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.Rename(old, strings.TrimSuffix(old, filepath.Ext(old))+".999"))
 			return "state-00000001"
 		}, nil},
 		// In the cases below, Open has to install the newest snapshot.
@@ -217,13 +202,9 @@ func TestOpen_Corrupt(t *testing.T) {
 func flipBit(t testing.TB, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b[len(b)/2] ^= 1
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, b, 0o600))
 	return path
 }
 
@@ -246,9 +227,7 @@ func TestOpen_Killed(t *testing.T) {
 		}
 		after.applyAll(logs[:i+5], 100)
 		compareStates(t, after, fsm)
-		if err := after.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, after.Close())
 	}
 }
 
@@ -259,15 +238,11 @@ func TestOpen_AnyPath(t *testing.T) {
 	leader.applyAll(logs[:30], 10)
 	meta, stream := leader.readStream(leader.takeSnapshot(logs[29]))
 	dir := filepath.Join(t.TempDir(), "a[b]*?c")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(dir, 0o700))
 	fsm := openFSM(t, dir)
 	fsm.installStream(meta, stream)
 	fsm.applyAll(logs[30:], 10)
-	if err := fsm.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fsm.Close())
 	fsm = openFSM(t, dir)
 	leader.applyAll(logs[30:], 10)
 	compareStates(t, fsm, leader)

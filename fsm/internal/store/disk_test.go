@@ -14,6 +14,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/zap"
@@ -43,19 +44,13 @@ func TestPersist_DirFails(t *testing.T) {
 				return nil
 			})),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		f.ApplyBatch(makeLog(t, 20))
 		syncs.Store(successes)
 		s, err := f.Snapshot()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		sink, err := f.Snapshots().Create(1, 20, 1, servers, 1, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		persisted := s.Persist(sink)
 		if syncs.Load() >= 0 { // no sync is left to fail
 			if successes < 5 || persisted != nil || f.Err() != nil {
@@ -88,9 +83,7 @@ func TestRemove_DirFails(t *testing.T) {
 		}
 		return nil
 	}))
-	if err := s.remove(); !errors.Is(err, errDisk) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, s.remove(), errDisk)
 	findFile(t, s.dir+tempSuffix, "manifest")
 }
 
@@ -121,26 +114,18 @@ func TestSend_CorruptFile(t *testing.T) {
 		} else {
 			path := findFile(t, dir, file)
 			b, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			removeTree(t, path) // the state has a hard link to it
-			if err := os.WriteFile(path, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(path, b, 0o600))
 			flipBit(t, path)
 		}
 		_, r, err := fsm.Snapshots().Open(id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		newest, _ := fsm.Snapshots().newest()
 		if n, err := io.Copy(io.Discard, r); err == nil || n > firstTableOffset(newest) || n > 0 && file != "*.sst" {
 			t.Errorf("%s: sent %d bytes, %v", file, n, err)
 		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Close())
 		if err := fsm.Err(); !errors.Is(err, chaterr.ErrFault) || !strings.Contains(err.Error(), id) {
 			t.Errorf("%s: got %v", file, err)
 		}
@@ -166,9 +151,7 @@ func TestSend_ReaderCloses(t *testing.T) {
 		fsm.readStream(id)
 		blockedOpen = opens.Load() * 2 // the open of the table that is sent
 		_, r, err := fsm.Snapshots().Open(id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := io.ReadFull(r, make([]byte, firstTableOffset(snap))); err != nil {
 			t.Fatal(err)
 		}
@@ -181,13 +164,9 @@ func TestSend_ReaderCloses(t *testing.T) {
 		go func() { closed <- r.Close() }()
 		synctest.Wait()
 		close(unblock)
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-closed)
 		synctest.Wait()
-		if err := fsm.Err(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, fsm.Err())
 		if _, err := os.Stat(snap.dir); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the snapshot was not removed: %v", err)
 		}
@@ -217,9 +196,7 @@ func TestSend_Concurrent(t *testing.T) {
 		})
 	}
 	sends.Wait()
-	if err := fsm.Err(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, fsm.Err())
 }
 
 // Check finds a flipped bit anywhere in a table, also outside of all records.
@@ -227,27 +204,19 @@ func TestCheck_EveryBlock(t *testing.T) {
 	heavy.OrRace(t)
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 40), 10)
-	if err := fsm.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fsm.Close())
 	path := findFile(t, fsm.dir, stateDirPrefix+"*", "*.sst")
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	problems := func() (all error) {
 		Check(fsm.dir, zap.NewNop(), func(err error) { all = errors.Join(all, err) }, func(int64) {})
 		return all
 	}
-	if err := problems(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, problems())
 	for at := 0; at < len(whole); at += heavy.Choose(71, 7) {
 		corrupt := bytes.Clone(whole)
 		corrupt[at] ^= 1 << (at % 8)
-		if err := os.WriteFile(path, corrupt, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, corrupt, 0o600))
 		if problems() == nil {
 			t.Errorf("Check does not find a flipped bit in byte %d of %d", at, len(whole))
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -37,9 +38,7 @@ type goldenLog struct {
 func readGolden(t *testing.T, level int) *goldenLog {
 	t.Helper()
 	f, err := os.Open(golden.Path(level, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	g := &goldenLog{level: level}
 	lines := bufio.NewScanner(f)
@@ -55,9 +54,7 @@ func readGolden(t *testing.T, level int) *goldenLog {
 		}
 		g.logs, g.hashes = append(g.logs, l), append(g.hashes, hash)
 	}
-	if err := lines.Err(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, lines.Err())
 	return g
 }
 
@@ -69,30 +66,18 @@ func (g *goldenLog) writeFiles(t *testing.T) {
 		fsm.applyAll([]*raft.Log{l}, 1)
 		fmt.Fprintln(&b, l.Index, l.Term, uint8(l.Type), hashState(t, fsm), fmt.Sprintf("x%x", l.Data))
 	}
-	if err := os.RemoveAll(golden.Path(g.level, "dir")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(golden.Path(g.level, "log"), b.Bytes(), 0o666); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(golden.Path(g.level, "dir")))
+	assert.NoError(t, os.WriteFile(golden.Path(g.level, "log"), b.Bytes(), 0o666))
 	fsm.takeSnapshot(g.logs[len(g.logs)-1])
 	var backup bytes.Buffer
-	if err := fsm.WriteBackup(&backup); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(golden.Path(g.level, "backup"), backup.Bytes(), 0o666); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fsm.WriteBackup(&backup))
+	assert.NoError(t, os.WriteFile(golden.Path(g.level, "backup"), backup.Bytes(), 0o666))
 	partial := newTestFSM(t)
 	partial.applyAll(g.logs[:len(g.logs)/2], 7)
 	partial.takeSnapshot(g.logs[len(g.logs)/2-1])
 	partial.applyAll(g.logs[len(g.logs)/2:len(g.logs)*3/4], 7)
-	if err := partial.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(golden.Path(g.level, "dir"), os.DirFS(partial.dir)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, partial.Close())
+	assert.NoError(t, os.CopyFS(golden.Path(g.level, "dir"), os.DirFS(partial.dir)))
 }
 
 // hashState returns a hash of all records of the state.
@@ -119,9 +104,7 @@ func TestGolden(t *testing.T) {
 				answer := fsm.Apply(l)
 				for j, k := range commandKinds(t, l) {
 					rs, err := Results(answer)
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					succeeded[k] = succeeded[k] || state.Err(rs[j]) == nil
 				}
 				if got := hashState(t, fsm); got != g.hashes[i] {
@@ -162,9 +145,7 @@ func (g *goldenLog) testDivided(t *testing.T) {
 
 func (g *goldenLog) testDirectory(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(golden.Path(g.level, "dir"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(dir, os.DirFS(golden.Path(g.level, "dir"))))
 	fsm := openFSM(t, dir)
 	at := fsm.Applied()
 	if at == 0 || at >= uint64(len(g.logs)) {
@@ -196,15 +177,11 @@ func (g *goldenLog) testDirectory(t *testing.T) {
 // goldenStream returns the bytes that released versions send for a snapshot.
 func goldenStream(t *testing.T, dir string) []byte {
 	stream, err := os.ReadFile(filepath.Join(dir, "manifest"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	names, _ := filepath.Glob(filepath.Join(dir, "state", "*")) // the pattern is valid
 	for _, name := range names {
 		data, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		stream = binary.BigEndian.AppendUint64(append(stream, data...), xxhash.Sum64(data))
 	}
 	return stream
@@ -212,9 +189,7 @@ func goldenStream(t *testing.T, dir string) []byte {
 
 func (g *goldenLog) testBackup(t *testing.T) {
 	backup, err := os.ReadFile(golden.Path(g.level, "backup"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := newTestFSM(t)
 	want.applyAll(g.logs, 100)
 	want.omitHashes()
@@ -227,9 +202,7 @@ func commandKinds(t *testing.T, l *raft.Log) (kinds []fsmpb.Kind) {
 		return nil
 	}
 	var e fsmpb.Entry
-	if err := proto.Unmarshal(l.Data, &e); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, proto.Unmarshal(l.Data, &e))
 	for _, c := range e.Commands {
 		kinds = append(kinds, c.Kind)
 	}
@@ -269,9 +242,7 @@ func makeGoldenLog(t *testing.T, seed uint64) (logs []*raft.Log, complete bool) 
 			continue
 		}
 		rs, err := Results(answer)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		g.Learn(cs, rs)
 		for j, c := range cs {
 			if state.Err(rs[j]) == nil {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -69,17 +70,13 @@ func newTestFSM(t testing.TB) *testFSM {
 func (f *testFSM) setRecord(k, v []byte) {
 	f.t.Helper()
 	unused := f.state.NewBatch() // closing a batch clears the memory
-	if err := errors.Join(f.store.db.Set(k, v, pebble.NoSync), unused.Close()); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, errors.Join(f.store.db.Set(k, v, pebble.NoSync), unused.Close()))
 }
 
 func openFSM(t testing.TB, dir string) *testFSM {
 	t.Helper()
 	fsm, err := tryOpenFSM(t, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return fsm
 }
 
@@ -97,9 +94,7 @@ func (f *testFSM) applyAll(logs []*raft.Log, size int) {
 		}
 		logs = logs[n:]
 	}
-	if err := f.Err(); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.Err())
 }
 
 // takeSnapshot takes a snapshot as raft does, and returns its ID. at is the
@@ -107,9 +102,7 @@ func (f *testFSM) applyAll(logs []*raft.Log, size int) {
 func (f *testFSM) takeSnapshot(at *raft.Log) string {
 	f.t.Helper()
 	s, err := f.Snapshot()
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	defer s.Release()
 	return f.persistSnapshot(s, at)
 }
@@ -117,21 +110,15 @@ func (f *testFSM) takeSnapshot(at *raft.Log) string {
 func (f *testFSM) persistSnapshot(s raft.FSMSnapshot, at *raft.Log) string {
 	f.t.Helper()
 	sink := f.createSink(at)
-	if err := s.Persist(sink); err != nil {
-		f.t.Fatal(err)
-	}
-	if err := sink.Close(); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, s.Persist(sink))
+	assert.NoError(f.t, sink.Close())
 	return sink.ID()
 }
 
 func (f *testFSM) createSink(at *raft.Log) raft.SnapshotSink {
 	f.t.Helper()
 	sink, err := f.Snapshots().Create(1, at.Index, at.Term, servers, 1, nil)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	return sink
 }
 
@@ -141,9 +128,7 @@ var servers = raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"
 func (f *testFSM) readStream(id string) (*raft.SnapshotMeta, []byte) {
 	f.t.Helper()
 	meta, r, err := f.Snapshots().Open(id)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	b, err := io.ReadAll(r)
 	if err = errors.Join(err, r.Close()); err != nil {
 		f.t.Fatal(err)
@@ -158,9 +143,7 @@ func (f *testFSM) readStream(id string) (*raft.SnapshotMeta, []byte) {
 func (f *testFSM) installStream(meta *raft.SnapshotMeta, stream []byte) {
 	f.t.Helper()
 	sink := f.createSink(&raft.Log{Index: meta.Index, Term: meta.Term})
-	if err := errors.Join(copyToSink(sink, stream), sink.Close()); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, errors.Join(copyToSink(sink, stream), sink.Close()))
 	f.restoreSnapshot(sink.ID())
 }
 
@@ -176,12 +159,8 @@ func copyToSink(sink raft.SnapshotSink, stream []byte) error {
 func (f *testFSM) restoreSnapshot(id string) {
 	f.t.Helper()
 	_, r, err := f.Snapshots().Open(id)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	if err := errors.Join(f.Restore(r), r.Close()); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
+	assert.NoError(f.t, errors.Join(f.Restore(r), r.Close()))
 }
 
 // chunkedReader hides WriteTo and returns at most 1,000 bytes per read.
@@ -193,16 +172,12 @@ func (r chunkedReader) Read(p []byte) (int, error) { return r.Reader.Read(p[:min
 func dumpState(t testing.TB, f *FSM) []byte {
 	t.Helper()
 	it, err := f.store.db.NewIter(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var b bytes.Buffer
 	for ok := it.First(); ok; ok = it.Next() {
 		fmt.Fprintf(&b, "%x=%x\n", it.Key(), it.Value())
 	}
-	if err := it.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, it.Close())
 	return b.Bytes()
 }
 
@@ -224,18 +199,14 @@ var logStart = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 func newEntry(t testing.TB, index uint64, timeMS int64, cs ...*state.Command) *raft.Log {
 	t.Helper()
 	data, err := state.EncodeEntry(timeMS, cs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &raft.Log{Index: index, Term: 1 + index/50, Type: raft.LogCommand, Data: data}
 }
 
 func newCommand(t testing.TB, a state.Actor, op []byte, p proto.Message) *state.Command {
 	t.Helper()
 	c, err := state.NewCommand(a, op, p)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -329,9 +300,7 @@ func describeFiles(dir string) string {
 func listDir(t testing.TB, dir ...string) (names []string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Join(dir...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
@@ -342,12 +311,8 @@ func listDir(t testing.TB, dir ...string) (names []string) {
 func makeDirWithFile(t testing.TB, path ...string) {
 	t.Helper()
 	dir := filepath.Join(path...)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "file"), []byte("half"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(dir, 0o700))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte("half"), 0o600))
 }
 
 // findFile returns the first file below dir that matches a pattern.
@@ -363,14 +328,10 @@ func findFile(t testing.TB, dir string, pattern ...string) string {
 // hideFile moves a file to another directory, and unhideFile moves it back.
 func hideFile(t testing.TB, path string) {
 	t.Helper()
-	if err := os.Rename(path, filepath.Join(filepath.Dir(filepath.Dir(path)), "hidden")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(path, filepath.Join(filepath.Dir(filepath.Dir(path)), "hidden")))
 }
 
 func unhideFile(t testing.TB, path string) {
 	t.Helper()
-	if err := os.Rename(filepath.Join(filepath.Dir(filepath.Dir(path)), "hidden"), path); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(filepath.Join(filepath.Dir(filepath.Dir(path)), "hidden"), path))
 }

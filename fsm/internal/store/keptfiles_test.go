@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -20,9 +21,7 @@ func (f *testFSM) readRest(list []byte) (*raft.SnapshotMeta, []byte) {
 	f.t.Helper()
 	newest, _ := f.Snapshots().Newest()
 	meta, r, err := f.Snapshots().Open(newest.ID)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	meta.Size = r.(*snapshotReader).OmitFiles(list)
 	stream, err := io.ReadAll(r)
 	if err := errors.Join(err, r.Close()); err != nil || int64(len(stream)) != meta.Size {
@@ -102,9 +101,7 @@ func TestKeptFiles_Corrupt(t *testing.T) {
 			sender, meta, stream := newSender(t)
 			receiver := newInterruptedReceiver(t, meta, stream)
 			meta, stream = sender.readRest(receiver.Snapshots().KeptFiles())
-			if err := tt.corruption(findFile(t, filepath.Join(receiver.dir, keptDirName), "*.sst@*")); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, tt.corruption(findFile(t, filepath.Join(receiver.dir, keptDirName), "*.sst@*")))
 			receiver.checkRejected(name, meta, stream, tt.want)
 			receiver.installStream(sender.readRest(receiver.Snapshots().KeptFiles()))
 			compareStates(t, receiver, sender)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
 
@@ -18,9 +19,7 @@ import (
 func TestSnapshot_PowerLoss(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	open := func(disk vfs.FS) *testFSM {
 		t.Helper()

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
@@ -32,9 +33,7 @@ func (f *testFSM) purge(pace diskfs.Pace) error {
 }
 
 func (f *testFSM) compactAll() {
-	if err := f.store.db.Compact(f.t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.store.db.Compact(f.t.Context(), []byte{0}, []byte{0xff}, false))
 }
 
 // newPurgeFSM returns an FSM with a few entries and a snapshot.
@@ -73,9 +72,7 @@ func TestPurge(t *testing.T) {
 					t.Fatalf("no file has the value: %v", err)
 				}
 				store(fsm, func() { _ = fsm.store.db.Delete([]byte(key), pebble.NoSync) })
-				if err := fsm.purge(noPause); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, fsm.purge(noPause))
 				synctest.Wait() // Pebble removes files in the background
 				if paths := append(diskscan.Find(t, fsm.dir, key), diskscan.Find(t, fsm.dir, value)...); len(paths) > 0 {
 					t.Errorf("the record is in %q", paths)
@@ -96,9 +93,7 @@ func TestPurge_KeepsCleanTables(t *testing.T) {
 			fsm.setRecord(fmt.Appendf(nil, "~%d", i), []byte("cold"))
 		}
 		lastLevel := func() (numbers []pebble.TableNum) {
-			if err := fsm.purge(noPause); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, fsm.purge(noPause))
 			levels, _ := fsm.store.db.SSTables()
 			for _, table := range levels[len(levels)-1] {
 				numbers = append(numbers, table.FileNum)
@@ -131,16 +126,12 @@ func TestPurge_BlocksNoWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &slowCompactions{FS: vfs.NewMem()}
 		s, err := openStore(diskfs.FS{FS: disk}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer s.release()
 		stopAt := storeOptions().L0StopWritesThreshold
 		for i := range byte(stopAt) {
 			key := []byte{1, i}
-			if err := errors.Join(s.db.Set(key, nil, pebble.NoSync), s.db.Compact(t.Context(), key, []byte{1, i, 0}, false)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(s.db.Set(key, nil, pebble.NoSync), s.db.Compact(t.Context(), key, []byte{1, i, 0}, false)))
 		}
 		disk.delay.Store(int64(5 * time.Second))
 		sublevels := 0
@@ -162,9 +153,7 @@ func TestPurgeDue(t *testing.T) {
 		fsm := newPurgeFSM(t)
 		checkAfter := func(d time.Duration, want bool) {
 			t.Helper()
-			if err := fsm.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, fsm.Close())
 			time.Sleep(d)
 			if fsm = openFSM(t, fsm.dir); fsm.PurgeDue() != want {
 				t.Fatalf("after %v: got %v", d, !want)
@@ -174,13 +163,9 @@ func TestPurgeDue(t *testing.T) {
 			checkAfter(minPurgeInterval-time.Hour, false)
 			checkAfter(maxPurgeInterval-minPurgeInterval+time.Hour, true)
 			errStopped := errors.New("stopped")
-			if err := fsm.purge(func(context.Context, uint64) error { return errStopped }); !errors.Is(err, errStopped) {
-				t.Fatalf("got %v", err)
-			}
+			assert.IsError(t, fsm.purge(func(context.Context, uint64) error { return errStopped }), errStopped)
 			checkAfter(time.Minute, true)
-			if err := fsm.purge(noPause); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, fsm.purge(noPause))
 		}
 		leader := fsm
 		newest, _ := leader.Snapshots().Newest()
@@ -199,9 +184,7 @@ func TestExpireDiverged(t *testing.T) {
 		repair := func(context.Context) error {
 			return errors.Join(newPurgeFSM(t).WriteCopy(&records), fsm.Snapshots().Import(&records), fsm.Repair())
 		}
-		if err := fsm.Purge(t.Context(), noPause, repair); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, fsm.Purge(t.Context(), noPause, repair))
 		for _, want := range []bool{true, false} {
 			time.Sleep(divergedRetention/2 + time.Hour)
 			if err := fsm.ExpireDiverged(); err != nil || want != (fsm.DivergedDir() != "") {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // A fast receiver gets data at the configured rate, also after a pause.
@@ -34,17 +36,13 @@ func TestSend_RateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsm.Snapshots().rate = float64(meta.Size)
 		_, r, err := fsm.Snapshots().Open(meta.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		start := time.Now()
 		got, err := io.ReadAll(r)
 		if d := time.Since(start); err != nil || !bytes.Equal(got, want) || d < time.Second-2*minPause || d > 2*time.Second {
 			t.Errorf("read %d of %d bytes in %v, %v; want one second", len(got), len(want), d, err)
 		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Close())
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/cursor"
@@ -35,9 +36,7 @@ func newFilledGenerator(b *testing.B, messages, users, rooms int) *messageGenera
 			b.Fatal(err)
 		}
 	}
-	if err := fsm.flushStore(fsm.store, nil); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, fsm.flushStore(fsm.store, nil))
 	for fsm.store.db.Metrics().Compact.NumInProgress > 0 {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -62,9 +61,7 @@ func BenchmarkHistory(b *testing.B) {
 		last, down := page+r.Uint64N(uint64(*benchMessages-page+1)), r.IntN(2) == 0
 		start := time.Now()
 		v, err := g.m.View()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		n := 0
 		_, err = v.Messages(g.users[0].Account, g.rooms[0], last-page+1, last, state.AllMessages, down, 1000, func(state.Message) bool { n++; return true })
 		if err != nil || v.Close() != nil || n != page {
@@ -91,9 +88,7 @@ func BenchmarkResume(b *testing.B) {
 			for b.Loop() {
 				start := time.Now()
 				v, err := g.m.View()
-				if err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, err)
 				events, _, more, err := v.EventsSince(g.users[0].Account, from, 1000, new(state.Backlog))
 				if err != nil || v.Close() != nil || len(events) != 100 || more {
 					b.Fatalf("%d events, %v", len(events), err)
@@ -128,9 +123,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		l := apply(&alone)
 		start := time.Now()
 		s, err := g.m.Snapshot()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		stall = max(stall, time.Since(start))
 		sink, result := g.m.createSink(l), make(chan error)
 		go func() { result <- errors.Join(s.Persist(sink), sink.Close()) }()
@@ -144,9 +137,7 @@ func BenchmarkSnapshot(b *testing.B) {
 			}
 		}
 		s.Release()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		for range n {
 			apply(&alone)
 		}
@@ -170,9 +161,7 @@ func BenchmarkSend(b *testing.B) {
 	before := cpuTime(b)
 	for b.Loop() {
 		meta, r, err := g.m.Snapshots().Open(id)
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		size = meta.Size
 		pr, pw := io.Pipe()
 		go func() { // ends with the stream
@@ -183,9 +172,7 @@ func BenchmarkSend(b *testing.B) {
 		if _, err := io.Copy(sink, pr); err != nil {
 			b.Fatal(err)
 		}
-		if err := errors.Join(sink.Close(), r.Close()); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, errors.Join(sink.Close(), r.Close()))
 	}
 	b.SetBytes(size)
 	b.ReportMetric(float64((cpuTime(b)-before).Nanoseconds())/float64(b.N)/(float64(size)/(1<<20)), "cpu-ns/MiB")

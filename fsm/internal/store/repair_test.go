@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -46,12 +47,8 @@ func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 func TestRepair(t *testing.T) {
 	bad, good, logs := newDivergedFSM(t)
 	before := dumpState(t, bad.FSM)
-	if err := bad.Snapshots().Import(chunkedReader{bytes.NewReader(secondValue(good.readStream(good.takeSnapshot(logs[23]))))}); err != nil {
-		t.Fatal(err)
-	}
-	if err := bad.Repair(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, bad.Snapshots().Import(chunkedReader{bytes.NewReader(secondValue(good.readStream(good.takeSnapshot(logs[23]))))}))
+	assert.NoError(t, bad.Repair())
 	if bad.Err() != nil || bad.skipped != 1 {
 		t.Errorf("fault %v, Skipped called %d times", bad.Err(), bad.skipped)
 	}
@@ -63,14 +60,10 @@ func TestRepair(t *testing.T) {
 		fsm.applyAll(logs[24:], 1)
 	}
 	compareStates(t, bad, good)
-	if err := bad.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, bad.Close())
 	divergedDir := findFile(t, bad.dir, divergedDirPrefix+"*")
 	old, err := openStore(diskFS, divergedDir, true, bad.options.Logger, func(err error) { t.Error(err) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !bytes.Equal(dumpState(t, &FSM{store: old}), before) {
 		t.Error("the kept state is not the diverged one")
 	}
@@ -90,9 +83,7 @@ func TestRepair_Crash(t *testing.T) {
 	if err := bad.Repair(); err == nil {
 		t.Error("Repair accepts a snapshot of the same node")
 	}
-	if err := bad.Snapshots().Import(bytes.NewReader(secondValue(good.readStream(good.takeSnapshot(logs[23]))))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, bad.Snapshots().Import(bytes.NewReader(secondValue(good.readStream(good.takeSnapshot(logs[23]))))))
 	again := openFSM(t, copyLiveDir(t, bad.dir))
 	compareStates(t, again, good)
 	if again.Err() != nil {

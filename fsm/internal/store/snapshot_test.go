@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -54,9 +55,7 @@ func snapshotUnderLoad(t *testing.T, fsm *testFSM, logs []*raft.Log, snapshots i
 		select {
 		case <-requests:
 			s, err := fsm.Snapshot()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			started <- startedSnapshot{s, logs[i-1]}
 			count++
 		default:
@@ -66,9 +65,7 @@ func snapshotUnderLoad(t *testing.T, fsm *testFSM, logs []*raft.Log, snapshots i
 		select {
 		case <-requests:
 			s, err := fsm.Snapshot()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			started <- startedSnapshot{s, logs[len(logs)-1]}
 		case <-done:
 			return metas, streams
@@ -105,9 +102,7 @@ func TestSnapshot_UnderLoad(t *testing.T) {
 			if follower.skipped != want {
 				t.Errorf("snapshot %d, node with %s: Skipped called %d times, want %d", i, name, follower.skipped, want)
 			}
-			if err := follower.Close(); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, follower.Close())
 		}
 	}
 }
@@ -133,9 +128,7 @@ func TestSnapshot_ConcurrentSends(t *testing.T) {
 				Fault: func(err error) { t.Error(err) },
 			})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		fsm.applyAll(logs, 20)
 		id := fsm.takeSnapshot(logs[19])
 		var sends sync.WaitGroup
@@ -152,9 +145,7 @@ func TestSnapshot_ConcurrentSends(t *testing.T) {
 			})
 		}
 		sends.Wait()
-		if err := fsm.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, fsm.Close())
 	})
 }
 
@@ -167,17 +158,13 @@ func TestSnapshot_DuringFlush(t *testing.T) {
 		logs, unblock := makeLog(t, 500), make(chan struct{})
 		disk := &blockedTables{FS: vfs.NewMem()}
 		fsm := &testFSM{t: t, dir: "state"}
-		if err := disk.MkdirAll(fsm.dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, disk.MkdirAll(fsm.dir, 0o700))
 		var err error
 		fsm.FSM, err = Open(Options{
 			Dir: fsm.dir, Logger: zap.NewNop(), FS: disk, Publish: func([]state.Event) {}, Skipped: func() {},
 			Fault: func(err error) { t.Error(err) },
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		fsm.applyAll(logs[:260], 100)
 		write := func(i int) { fsm.setRecord([]byte{'z', byte(i >> 8), byte(i)}, make([]byte, 64<<10)) }
 		for i := range 600 { // enough data for memtables to reach their full size
@@ -189,9 +176,7 @@ func TestSnapshot_DuringFlush(t *testing.T) {
 			write(i)
 		}
 		s, err := fsm.Snapshot()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		snapshotID, applied := make(chan string), make(chan struct{})
 		go func() { snapshotID <- fsm.persistSnapshot(s, logs[259]) }()
 		synctest.Wait()
@@ -211,9 +196,7 @@ func TestSnapshot_DuringFlush(t *testing.T) {
 		if meta, _ := fsm.readStream(id); meta.Index != 260 {
 			t.Errorf("the snapshot is of entry %d", meta.Index)
 		}
-		if err := fsm.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, fsm.Close())
 	})
 }
 
@@ -261,9 +244,7 @@ func TestSnapshot_NewerState(t *testing.T) {
 	fsm, follower := newTestFSM(t), newTestFSM(t)
 	fsm.applyAll(logs[:40], 10)
 	s, err := fsm.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	fsm.applyAll(logs[40:], 10)
 	id := fsm.persistSnapshot(s, logs[39])
 	s.Release()
@@ -294,9 +275,7 @@ func TestSnapshot_OtherStore(t *testing.T) {
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 10), 10)
 	s, err := fsm.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer s.Release()
 	sink := &foreignSink{}
 	if err := s.Persist(sink); err == nil || sink.cancelled != 1 {
@@ -318,13 +297,9 @@ func TestRestore_Views(t *testing.T) {
 	before := dumpState(t, fsm.FSM)
 	old := fsm.store
 	view1, err := fsm.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	view2, err := fsm.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	fsm.installStream(meta, stream)
 	for i, v := range []interface {
 		Applied() uint64
@@ -363,9 +338,7 @@ func TestRestore_CachedRecords(t *testing.T) {
 	fsm.applyAll(logs[:30], 10)
 	newView := func(f *testFSM) *state.View {
 		v, err := f.View()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return v
 	}
 	describe := func(v *state.View) (text string) {
@@ -382,9 +355,7 @@ func TestRestore_CachedRecords(t *testing.T) {
 	if got := describe(current); got != want || got == before || describe(old) != before {
 		t.Errorf("got %q and in the old view %q, want %q and %q", got, describe(old), want, before)
 	}
-	if err := errors.Join(old.Close(), ofLeader.Close(), current.Close()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(old.Close(), ofLeader.Close(), current.Close()))
 }
 
 // If a snapshot cannot be installed, the old state remains in use. A later
@@ -397,21 +368,15 @@ func TestRestore_Fails(t *testing.T) {
 	fsm.applyAll(logs[:30], 10)
 	before := dumpState(t, fsm.FSM)
 	sink := fsm.createSink(logs[59])
-	if err := errors.Join(copyToSink(sink, stream), sink.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(copyToSink(sink, stream), sink.Close()))
 	table := findFile(t, fsm.dir, "snapshots", sink.ID(), "state", "*.sst")
 	hideFile(t, table)
 	_, r, err := fsm.Snapshots().Open(sink.ID())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if err := errors.Join(fsm.Restore(r)); err == nil {
 		t.Error("installed a snapshot without one of its tables")
 	}
-	if err := r.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, r.Close())
 	if fsm.Err() != nil || string(dumpState(t, fsm.FSM)) != string(before) || fsm.skipped != 0 {
 		t.Errorf("the state has changed, %v", fsm.Err())
 	}
@@ -433,13 +398,9 @@ func TestRestore_AfterFault(t *testing.T) {
 	id := fsm.takeSnapshot(logs[19])
 	fsm.Fail(errors.New("disk"))
 	_, r, err := fsm.Snapshots().Open(id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer r.Close()
-	if err := fsm.Restore(r); !errors.Is(err, chaterr.ErrFault) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, fsm.Restore(r), chaterr.ErrFault)
 }
 
 // The state of one cluster is not replaced with the state of another one.
@@ -447,9 +408,7 @@ func TestRestore_OtherCluster(t *testing.T) {
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 10), 10)
 	before := dumpState(t, fsm.FSM)
-	if err := fsm.replaceState(&storedSnapshot{manifest: &fsmpb.Snapshot{ClusterId: "d", AppliedIndex: 100}}, removeWhenUnused); !errors.Is(err, chaterr.ErrOtherCluster) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, fsm.replaceState(&storedSnapshot{manifest: &fsmpb.Snapshot{ClusterId: "d", AppliedIndex: 100}}, removeWhenUnused), chaterr.ErrOtherCluster)
 	if !bytes.Equal(dumpState(t, fsm.FSM), before) {
 		t.Error("the state has changed")
 	}

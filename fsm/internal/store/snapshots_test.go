@@ -11,15 +11,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // snapshotIndexes returns the indexes of the snapshots that raft sees.
 func (f *testFSM) snapshotIndexes() (indexes []uint64) {
 	f.t.Helper()
 	list, err := f.Snapshots().List()
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	for _, s := range list {
 		indexes = append(indexes, s.Index)
 	}
@@ -40,13 +40,9 @@ func TestSnapshots_Retained(t *testing.T) {
 	take(10)
 	want, stream := fsm.readStream(ids[0])
 	_, reader1, err := fsm.Snapshots().Open(ids[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, reader2, err := fsm.Snapshots().Open(ids[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	start := make([]byte, 10)
 	if _, err := io.ReadFull(reader1, start); err != nil {
 		t.Fatal(err)
@@ -114,9 +110,7 @@ func TestSnapshots_Order(t *testing.T) {
 	leader.applyAll(logs, 10)
 	fsm.applyAll(logs[:20], 10)
 	s, err := fsm.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	fsm.installStream(leader.readStream(leader.takeSnapshot(logs[59])))
 	fsm.persistSnapshot(s, logs[19])
 	s.Release()
@@ -157,12 +151,8 @@ func TestSnapshots_ClockSetBack(t *testing.T) {
 	name := listDir(t, dir, "snapshots")[0]
 	parts := strings.Split(name, "-")
 	future := fmt.Sprintf("%s-%s-%d", parts[0], parts[1], time.Now().Add(time.Hour).UnixMilli())
-	if err := os.Rename(filepath.Join(dir, "snapshots", name), filepath.Join(dir, "snapshots", future)); err != nil {
-		t.Fatal(err)
-	}
-	if err := openFSM(t, dir).RenewSnapshot(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(filepath.Join(dir, "snapshots", name), filepath.Join(dir, "snapshots", future)))
+	assert.NoError(t, openFSM(t, dir).RenewSnapshot())
 	if got := listDir(t, dir, "snapshots"); len(got) != 1 || got[0] == future {
 		t.Errorf("snapshots on disk %v", got)
 	}
@@ -185,9 +175,7 @@ func TestSnapshotSpace(t *testing.T) {
 	check("after a snapshot", false)
 	fsm.compactAll()
 	check("after a compaction", true)
-	if err := fsm.RenewSnapshot(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fsm.RenewSnapshot())
 	check("after the renewal", false)
 }
 
@@ -211,12 +199,8 @@ func TestSnapshots_OnDurable(t *testing.T) {
 	meta, stream := leader.readStream(leader.takeSnapshot(logs[59]))
 	errCallback = errors.New("test error")
 	sink := fsm.createSink(logs[59])
-	if err := copyToSink(sink, stream); err != nil {
-		t.Fatal(err)
-	}
-	if err := sink.Close(); !errors.Is(err, errCallback) {
-		t.Errorf("got %v, want %v", err, errCallback)
-	}
+	assert.NoError(t, copyToSink(sink, stream))
+	assert.IsError(t, sink.Close(), errCallback)
 	if want := [][2]uint64{{20, logs[19].Term}, {60, meta.Term}}; !slices.Equal(reported, want) {
 		t.Errorf("callbacks for %v, want %v", reported, want)
 	}
@@ -235,18 +219,12 @@ func TestSnapshots_CorruptTable(t *testing.T) {
 		},
 		func() error { return os.Remove(table) },
 	} {
-		if err := change(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, change())
 		_, r, err := fsm.Snapshots().Open(meta.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if n, err := io.Copy(io.Discard, r); err == nil || n >= meta.Size {
 			t.Errorf("sent %d bytes of %d, %v", n, meta.Size, err)
 		}
-		if err := r.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Close())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
@@ -25,15 +26,11 @@ func TestStore_DifferentFlushTimes(t *testing.T) {
 	for range 8 {
 		synctest.Test(t, func(t *testing.T) {
 			s, err := openStore(diskfs.FS{FS: vfs.NewMem()}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			var flushedAt []int
 			value := make([]byte, 256<<10)
 			for i, had := 0, int64(0); len(flushedAt) < 3; i++ {
-				if err := s.db.Set(fmt.Append(nil, i), value, pebble.NoSync); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, s.db.Set(fmt.Append(nil, i), value, pebble.NoSync))
 				synctest.Wait()
 				if n := s.db.Metrics().Flush.Count; n > had {
 					flushedAt, had = append(flushedAt, i), n
@@ -56,15 +53,11 @@ func TestStore_DifferentFlushTimes(t *testing.T) {
 func TestStore_CacheWithFullMemtables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := openStore(diskfs.FS{FS: vfs.NewMem()}, "state", false, zap.NewNop(), func(err error) { t.Error(err) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer s.release()
 		value := make([]byte, 16<<10)
 		for i := 0; s.db.Metrics().Flush.Count < 3; i++ {
-			if err := s.db.Set(fmt.Appendf(nil, "%06d", i), value, pebble.NoSync); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.db.Set(fmt.Appendf(nil, "%06d", i), value, pebble.NoSync))
 			synctest.Wait()
 		}
 		var misses [2]int64

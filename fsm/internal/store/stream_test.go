@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
@@ -65,9 +66,7 @@ func (f *testFSM) checkServing() {
 	applied := f.Applied()
 	f.applyAll(makeLog(f.t, setupEntries+int(applied)), 10)
 	v, err := f.View()
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	if rooms, err := v.RoomsOf(actors[0].Account); err != nil || v.Applied() <= applied {
 		f.t.Errorf("a view of entry %d after %d: %v, %v", v.Applied(), applied, rooms, err)
 	}
@@ -120,9 +119,7 @@ func TestStream_Cancelled(t *testing.T) {
 		if err := copyToSink(sink, good[:n]); (err == nil) != (n == len(good)) {
 			t.Errorf("%d bytes of %d: %v", n, len(good), err)
 		}
-		if err := errors.Join(sink.Cancel(), sink.Cancel(), sink.Close()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(sink.Cancel(), sink.Cancel(), sink.Close()))
 		if got := listDir(t, fsm.dir, "snapshots"); len(got) > 0 {
 			t.Errorf("after %d bytes: remaining snapshots %v", n, got)
 		}
@@ -151,16 +148,12 @@ func forgeStream(t testing.TB, from *storedSnapshot, change func(m *fsmpb.Snapsh
 	files := map[string][]byte{}
 	for _, f := range m.Files {
 		b, err := os.ReadFile(filepath.Join(from.stateDir(), f.Name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		files[f.Name] = b
 	}
 	change(m, files)
 	data, err := proto.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := encodeManifestBytes(data)
 	for _, f := range m.Files {
 		h := newFileHash()
@@ -301,9 +294,7 @@ func FuzzManifest(f *testing.F) {
 		Format: streamFormat, ClusterId: "c", Index: 9, Term: 2, AppliedIndex: 10, ConfigurationIndex: 1,
 		Configuration: raft.EncodeConfiguration(servers), Files: []*fsmpb.Snapshot_File{{Name: "000004.sst", Size: 1000}, {Name: "MANIFEST-000001", Size: 1}},
 	})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	f.Add(good)
 	f.Add([]byte{})
 	f.Add(bytes.Repeat([]byte{0x42, 0}, 100)) // files without names
@@ -327,9 +318,7 @@ func FuzzManifest(f *testing.F) {
 // outside of the directory.
 func FuzzReceive(f *testing.F) {
 	text, err := proto.Marshal(&fsmpb.Snapshot{Format: streamFormat, Files: []*fsmpb.Snapshot_File{{Name: "x", Size: 4}}})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	h := newFileHash()
 	_, _ = h.Write([]byte("data")) // a hash never fails
 	good := h.Sum(append(encodeManifestBytes(text), "data"...))
@@ -338,9 +327,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add([]byte(streamMagic))
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		dir := filepath.Join(t.TempDir(), "in")
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Mkdir(dir, 0o700))
 		m, err := receiveStream(bytes.NewReader(stream), diskfs.FS{FS: diskfs.Disk}, dir)
 		if err == nil && len(listDir(t, dir)) != len(m.Files) {
 			t.Errorf("got files %v, want %v", listDir(t, dir), m.Files)

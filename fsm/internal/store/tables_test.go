@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -21,9 +22,7 @@ func buildTable(t *testing.T, keys, size int) []byte {
 	t.Helper()
 	fs := vfs.NewMem()
 	f, err := fs.Create("x.sst", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	o := storeOptions()
 	o.EnsureDefaults()
 	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), o.MakeWriterOptions(0, sstable.TableFormatMax))
@@ -31,17 +30,11 @@ func buildTable(t *testing.T, keys, size int) []byte {
 	value := make([]byte, size)
 	for i := range keys {
 		_, _ = r.Read(value) // never fails
-		if err := w.Set(fmt.Appendf(nil, "%08d", i), value); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.Set(fmt.Appendf(nil, "%08d", i), value))
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	b, err := fs.UnsafeGetFileDataBuffer("x.sst")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -50,15 +43,11 @@ func sendTableBytes(t *testing.T, b []byte, w io.Writer) error {
 	t.Helper()
 	fs := vfs.NewMem()
 	f, err := fs.Create("x.sst", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := f.Write(bytes.Clone(b)); err != nil { // MemFS overwrites the buffer
 		t.Fatal(err)
 	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.Close())
 	if f, err = fs.Open("x.sst"); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/dev/simnet"
 )
@@ -177,9 +179,7 @@ func TestHandshake_Overload(t *testing.T) {
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the server has no time left: %v", err)
 		}
-		if err := errors.Join(firstErr, writeErr, secondErr, c.Close()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, errors.Join(firstErr, writeErr, secondErr, c.Close()))
 	})
 }
 
@@ -188,9 +188,7 @@ func TestHandshake_Overload(t *testing.T) {
 func TestHandshake_TLS(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	config := &tls.Config{
 		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, NextProtos: []string{"h2"},
 		InsecureSkipVerify: true, ServerName: fmt.Sprintf("n%0252d", 1),

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/internal/base/limit"
@@ -18,9 +19,7 @@ import (
 // that gRPC recognizes.
 func TestListener(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = inner.Close() }() // nothing depends on it
 	conns := limit.NewShares[netip.Prefix](2)
 	l := NewListener(inner, conns)
@@ -30,9 +29,7 @@ func TestListener(t *testing.T) {
 		if err == nil {
 			server, err = l.Accept()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return client, server
 	}
 	_, first := connect("127.0.0.1")
@@ -42,9 +39,7 @@ func TestListener(t *testing.T) {
 		t.Error("the newest connection of the largest share is open")
 	}
 	raw, err := other.(*countedConn).Conn.(*net.TCPConn).SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var timeout int
 	var optionErr error
 	if err := raw.Control(func(fd uintptr) {
@@ -66,16 +61,12 @@ func TestListener(t *testing.T) {
 // client that has given up.
 func TestHandshake_ClientHasLeft(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	l := NewListener(inner, limit.NewShares[netip.Prefix](2))
 	defer func() { _ = l.Close() }() // nothing depends on it
 	client, dialErr := net.Dial("tcp", inner.Addr().String())
 	server, acceptErr := l.Accept()
-	if err := errors.Join(dialErr, acceptErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(dialErr, acceptErr))
 	defer func() { _ = server.Close() }() // as above
 	raw := server.(*countedConn).Conn
 	if _, err := io.WriteString(client, helloRecord); hasEnded(raw) || errors.Join(err, client.Close()) != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -83,9 +84,7 @@ func TestMappings_Complete(t *testing.T) {
 		"ErrTimeNotInBackup": true,
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), "../chaterr/chaterr.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	mapped := map[string]bool{}
 	for _, m := range mappings {
 		mapped[m.sentinel.Error()] = true

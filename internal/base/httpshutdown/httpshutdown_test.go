@@ -2,10 +2,11 @@ package httpshutdown
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"runtime"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/base/chaterr"
 )
@@ -17,13 +18,9 @@ func callOnServer(s *http.Server) context.Context {
 // The first stream of a server may arrive after Shutdown has begun.
 func TestWatcher_LateStream(t *testing.T) {
 	server := &http.Server{}
-	if err := server.Shutdown(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, server.Shutdown(t.Context()))
 	ctx := NewWatcher(t.Context()).Context(callOnServer(server))
-	if err := context.Cause(ctx); !errors.Is(err, chaterr.ErrDraining) {
-		t.Errorf("got %v, want ErrDraining", err)
-	}
+	assert.IsError(t, context.Cause(ctx), chaterr.ErrDraining)
 }
 
 func TestWatcher_OneContextPerLiveServer(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/chaterr"
 )
 
@@ -67,9 +69,7 @@ func TestTurns_Fair(t *testing.T) {
 		for range 20 {
 			time.Sleep(10 * time.Millisecond)
 			start := time.Now()
-			if err := turns.Do(ctx, "user", func() error { return nil }); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, turns.Do(ctx, "user", func() error { return nil }))
 			// only for the running request
 			if waited := time.Since(start); waited > 100*time.Millisecond {
 				t.Errorf("waited %v", waited)
@@ -126,9 +126,7 @@ func TestTurns_ContextEnded(t *testing.T) {
 	turns := NewFairQueue[int](1, 1, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := turns.Do(ctx, 1, func() error { t.Error("run was called"); return nil }); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, turns.Do(ctx, 1, func() error { t.Error("run was called"); return nil }), context.Canceled)
 	if turns.running != 0 {
 		t.Errorf("%d requests run", turns.running)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"example.com/chat/internal/base/chaterr"
@@ -15,9 +16,7 @@ func TestDisk_Crash(t *testing.T) {
 	d := New()
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	f, err := d.Files().Create("/a", vfs.WriteCategoryUnspecified)
 	must(err)
@@ -56,15 +55,11 @@ func TestDisk_Crash(t *testing.T) {
 func TestDisk_Lock(t *testing.T) {
 	d := New()
 	first, err := d.Lock()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := d.Lock(); !errors.Is(err, chaterr.ErrDataDirInUse) {
 		t.Errorf("second Lock: got %v", err)
 	}
-	if err := errors.Join(first.Close(), first.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(first.Close(), first.Close()))
 	if _, err := d.Lock(); err != nil {
 		t.Errorf("Lock after Close: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -24,9 +25,7 @@ func TestReference(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collector)
 	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	descs := make(chan *prometheus.Desc, 1000)
 	if collector.Describe(descs); len(descs) != len(families) {
 		t.Fatalf("collected %d of %d metrics; give the others a time series above", len(families), len(descs))
@@ -44,9 +43,7 @@ func TestReference(t *testing.T) {
 			f.GetName(), strings.ToLower(f.GetType().String()), strings.Join(labels, ",")))
 	}
 	page, err := os.ReadFile("../../../examples/docs/reference/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got := regexp.MustCompile("(?m)^\\| `([^|]*\\|){3}").FindAllString(string(page), -1)
 	slices.Sort(got)
 	slices.Sort(want)

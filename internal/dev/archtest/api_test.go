@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // publicPackages are the packages that other modules use.
@@ -106,9 +108,7 @@ func loadPackages(t *testing.T, paths ...string) (pkgs []*types.Package) {
 	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 	for _, path := range paths {
 		pkg, err := imports.Import(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		pkgs = append(pkgs, pkg)
 	}
 	return pkgs

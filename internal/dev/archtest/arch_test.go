@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 const module = "example.com/chat"
@@ -135,9 +137,7 @@ func TestImports(t *testing.T) {
 	// This example is a module of its own, for which go list would download the
 	// dependencies.
 	mcp, err := build.ImportDir("../../../examples/mcp", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	list += module + "/examples/mcp|main|" + strings.Join(mcp.Imports, " ") + "|\n"
 	for _, v := range findViolations(list) {
 		t.Error(v)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestSchemas_Comments expects a comment for each field, enum value and method
@@ -21,9 +23,7 @@ func TestSchemas_Comments(t *testing.T) {
 		}
 		for _, name := range names {
 			source, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			lines := strings.Split(string(source), "\n")
 			for i, line := range lines {
 				if declaration.MatchString(line) && !isCommon.MatchString(line) && !strings.Contains(lines[i-1], "//") {

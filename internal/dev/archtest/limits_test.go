@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // The clients cannot import the limits of the server, so they have copies. The
@@ -107,15 +109,11 @@ func readConstants(t *testing.T, pathspecs ...string) constants {
 	const root = "../../../"
 	args := append([]string{"-C", root, "ls-files", ":!*_test.go", ":!*.pb.go", ":!*/testdata/*"}, pathspecs...)
 	names, err := exec.Command("git", args...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	found := constants{}
 	for name := range strings.FieldsSeq(string(names)) {
 		source, err := os.ReadFile(root + name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if strings.HasSuffix(name, ".go") {
 			found.addGo(t, name, source)
 		} else if strings.HasSuffix(name, ".ts") {
@@ -130,9 +128,7 @@ func readConstants(t *testing.T, pathspecs ...string) constants {
 func (c constants) addGo(t *testing.T, name string, source []byte) {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, decl := range file.Decls {
 		group, ok := decl.(*ast.GenDecl)
 		if !ok || group.Tok != token.CONST {

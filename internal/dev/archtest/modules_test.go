@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // grpcModules are gRPC and the modules that it links.
@@ -108,9 +110,7 @@ func TestLinkedModules(t *testing.T) {
 		list.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=1") // the same on each machine
 		list.Stderr = t.Output()
 		out, err := list.Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		got := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
 		for _, m := range got {
 			if !slices.Contains(want, m) {

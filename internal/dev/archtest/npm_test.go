@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 var writeRelease = flag.Bool("write-release", false, "record the exports of the npm package; see make baseline")
@@ -23,17 +25,13 @@ func TestNPM_Exports(t *testing.T) {
 	const dir, baseline = "../../../rpc/web/js/", "../../../.release/npm.txt"
 	read := func(name string) []byte {
 		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return text
 	}
 	var manifest struct {
 		Exports map[string]struct{ Default string }
 	}
-	if err := json.Unmarshal(read(dir+"package.json"), &manifest); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(read(dir+"package.json"), &manifest))
 	var lines []string
 	for entry, files := range manifest.Exports {
 		source := dir + strings.TrimSuffix(strings.TrimPrefix(files.Default, "./dist/"), ".js") + ".ts"
@@ -46,9 +44,7 @@ func TestNPM_Exports(t *testing.T) {
 		}
 	}
 	if slices.Sort(lines); *writeRelease {
-		if err := os.WriteFile(baseline, []byte(strings.Join(lines, "")), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(baseline, []byte(strings.Join(lines, "")), 0o644))
 	}
 	for line := range strings.Lines(string(read(baseline))) {
 		if !slices.Contains(lines, line) {

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
@@ -49,14 +50,10 @@ func TestServe_Flood(t *testing.T) {
 	}
 	// fails if its connection does not last
 	events, err := alice.Subscribe(ctx, client.SubscribeOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i := range 1100 {
 		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		// the node may have closed it
 		defer func() { _ = conn.Close() }()
 		// a connection without a call
@@ -73,9 +70,7 @@ func TestServe_Flood(t *testing.T) {
 		t.Errorf("a client from another address has connected after %v", d)
 	}
 	for e, err := range events.All(ctx) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if e.Message.Text == "1000" {
 			break
 		}
@@ -132,17 +127,13 @@ func TestServe_FloodMemory(t *testing.T) {
 func dialHTTP2(t *testing.T, from net.IP, to string) *http2.Framer {
 	t.Helper()
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}).Dial("tcp", to)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() }) // the node may have closed it
 	f := http2.NewFramer(conn, conn)
 	_, err = io.WriteString(conn, http2.ClientPreface)
 	// before the node closes a connection that responds to no ping
 	deadline := time.Now().Add(time.Minute)
-	if err := errors.Join(err, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}), conn.SetDeadline(deadline)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}), conn.SetDeadline(deadline)))
 	return f
 }
 
@@ -162,9 +153,7 @@ func dialFrom(t *testing.T, ctx context.Context, from, to string) *client.Client
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	c, err := client.Dial(ctx, []string{to}, client.WithoutDiscovery(),
 		client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() }) // the node may be gone
 	return c
 }
@@ -175,16 +164,10 @@ func startLimitedNode(t *testing.T) (addr string) {
 	node := exec.Command(os.Args[0], "-test.run=^TestServe_Flood$")
 	node.Env = append(os.Environ(), "CHAT_LIMITED_NODE="+t.TempDir())
 	stdin, err := node.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	stdout, err := node.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, node.Start())
 	lines := bufio.NewReader(stdout)
 	addr, _ = lines.ReadString('\n') // empty after an error, which the output contains
 	t.Cleanup(func() {
@@ -198,23 +181,15 @@ func startLimitedNode(t *testing.T) (addr string) {
 }
 
 func runLimitedNode(t *testing.T) {
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 1024, Max: 1024}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 1024, Max: 1024}))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n, err := chat.New(chat.Options{
 		NodeID: "n1", DataDir: filepath.Join(os.Getenv("CHAT_LIMITED_NODE"), "data"), Advertise: l.Addr().String(), BootstrapExpect: 1,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	go n.Serve(l, chat.WithServices(func(s *grpc.Server) { reflection.Register(s) })) // ends with Close
-	if err := n.Ready(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Ready(t.Context()))
 	fmt.Println(l.Addr())
 	_, _ = io.Copy(io.Discard, os.Stdin) // until the test ends
 	if err := n.Err(); err != nil {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -34,32 +35,22 @@ func TestDescriptors(t *testing.T) {
 		}
 		return
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 256, Max: 256}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 256, Max: 256}))
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n, err := chat.New(chat.Options{
 		NodeID: "n1", DataDir: filepath.Join(t.TempDir(), "data"), Advertise: l.Addr().String(), BootstrapExpect: 1, DiskTimeout: testTimeout,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := grpc.NewServer()
 	n.Register(server)
 	go func() { _ = server.Serve(l) }()
 	defer server.Stop()
-	if err := n.Ready(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Ready(ctx))
 	alice, err := n.Client(ctx, "alice")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = alice.Close() }() // the test does not depend on it
 	release := takeDescriptors()
 	time.AfterFunc(200*time.Millisecond, release)
@@ -70,12 +61,8 @@ func TestDescriptors(t *testing.T) {
 	if _, err := alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "after"}); err != nil {
 		t.Error(err)
 	}
-	if err := n.Err(); err != nil {
-		t.Error(err)
-	}
-	if err := n.Close(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, n.Err())
+	assert.NoError(t, n.Close())
 }
 
 // takeDescriptors opens all free file descriptors until release is called,

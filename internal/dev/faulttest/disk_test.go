@@ -21,6 +21,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -56,12 +57,8 @@ func newVolume(t *testing.T) *volume {
 		}
 	}
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
-	if err := os.WriteFile(image, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(image, 64<<20); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(image, nil, 0o600))
+	assert.NoError(t, os.Truncate(image, 64<<20))
 	runCommand(t, "mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image)
 	out, err := exec.Command("losetup", "--show", "-f", image).CombinedOutput()
 	if err != nil {
@@ -93,9 +90,7 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 	var seeds []string
 	for range 3 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		listeners, seeds = append(listeners, l), append(seeds, l.Addr().String())
 	}
 	for i, l := range listeners {
@@ -105,9 +100,7 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 			ClusterSecret: bytes.Repeat([]byte("s"), 32), DiskTimeout: diskTimeout,
 			Limits: chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		m := &clusterNode{n, v, grpc.NewServer(), seeds[i]}
 		n.Register(m.server)
 		go func() { _ = m.server.Serve(l) }()
@@ -120,9 +113,7 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for _, m := range members {
-		if err := m.Ready(ctx); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.Ready(ctx))
 	}
 	return members
 }
@@ -166,9 +157,7 @@ func TestDisk(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 				defer cancel()
 				c, err := client.Dial(ctx, others)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				defer func() { _ = c.Close() }() // the test does not depend on it
 				room := createUserAndRoom(ctx, t, c)
 				text := longText
@@ -201,9 +190,7 @@ func TestDisk(t *testing.T) {
 				t.Logf("%d messages in %v, longest wait %v: %v", sent, time.Since(start).Round(time.Millisecond), longestSend.Round(time.Millisecond), victim.Err())
 				n := 0
 				for m, err := range c.History(ctx, client.ToRoom(room), client.Query{}) {
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					if n++; m.Text != text(sent-n) { // the newest message comes first
 						t.Fatalf("message %d is %.20q", n, m.Text)
 					}
@@ -237,9 +224,7 @@ func createUserAndRoom(ctx context.Context, t *testing.T, c *client.Client) (roo
 		t.Fatal(err)
 	}
 	r, err := c.CreateRoom(ctx, "room")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r.ID
 }
 
@@ -248,9 +233,7 @@ func createUserAndRoom(ctx context.Context, t *testing.T, c *client.Client) (roo
 func subscribe(ctx context.Context, t *testing.T, addr, token string) (disconnected chan struct{}) {
 	t.Helper()
 	c, err := client.Dial(ctx, []string{addr}, client.WithToken(token), client.WithoutDiscovery())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() }) // the test does not depend on it
 	disconnected = make(chan struct{})
 	reportDisconnect := sync.OnceFunc(func() { close(disconnected) })
@@ -259,9 +242,7 @@ func subscribe(ctx context.Context, t *testing.T, addr, token string) (disconnec
 			reportDisconnect()
 		}
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	go func() { // returns when the client is closed
 		for {
 			if _, err := sub.Next(ctx); err != nil {
@@ -275,9 +256,7 @@ func subscribe(ctx context.Context, t *testing.T, addr, token string) (disconnec
 // fillVolume writes a file until the volume is full.
 func fillVolume(t *testing.T, v *volume) func() {
 	f, err := os.Create(filepath.Join(v.dir, "filler"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for block := make([]byte, 1<<20); len(block) > 0; {
 		if _, err := f.Write(block); err != nil {
 			block = block[:len(block)/2]
@@ -299,9 +278,7 @@ func remountReadOnly(_ *testing.T, v *volume) func() {
 // EXT4_IOC_SHUTDOWN without a flush of the journal.
 func shutDownVolume(t *testing.T, v *volume) func() {
 	directory, err := os.Open(v.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = directory.Close() }() // not written
 	flags := uint32(2)
 	if _, _, e := syscall.Syscall(syscall.SYS_IOCTL, directory.Fd(), 0x8004587d, uintptr(unsafe.Pointer(&flags))); e != 0 {
@@ -320,8 +297,6 @@ func blockWrites(t *testing.T, v *volume) func() {
 func (v *volume) freeBytes(t *testing.T) int64 {
 	t.Helper()
 	var s syscall.Statfs_t
-	if err := syscall.Statfs(v.dir, &s); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.Statfs(v.dir, &s))
 	return int64(s.Bavail) * s.Bsize
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
@@ -26,16 +28,12 @@ func TestDisk_Space(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	c, err := client.Dial(ctx, []string{members[0].addr, members[1].addr, members[2].addr})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = c.Close() }() // the test does not depend on it
 	id := createUserAndRoom(ctx, t, c)
 	room := client.ToRoom(id)
 	sent, err := c.Send(ctx, room, client.Draft{Text: "first"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// sendUntil sends messages until the error is as wanted.
 	sendUntil := func(want error) {
 		t.Helper()
@@ -90,9 +88,7 @@ func TestDisk_Space(t *testing.T) {
 func occupySpace(t *testing.T, v *volume) (remove func()) {
 	t.Helper()
 	name := filepath.Join(v.dir, "filler")
-	if err := os.WriteFile(name, make([]byte, v.freeBytes(t)-5<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, make([]byte, v.freeBytes(t)-5<<20), 0o600))
 	return func() {
 		if err := os.Remove(name); err != nil {
 			t.Error(err)

@@ -24,6 +24,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -45,9 +47,7 @@ const serverFirst, drainFirst = syscall.SIGTERM, syscall.SIGINT
 // fail no order and cut no answer.
 func TestHTTPOnly(t *testing.T) {
 	if args := strings.Fields(os.Getenv(shopVariable)); len(args) > 0 {
-		if err := runShop(args[0], args[1], args[2], args[3:]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, runShop(args[0], args[1], args[2], args[3:]))
 		return
 	}
 	s := startShops(t)
@@ -156,9 +156,7 @@ func startShops(t *testing.T) *shops {
 	for i := range s.addrs {
 		// Other tests use 127.0.0.1, and could take a port during a restart.
 		l, err := net.Listen("tcp", fmt.Sprintf("127.0.24.%d:0", i+1))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.addrs[i] = l.Addr().String()
 		_ = l.Close()
 	}
@@ -174,9 +172,7 @@ func (s *shops) start(i int) {
 		shopVariable, i, s.dir, i, s.addrs[i], strings.Join(s.addrs[:], "/chat/ http://")))
 	cmd.Stdout, cmd.Stderr = new(bytes.Buffer), os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Wait() })
 	s.processes[i] = cmd
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -81,15 +82,11 @@ func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *pro
 	p.cmd.ExtraFiles = []*os.File{l}
 	p.cmd.Stderr = &p.output
 	out, err := p.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.cmd.Start())
 	t.Cleanup(func() { _ = p.cmd.Process.Kill() }) // it may have ended
 	go func() {                                    // returns when the process ends
 		for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -133,13 +130,9 @@ func TestSmallDisks(t *testing.T) {
 		v := newVolume(t)
 		limitFreeSpace(t, v, int64(20+4*i)<<20)
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		f, err := l.(*net.TCPListener).File()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		volumes, listeners, addrs = append(volumes, v), append(listeners, f), append(addrs, l.Addr().String())
 		if err := l.Close(); err != nil { // f is a duplicate and stays open
 			t.Fatal(err)
@@ -164,9 +157,7 @@ func TestSmallDisks(t *testing.T) {
 	}
 	nodes := start()
 	c, err := client.Dial(ctx, addrs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = c.Close() }() // the test does not depend on it
 	room := createUserAndRoom(ctx, t, c)
 
@@ -208,9 +199,7 @@ func TestSmallDisks(t *testing.T) {
 		t.Errorf("start on a full disk: got %v, want an error about free space\n%s", err, rejected.output.String())
 	}
 	for _, v := range volumes {
-		if err := os.Remove(filepath.Join(v.dir, "filler")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Remove(filepath.Join(v.dir, "filler")))
 	}
 	nodes = start()
 	if _, err := c.Send(ctx, client.ToRoom(room), client.Draft{Text: "after"}); err != nil {
@@ -219,9 +208,7 @@ func TestSmallDisks(t *testing.T) {
 	n := 0
 	// the newest message comes first
 	for m, err := range c.History(ctx, client.ToRoom(room), client.Query{}) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if m.Text == longText(sent) { // its outcome was unknown
 			continue
 		}

@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 const (
@@ -65,11 +67,11 @@ func deploy(t *testing.T, program string, p proxy) *deployment {
 	}
 	d.localize = strings.NewReplacer(pairs...)
 	var settings map[string]any
-	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"id".*)`)), &settings))
-	must(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"origins".*)`)), &settings))
+	assert.NoError(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"id".*)`)), &settings))
+	assert.NoError(t, json.Unmarshal([]byte(d.findInGuide(`(?m)^({"origins".*)`)), &settings))
 	settings["bucket"] = filepath.Join(d.dir, "bucket")
 	nodeJSON, err := json.Marshal(settings)
-	must(t, err)
+	assert.NoError(t, err)
 	d.writeFile("node.json", string(nodeJSON))
 	d.writeFile("main.conf", nginxMain)
 	d.writeFile(p.file, d.readExample(p.file))
@@ -96,7 +98,7 @@ func freePort(t *testing.T) string {
 	for {
 		port := fmt.Sprint(10_000 + rand.IntN(20_000))
 		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			must(t, l.Close())
+			assert.NoError(t, l.Close())
 			return port
 		}
 	}
@@ -104,7 +106,7 @@ func freePort(t *testing.T) string {
 
 func (d *deployment) readExample(name string) string {
 	text, err := os.ReadFile(filepath.Join(deployDir, name))
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	return d.localize.Replace(string(text))
 }
 
@@ -118,7 +120,7 @@ func (d *deployment) findInGuide(pattern string) string {
 }
 
 func (d *deployment) writeFile(name, text string) {
-	must(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
+	assert.NoError(d.t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
 }
 
 // createCertificate writes proxy.pem with the command for tests in tls.md.
@@ -127,7 +129,7 @@ func (d *deployment) createCertificate() {
 	cmd := exec.Command("sh", "-c", strings.TrimSpace(command)+" && cat cert.pem key.pem")
 	cmd.Dir = d.dir
 	pem, err := cmd.Output()
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	d.writeFile("proxy.pem", string(pem))
 	d.tls = &tls.Config{RootCAs: x509.NewCertPool()}
 	d.tls.RootCAs.AppendCertsFromPEM(pem)
@@ -144,7 +146,7 @@ func (d *deployment) command(program string, args ...string) *exec.Cmd {
 
 // start starts a command, and kills it at the end of the test.
 func (d *deployment) start(cmd *exec.Cmd) {
-	must(d.t, cmd.Start())
+	assert.NoError(d.t, cmd.Start())
 	d.t.Cleanup(func() { kill(cmd) })
 }
 

@@ -10,6 +10,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // checkFiles uploads a file above the default limit of nginx, and downloads a
@@ -20,13 +22,13 @@ func (d *deployment) checkFiles() {
 	defer transport.CloseIdleConnections()
 	request := func(method, path string, body []byte, header http.Header, status int) []byte {
 		r, err := http.NewRequest(method, "https://"+d.addr+"/chat/"+path, bytes.NewReader(body))
-		must(d.t, err)
+		assert.NoError(d.t, err)
 		r.Header = header
 		response, err := transport.RoundTrip(r)
-		must(d.t, err)
+		assert.NoError(d.t, err)
 		data, err := io.ReadAll(response.Body)
-		must(d.t, err)
-		if must(d.t, response.Body.Close()); response.StatusCode != status {
+		assert.NoError(d.t, err)
+		if assert.NoError(d.t, response.Body.Close()); response.StatusCode != status {
 			d.t.Fatalf("%s %s: %s: %.500s", method, path, response.Status, data)
 		}
 		return data
@@ -37,7 +39,7 @@ func (d *deployment) checkFiles() {
 	}
 	header := http.Header{"Content-Type": {"application/json"}}
 	call := func(method, path string, body []byte) {
-		must(d.t, json.Unmarshal(request(method, path, body, header, http.StatusOK), &got))
+		assert.NoError(d.t, json.Unmarshal(request(method, path, body, header, http.StatusOK), &got))
 	}
 	call("POST", "raftchat.v1.AccountService/Login", fmt.Appendf(nil, `{"name":"dave","password":%q}`, password))
 	header.Set("Authorization", "Bearer "+got.Token)

@@ -21,6 +21,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/gobwas/ws"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -77,7 +78,7 @@ func TestProxy(t *testing.T) {
 				d.waitForNode(i)
 				traffic.waitForProgress(fmt.Sprintf("the restart of n%d", i+1))
 				if i == 0 && p.reload != nil {
-					must(t, d.proxy.Process.Signal(p.reload))
+					assert.NoError(t, d.proxy.Process.Signal(p.reload))
 					traffic.waitForProgress("the reload")
 				}
 			}
@@ -113,13 +114,13 @@ func checkClientAddress(t *testing.T, user string, login func(user, from, forged
 func (d *deployment) loginWithHTTP(user, from, forged string) (limited bool) {
 	body := strings.NewReader(fmt.Sprintf(`{"name":%q,"password":"wrong password"}`, user))
 	r, err := http.NewRequest("POST", "https://"+d.addr+"/chat/raftchat.v1.AccountService/Login", body)
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	r.Header = http.Header{"Content-Type": {"application/json"}, "X-Forwarded-For": {forged}, "Origin": {"https://" + d.addr}}
 	transport := &http.Transport{TLSClientConfig: d.tls.Clone(), DialContext: dialerFrom(from).DialContext, ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
 	response, err := transport.RoundTrip(r)
-	must(d.t, err)
-	must(d.t, response.Body.Close())
+	assert.NoError(d.t, err)
+	assert.NoError(d.t, response.Body.Close())
 	if response.StatusCode != http.StatusUnauthorized && response.StatusCode != http.StatusTooManyRequests {
 		d.t.Fatalf("a wrong password: %s", response.Status)
 	}
@@ -131,7 +132,7 @@ func (d *deployment) loginWithGRPC(user, from, forged string) (limited bool) {
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			return dialerFrom(from).DialContext(ctx, "tcp", addr)
 		}))
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	defer func() { _ = conn.Close() }() // the call has ended
 	ctx := metadata.AppendToOutgoingContext(d.t.Context(), "x-forwarded-for", forged)
 	_, err = chatpb.NewAccountServiceClient(conn).Login(ctx, &chatpb.LoginRequest{Name: user, Password: "wrong password"})
@@ -143,12 +144,12 @@ func (d *deployment) loginWithGRPC(user, from, forged string) (limited bool) {
 
 func (d *deployment) loginWithSocket(user, from, forged string) (limited bool) {
 	s, err := d.dialSocket(from, forged)
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	defer func() { _ = s.Close() }() // the call has ended
 	_, err = s.Start("AccountService/Login", &chatpb.LoginRequest{Name: user, Password: "wrong password"}, nil)
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	r, err := s.Receive()
-	must(d.t, err)
+	assert.NoError(d.t, err)
 	code := codes.Code(r.GetFailure().GetCode())
 	if code != codes.Unauthenticated && code != codes.ResourceExhausted {
 		d.t.Fatalf("a wrong password: %v", r)
@@ -180,12 +181,5 @@ func (d *deployment) checkTerminalClient() {
 	cmd.Dir, cmd.Stdin = d.dir, strings.NewReader(password)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		d.t.Errorf("%q: %v\n%s", args, err, out)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

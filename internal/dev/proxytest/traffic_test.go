@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
@@ -68,7 +70,7 @@ func startTraffic(t *testing.T, d *deployment) *traffic {
 		texts: map[string][]string{}, last: map[string]time.Time{}, pauses: map[string]time.Duration{},
 	}
 	subscription, err := bob.Subscribe(ctx, client.SubscribeOptions{})
-	must(t, err)
+	assert.NoError(t, err)
 	goroutines.Go(func() { tr.receive(ctx, subscription) })
 	subscribed := make(chan struct{})
 	goroutines.Go(func() { tr.receiveOnSockets(ctx, d, bob.Token(), sync.OnceFunc(func() { close(subscribed) })) })
@@ -79,15 +81,15 @@ func startTraffic(t *testing.T, d *deployment) *traffic {
 	}
 
 	script, err := os.ReadFile("testdata/bob.mjs")
-	must(t, err)
+	assert.NoError(t, err)
 	d.writeFile("bob.mjs", string(script))
 	d.writeFile("client.mjs", d.get("https://"+d.addr+"/chat/client.js"))
 	js := d.command("node", "--experimental-websocket", "bob.mjs", "https://"+d.addr+"/chat", password)
 	js.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=cert.pem")
 	tr.jsInput, err = js.StdinPipe()
-	must(t, err)
+	assert.NoError(t, err)
 	output, err := js.StdoutPipe()
-	must(t, err)
+	assert.NoError(t, err)
 	d.start(js)
 	goroutines.Go(func() { tr.readJavaScript(output) })
 	tr.waitUntil("the JavaScript client has subscribed", func() bool { return len(tr.texts[jsSent]) > 0 })
@@ -100,12 +102,12 @@ func logIn(t *testing.T, d *deployment, name string) *client.Client {
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	c, err := client.Dial(ctx, []string{d.addr}, client.WithTLS(d.tls), client.WithoutDiscovery())
-	must(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() }) // the test has its result
 	_, err = c.Register(ctx, name, password)
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = c.Login(ctx, name, password)
-	must(t, err)
+	assert.NoError(t, err)
 	return c
 }
 
@@ -212,10 +214,10 @@ func (tr *traffic) waitForProgress(after string) {
 func (tr *traffic) finish() {
 	tr.t.Helper()
 	close(tr.stop)
-	must(tr.t, tr.jsInput.Close())
+	assert.NoError(tr.t, tr.jsInput.Close())
 	tr.waitUntil("the senders have stopped", func() bool { return tr.stopped == 2 })
 	_, err := tr.alice.Send(tr.t.Context(), client.ToUser("bob"), client.Draft{Text: "end"})
-	must(tr.t, err)
+	assert.NoError(tr.t, err)
 	tr.waitUntil("the last message has arrived", func() bool {
 		return slices.Contains(tr.texts[goReceived], "end") && slices.Contains(tr.texts[jsReceived], "end") &&
 			slices.Contains(tr.texts[socketReceived], "end")

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -135,9 +137,7 @@ func (s *shell) operate(line string) {
 			if slices.Contains(c.Args, id) { // its disk is lost
 				s.nodes[0], s.nodes[i] = s.nodes[i], s.nodes[0]
 				s.kill(1)
-				if err := os.RemoveAll(filepath.Join(s.dir, "data", id)); err != nil {
-					s.t.Fatal(err)
-				}
+				assert.NoError(s.t, os.RemoveAll(filepath.Join(s.dir, "data", id)))
 				break
 			}
 		}
@@ -194,9 +194,7 @@ func (s *shell) replacePorts(line string) string {
 func (s *shell) port(named string) string {
 	if s.ports[named] == "" {
 		l, err := net.Listen("tcp", "localhost:0")
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.NoError(s.t, err)
 		_, s.ports[named], _ = net.SplitHostPort(l.Addr().String()) // it has one
 		_ = l.Close()
 	}
@@ -212,9 +210,7 @@ func (s *shell) startNode(line string) (waitReady func()) {
 	if err == nil {
 		err = c.Start()
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	s.nodes = append(s.nodes, c)
 	ready := make(chan struct{})
 	s.work.Go(func() {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // index lists the documents for users.
@@ -65,9 +67,7 @@ func TestDocuments_Short(t *testing.T) {
 // message or a configuration file names.
 func TestDocuments_NamedInCode(t *testing.T) {
 	out, err := exec.Command("git", "-C", root, "grep", "-IoE", `examples/[A-Za-z/-]+\.md`, "--", ":!*.md").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for match := range strings.FieldsSeq(string(out)) {
 		file, document, _ := strings.Cut(match, ":")
 		if _, err := os.Stat(filepath.Join(root, document)); err != nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -90,9 +92,7 @@ func TestModule_Size(t *testing.T) {
 	var total int64
 	for _, name := range listModule(t) {
 		info, err := os.Stat(filepath.Join(root, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if total += info.Size(); info.Size() > maxFile {
 			t.Errorf("%s has %d bytes, want at most %d", name, info.Size(), maxFile)
 		}
@@ -141,9 +141,7 @@ func linkExcept(t *testing.T, from, to, dir string, except ...string) {
 		case slices.ContainsFunc(except, func(x string) bool { return strings.HasPrefix(x, name+"/") }):
 			linkExcept(t, from, to, name+"/", except...)
 		default:
-			if err := os.Symlink(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.Symlink(filepath.Join(from, name), filepath.Join(to, name)))
 		}
 	}
 }
@@ -160,13 +158,9 @@ func publish(t *testing.T, dir string) {
 		if err == nil {
 			_, err = file.Write([]byte(readDocument(t, name)))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	writeFile(t, filepath.Join(dir, "list"), version+"\n")
 	writeFile(t, filepath.Join(dir, version+".info"), `{"Version":"`+version+`"}`)
 	writeFile(t, filepath.Join(dir, version+".mod"), readDocument(t, "go.mod"))
@@ -191,9 +185,7 @@ func listModule(t *testing.T) []string {
 func listRepository(t *testing.T) (names []string) {
 	t.Helper()
 	out, err := exec.Command("git", "-C", root, "ls-files", "-z").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(out), "\x00"), "\x00") {
 		info, err := os.Lstat(filepath.Join(root, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -150,9 +152,7 @@ func TestOperations_GoCalls(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "main.go")
-	if err := os.WriteFile(file, fmt.Appendf(nil, operationsProgram, &calls), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, fmt.Appendf(nil, operationsProgram, &calls), 0o600))
 	if out, err := exec.Command("go", "vet", file).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // root is the directory of the repository.
@@ -46,9 +48,7 @@ func parseBlocks(text string) (blocks []block) {
 func readDocument(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(text)
 }
 
@@ -93,9 +93,7 @@ func checkNamedTests(t *testing.T, document string) {
 		t.Errorf("%s names only %d tests", document, len(names))
 	}
 	tests, err := exec.Command("git", "-C", root, "grep", "-h", "^func Test", "--", "*_test.go").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, n := range names {
 		if !strings.Contains(string(tests), "func "+n[1]+"(") {
 			t.Errorf("%s names %s, which does not exist", document, n[1])

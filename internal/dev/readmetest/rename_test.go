@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -47,9 +49,7 @@ func TestRename(t *testing.T) {
 		t.Fatal("the script accepts a name that it could not replace again")
 	}
 	after, err := rename(newModule, newNPM)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, text := range after {
 		if strings.Contains(text, module) || strings.Contains(text, npm) {
 			t.Errorf("%s keeps an old name", name)

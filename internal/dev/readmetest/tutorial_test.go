@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -105,9 +107,7 @@ func build(t *testing.T, programs []program, flags ...string) {
 		}
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	writeFile(t, filepath.Join(dir, "overlay.json"), string(overlay))
 	args := append([]string{"build", "-overlay", filepath.Join(dir, "overlay.json")}, flags...)
 	goRun(t, root, nil, append(args, packages...)...)
@@ -115,12 +115,8 @@ func build(t *testing.T, programs []program, flags ...string) {
 
 func writeFile(t *testing.T, name, text string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+	assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 }
 
 // TestTutorial_Compiles compiles the program of each chapter. It compiles each
@@ -168,9 +164,7 @@ func TestTutorial_Runs(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^NODE=.*`).FindAllString(readDocument(t, tutorial), -1) {
 		c := exec.Command("sh", "-c", "exec env "+s.replacePorts(line))
 		c.Dir, c.Stderr = s.dir, t.Output()
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Start())
 		s.nodes = append(s.nodes, c)
 	}
 	s.fetch("alice", "GET", ":8001/chat/ready", "", "")
@@ -197,9 +191,7 @@ func (s *shell) fetch(user, method, portAndPath, body, pattern string) string {
 	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) {
 		url := "http://localhost" + s.replacePorts(portAndPath)
 		r, err := http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body))
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.NoError(s.t, err)
 		r.Header = http.Header{"Cookie": {"user=" + user}, "Content-Type": {"application/json"}}
 		var response *http.Response
 		if response, failure = http.DefaultClient.Do(r); failure != nil {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // connect returns both ends of a connection from a to b.
@@ -25,9 +27,7 @@ func connect(t *testing.T, n *Net) (a, b net.Conn) {
 		accepted <- c
 	}()
 	a, err := n.Dialer("a")(t.Context(), "b")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return a, <-accepted
 }
 
@@ -44,9 +44,7 @@ func travelTime(t *testing.T, from, to net.Conn) time.Duration {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return 0
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return time.Since(start)
 }
 

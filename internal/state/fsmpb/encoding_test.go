@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -104,9 +105,7 @@ func TestEncoding_SameAsProtobuf(t *testing.T) {
 				m := kind.ProtoReflect().New().Interface()
 				randomMessage(r, m.ProtoReflect())
 				want, err := proto.Marshal(m)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				if got, err := Append([]byte("before"), m); err != nil || string(got) != "before"+string(want) {
 					t.Fatalf("%v: got %x, %v, want %x", m, got, err, want)
 				}
@@ -135,9 +134,7 @@ func TestUnmarshalEntry_Corrupt(t *testing.T) {
 			m.Commands = append(m.Commands, c)
 		}
 		b, err := proto.Marshal(m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for range 4 {
 			want := new(Entry)
 			wantErr := proto.Unmarshal(b, want)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -15,9 +16,7 @@ import (
 func TestSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var s Snapshots[int]
 		stop := s.Share()
 		use := func() *Snapshot[int] {

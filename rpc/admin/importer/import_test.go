@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -23,9 +25,7 @@ import (
 func importText(t *testing.T, cluster *admin.Client, content string, o Options) (Summary, error) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, []byte(content), 0o600))
 	return Import(t.Context(), cluster, name, o)
 }
 
@@ -48,9 +48,7 @@ func expectHistory(t *testing.T, cluster *admin.Client, target client.Target, wa
 	t.Helper()
 	var got []string
 	for m, err := range cluster.History(t.Context(), target, client.Query{OldestFirst: true}) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		line := fmt.Sprintf("%s: %.60s", m.Sender, m.Text)
 		if !m.PinTime.IsZero() {
 			line += " (pinned)"
@@ -173,13 +171,9 @@ func pack(t testing.TB, entries ...string) string {
 		if err == nil {
 			_, err = f.Write([]byte(entries[i+1]))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	return b.String()
 }
 
@@ -226,13 +220,9 @@ func TestImport_BadFile(t *testing.T) {
 			if err == nil {
 				_, err = f.Write([]byte("[  ]"))
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
-		if err := w.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.Close())
 		return b.String()
 	}
 	long := strings.Repeat("x", 2*maxRecordBytes)

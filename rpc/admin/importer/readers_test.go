@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -14,21 +15,14 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-func must[T any](result T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return result
-}
-
 // expectReadable compares the texts that a user can read after trying to join
 // each room.
 func expectReadable(t *testing.T, n *chattest.Node, user string, want ...string) {
 	t.Helper()
-	c := must(n.Node.Client(t.Context(), user))
+	c := must.Get(n.Node.Client(t.Context(), user))
 	defer func() { _ = c.Close() }()
 	var got []string
-	for _, room := range must(n.Admin().ListRooms(t.Context(), &adminpb.ListRoomsRequest{})).Rooms {
+	for _, room := range must.Get(n.Admin().ListRooms(t.Context(), &adminpb.ListRoomsRequest{})).Rooms {
 		_, _ = c.JoinRoom(t.Context(), room.Name) // fails unless the room is public
 		for m, err := range c.History(t.Context(), client.ToRoom(room.Id), client.Query{}) {
 			if err == nil {
@@ -67,13 +61,13 @@ func TestImport_SlackReaders(t *testing.T) {
 				"channels.json", fmt.Sprintf(`[{"id":%q,"name":"general","members":[%s]}]`, id, members),
 				"general/1996-03-01.json", fmt.Sprintf(`[{"ts":"825674400.1","user":"U1","text":%q}]`, id))
 		}
-		eve := must(n.Node.Client(t.Context(), "eve"))
+		eve := must.Get(n.Node.Client(t.Context(), "eve"))
 		defer func() { _ = eve.Close() }()
-		must(eve.CreateRoom(t.Context(), "general"))
+		must.Get(eve.CreateRoom(t.Context(), "general"))
 		first := export("C1", `"U1","U4","U5","U9"`)
 		expectRejected(t, n, first, Options{Public: true}, `a name like "general"`)
-		must(importText(t, n.Admin(), first, Options{}))
-		must(importText(t, n.Admin(), export("C2", `"U2","U6"`), Options{})) // another workspace
+		must.Get(importText(t, n.Admin(), first, Options{}))
+		must.Get(importText(t, n.Admin(), export("C2", `"U2","U6"`), Options{})) // another workspace
 		for user, want := range map[string][]string{
 			"ada": {"C1"}, "sam.u5": {"C1"}, "ben": {"C2"}, "sam.u6": {"C2"}, "eve": nil, "gone": nil, "u9": nil,
 		} {
@@ -98,8 +92,8 @@ func TestImport_LaterReaders(t *testing.T) {
 			_, withoutMembers, _ := strings.Cut(roomLines(room, "2"), "\n")
 			expectRejected(t, n, withoutMembers, Options{}, `"ben"`)
 			expectReadable(t, n, "ben", "1")
-			id := must(n.Admin().ListRooms(t.Context(), &adminpb.ListRoomsRequest{})).Rooms[0].Id
-			must(0, n.Admin().RemoveMembers(t.Context(), id, "ben"))
+			id := must.Get(n.Admin().ListRooms(t.Context(), &adminpb.ListRoomsRequest{})).Rooms[0].Id
+			must.Get(0, n.Admin().RemoveMembers(t.Context(), id, "ben"))
 			expectImport(t, n.Admin(), roomLines(room, "2", members...), Options{}, "1 0")
 			expectReadable(t, n, "user150", "1", "2")
 			expectReadable(t, n, "eve")
@@ -115,12 +109,12 @@ func TestImport_ExplicitReaders(t *testing.T) {
 		expectRejected(t, n, roomLines(`"room":"all"`, "3", "ada"), Options{}, "public")
 		expectReadable(t, n, "eve", "1")
 
-		room := must(n.Admin().EnsureRoom(t.Context(), admin.Room{Key: "k", Members: []string{"eve"}}))
+		room := must.Get(n.Admin().EnsureRoom(t.Context(), admin.Room{Key: "k", Members: []string{"eve"}}))
 		expectRejected(t, n, roomLines(`"room_key":"k"`, "4", "ada"), Options{}, "room_id")
 		expectImport(t, n.Admin(), roomLines(`"room_id":"`+room.ID+`"`, "5", "ada"), Options{}, "1 0")
 		expectReadable(t, n, "eve", "1", "5")
 
-		must(n.Admin().CreateAccount(t.Context(),
+		must.Get(n.Admin().CreateAccount(t.Context(),
 			&adminpb.CreateAccountRequest{Name: "robin", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
 		expectRejected(t, n, roomLines(`"room":"new"`, "6", "robin"), Options{}, `["robin"]`)
 	})

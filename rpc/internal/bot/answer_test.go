@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -47,9 +49,7 @@ func TestAnswer_FormerLeader(t *testing.T) {
 		time.Sleep(time.Second)
 		var got []string
 		for m, err := range alice.History(t.Context(), client.ToUser("bot"), client.Query{OldestFirst: true, After: 1}) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got = append(got, fmt.Sprint(m.Text, ": ", m.StreamState))
 		}
 		if want := []string{"former: interrupted", "after former: finished"}; !slices.Equal(got, want) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -64,9 +65,7 @@ var exampleSend = &chatpb.SendRequest{
 // INVALID. The input is repeated, so that short inputs reach the limits.
 func FuzzReceiveRequest(f *testing.F) {
 	send, err := proto.Marshal(exampleSend)
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	frame := protowire.AppendBytes([]byte{0x0a}, send)
 	for _, data := range [][]byte{send, frame, {0x0a, 0}, {0x12, 2, 1, 1}, {0x08, 1}, {0x0b, 0x0c}, {0x0a, 1, 0xff}, {0x0a, 9}} {
 		f.Add(data, uint16(1))

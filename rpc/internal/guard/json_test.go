@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"example.com/chat/rpc/chatpb"
@@ -58,7 +59,5 @@ func TestJSON_Memory(t *testing.T) {
 
 // TestJSON_Text: the characters of a text do not count as values.
 func TestJSON_Text(t *testing.T) {
-	if err := UnmarshalJSON([]byte(`{"text":"`+strings.Repeat(`\"{,`, 4000)+`"}`), &chatpb.SendRequest{}); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, UnmarshalJSON([]byte(`{"text":"`+strings.Repeat(`\"{,`, 4000)+`"}`), &chatpb.SendRequest{}))
 }

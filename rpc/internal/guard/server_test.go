@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
@@ -30,9 +31,7 @@ func TestServerOptions(t *testing.T) {
 		c := startPublicNode(t)
 		alice := c.Client("alice")
 		events, err := alice.Subscribe(t.Context(), client.SubscribeOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 
 		silent := connectStranger(t, c)
 		_, _ = io.Copy(io.Discard, silent) // until the node closes the connection
@@ -82,9 +81,7 @@ func TestServerOptions(t *testing.T) {
 			t.Error(err)
 		}
 		for e, err := range events.All(t.Context()) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if e.Message.Text == "hello" {
 				break
 			}
@@ -106,9 +103,7 @@ func TestServerOptions_Memory(t *testing.T) {
 			// Wait until the node has opened its window for the whole message.
 			time.Sleep(10 * time.Millisecond)
 			for range 63 {
-				if err := s.framer.WriteData(1, false, make([]byte, 16<<10)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, s.framer.WriteData(1, false, make([]byte, 16<<10)))
 			}
 		}
 		during := heapMiB()
@@ -144,9 +139,7 @@ type stranger struct {
 
 func connectStranger(t *testing.T, c *chattest.Cluster) *stranger {
 	conn, err := c.Dialer("stranger")(t.Context(), c.Nodes[0].Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() }) // the node has closed it
 	return &stranger{Conn: conn, framer: http2.NewFramer(conn, conn), start: time.Now()}
 }
@@ -156,9 +149,7 @@ func (s *stranger) sendPreface(t *testing.T) {
 	s.settings = map[http2.SettingID]uint32{}
 	_, err := io.WriteString(s, http2.ClientPreface)
 	f, readErr := s.framer.ReadFrame()
-	if err := errors.Join(err, readErr, s.framer.WriteSettings(), s.framer.WriteSettingsAck()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, readErr, s.framer.WriteSettings(), s.framer.WriteSettingsAck()))
 	// ForeachSetting only passes on the errors of the callback.
 	_ = f.(*http2.SettingsFrame).ForeachSetting(func(v http2.Setting) error { s.settings[v.ID] = v.Val; return nil })
 }
@@ -175,9 +166,7 @@ func (s *stranger) call(t *testing.T, method string, size uint32, sent int) {
 	}
 	for _, f := range fields {
 		name, value, _ := strings.Cut(f, " ")
-		if err := e.WriteField(hpack.HeaderField{Name: name, Value: value}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, e.WriteField(hpack.HeaderField{Name: name, Value: value}))
 	}
 	message := append([]byte{0, byte(size >> 24), byte(size >> 16), byte(size >> 8), byte(size)}, make([]byte, sent)...)
 	if err := errors.Join(

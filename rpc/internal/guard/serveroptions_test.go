@@ -4,6 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -30,17 +31,13 @@ func TestServerOptions_StandardStreams(t *testing.T) {
 		defer server.Stop()
 		conn, err := grpc.NewClient("passthrough:///host",
 			grpc.WithContextDialer(network.Dialer("stranger")), grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer func() { _ = conn.Close() }() // nothing depends on it
 		call := func(method string, data ...byte) codes.Code {
 			request := &healthpb.HealthListRequest{} // a message without fields
 			request.ProtoReflect().SetUnknown(data)
 			stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, method)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			_ = stream.SendMsg(request) // RecvMsg returns the error
 			return status.Code(stream.RecvMsg(&healthpb.HealthListRequest{}))
 		}

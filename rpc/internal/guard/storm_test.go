@@ -15,6 +15,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/internal/guard"
@@ -49,7 +50,7 @@ func TestStorm(t *testing.T) {
 		var users []*client.Client
 		for i := range clients {
 			user := c.Client(fmt.Sprint(i), follower)
-			mustGet(user.Subscribe(t.Context(), client.SubscribeOptions{OnLive: func(isLive bool) {
+			must.Get(user.Subscribe(t.Context(), client.SubscribeOptions{OnLive: func(isLive bool) {
 				if isLive && isKilled.Load() {
 					live.Add(1)
 				}
@@ -62,7 +63,7 @@ func TestStorm(t *testing.T) {
 		follower.Kill()
 		c.Until("all clients have resumed", func() bool { return live.Load() == clients })
 		for _, user := range users {
-			mustGet(user.OwnAccount(client.WithConsistency(t.Context(), client.Linearizable)))
+			must.Get(user.OwnAccount(client.WithConsistency(t.Context(), client.Linearizable)))
 		}
 		after, moments := leader.Status(), 0
 		for range arrivals.Range {
@@ -73,11 +74,4 @@ func TestStorm(t *testing.T) {
 				after.Applied-before.Applied, after.Term-before.Term, attempts.Load(), clients, moments)
 		}
 	})
-}
-
-func mustGet[T any](result T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return result
 }

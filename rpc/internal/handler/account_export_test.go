@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
@@ -24,9 +25,7 @@ func (h *testHost) readExport(account uint64, afterPage func()) (records []*chat
 	ctx := context.WithValue(h.t.Context(), callerKey{}, state.Actor{Account: account})
 	for token := ""; ; afterPage() {
 		resp, err := accountService{Service: h.Service}.ExportAccount(ctx, &chatpb.ExportAccountRequest{PageToken: token})
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		assert.NoError(h.t, err)
 		if records, token = append(records, resp.Records...), resp.NextPageToken; token == "" {
 			return records
 		}
@@ -146,13 +145,9 @@ func TestExport(t *testing.T) {
 				create.Rules = &state.Rules{HideHistory: g.IntN(2) == 0}
 			}
 			c, err := state.NewCommand(state.Actor{Account: account, Session: session}, nil, payload)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			results, _, err := h.apply(c)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			g.Learn([]*state.Command{c}, results)
 		}
 		stored := storedRecords{}

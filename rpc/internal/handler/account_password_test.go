@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -34,9 +35,7 @@ func newPasswordHost(t *testing.T) (h *testHost, checks *atomic.Int32) {
 		return phc != "" && password == testPassword, nil
 	}
 	for i := range 10 {
-		if err := register(t, h.conn, fmt.Sprintf("user-%d", i)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, register(t, h.conn, fmt.Sprintf("user-%d", i)))
 	}
 	return h, checks
 }
@@ -158,9 +157,7 @@ func TestLogin_ManyAddresses(t *testing.T) {
 		h.options.TrustedProxies = testProxies
 		accounts := chatpb.NewAccountServiceClient(h.conn)
 		first, err := accounts.Login(fromAddress(t, "198.51.100.1"), &chatpb.LoginRequest{Name: "user-0", Password: testPassword})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, name := range []string{"user-0", "nobody"} {
 			checks.Store(0)
 			for i := range 1000 {
@@ -191,9 +188,7 @@ func TestLogin_SharedAddress(t *testing.T) {
 		h, checks := newPasswordHost(t)
 		proxy, desk := h.connectFrom("10.0.0.1:1"), h.connectFrom("10.0.0.2:1")
 		first, err := chatpb.NewAccountServiceClient(proxy).Login(t.Context(), &chatpb.LoginRequest{Name: "user-0", Password: testPassword})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		wantStatus(t, "the first login at the desk", login(t.Context(), desk, "user-0", testPassword), codes.OK, "")
 		checks.Store(0)
 		for range 100 {

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
@@ -50,9 +51,7 @@ func (r *fakeReplica) restartInPast(age time.Duration) {
 	if err == nil {
 		r.state, err = state.Open(r.db, state.CurrentLevel)
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	assert.NoError(r.t, err)
 	r.withLock(func() { r.index, r.clockOffset = 0, -age })
 	r.mustPropose(state.Actor{}, &state.FormCluster{ClusterId: "c"})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/oklog/ulid/v2"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
@@ -46,9 +47,7 @@ func BenchmarkFrame(b *testing.B) {
 		b.Run(fmt.Sprintf("decode/%d", n), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if err := proto.Unmarshal(buffer, &chatpb.SubscribeResponse{}); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, proto.Unmarshal(buffer, &chatpb.SubscribeResponse{}))
 			}
 		})
 	}
@@ -76,18 +75,12 @@ func BenchmarkConnectStream(b *testing.B) {
 		})
 	}
 	data, err := proto.Marshal(in)
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
 		in := &chatpb.ConnectRequest{}
-		if err := proto.Unmarshal(data, in); err != nil {
-			b.Fatal(err)
-		}
-		if err := c.handleFrame(in); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, proto.Unmarshal(data, in))
+		assert.NoError(b, c.handleFrame(in))
 		outcomes, _ := c.takeOutcomes()
 		if _, err := proto.Marshal(&chatpb.ConnectResponse{Outcomes: outcomes}); err != nil {
 			b.Fatal(err)

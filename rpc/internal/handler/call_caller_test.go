@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/base/chaterr"
@@ -64,9 +65,7 @@ func TestAccess_EndsAfterCommit(t *testing.T) {
 		h.mustPropose(state.Actor{}, &state.AdminUpdateAccount{Name: "alice", EndSessions: true})
 	}}
 	_, err := chatpb.NewRoomServiceClient(h.conn).CreateRoom(alice.withToken(t.Context()), &chatpb.CreateRoomRequest{Name: "lobby"})
-	if err := grpcerr.FromStatus(err); !errors.Is(err, chaterr.ErrUnknownOutcome) {
-		t.Errorf("got %v", err)
-	}
+	assert.IsError(t, grpcerr.FromStatus(err), chaterr.ErrUnknownOutcome)
 }
 
 // TestAccess_FormerOperator: an operator can end its own role. A list that

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 )
@@ -14,9 +15,7 @@ import (
 // and a client cannot choose its address with a header.
 func TestProxies_ClientAddress(t *testing.T) {
 	p, err := ParseProxies([]string{"10.0.0.1", "10.1.0.0/16", "fe80::/64"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, tt := range []struct{ from, header, want string }{
 		{"10.0.0.1:5", "203.0.113.1", "203.0.113.1"},
 		{"10.0.0.1:5", "198.51.100.1, 203.0.113.1, 10.1.2.3", "203.0.113.1"},

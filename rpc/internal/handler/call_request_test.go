@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -56,9 +57,7 @@ func TestRequest_NotUTF8(t *testing.T) {
 		if err == nil {
 			_, err = stream.Recv()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		c := &connectClient{stream, t}
 		c.writeSends(newSendRequest(room, "one"), newSendRequest(room, "a???"), newSendRequest(room, "two"))
 		c.writeSends(newSendRequest(room, "three"))
@@ -69,9 +68,7 @@ func TestRequest_NotUTF8(t *testing.T) {
 		if got := countReasons(outcomes); got[""] != 3 {
 			t.Errorf("got %v", got)
 		}
-		if err := c.CloseSend(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.CloseSend())
 		if _, err := c.Recv(); err != io.EOF {
 			t.Errorf("the end: got %v, want io.EOF", err)
 		}
@@ -92,18 +89,14 @@ func TestRequest_ManySends(t *testing.T) {
 		room := h.createLobby(alice)
 		for n, want := range map[int]codes.Code{guard.MaxFrameSends: codes.OK, guard.MaxFrameSends + 1: codes.InvalidArgument} {
 			c, err := h.tryConnect(t.Context(), t, alice)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			c.writeSends(slices.Repeat([]*chatpb.SendRequest{newSendRequest(room, "x")}, n)...)
 			if _, err = c.readOutcomes(n); gstatus.Code(err) != want {
 				t.Errorf("%d sends: got %v, want %v", n, err, want)
 			}
 		}
 		frame, err := proto.Marshal(&chatpb.ConnectRequest{Sends: make([]*chatpb.SendRequest, 500_000)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if allocs := testing.AllocsPerRun(1, func() {
 			if guard.ReceiveRequest(func(r any) error { return proto.Unmarshal(frame, r.(proto.Message)) }, &chatpb.ConnectRequest{}) == nil {
 				t.Error("a megabyte of empty sends is accepted")

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
@@ -58,9 +59,7 @@ func TestRetry_Password(t *testing.T) {
 		wantStatus(t, "another password", register(id, "other password"), codes.AlreadyExists, "OPERATION_MISMATCH")
 
 		login, err := accounts.Login(t.Context(), &chatpb.LoginRequest{Name: "alice", Password: "first password"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		ctx := testUser{token: login.Token}.withToken(t.Context())
 		var tokens []string
 		change := func(operationID, password string) error {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
@@ -55,9 +56,7 @@ func secretCalls(t *testing.T) iter.Seq[secretCall] {
 			} {
 				req := dynamicpb.NewMessage(method.Input())
 				text := fmt.Appendf(nil, `{"operation_id": %q, %s}`, newOperationID(), fields)
-				if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, req); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, req))
 				if !yield(secretCall{h, method, req, alice}) {
 					return
 				}
@@ -101,9 +100,7 @@ func TestVisibility_Export(t *testing.T) {
 		for token, more := "", true; more; more = token != "" {
 			req := &chatpb.ExportAccountRequest{PageToken: token}
 			resp, err := chatpb.NewAccountServiceClient(h.conn).ExportAccount(alice.withToken(t.Context()), req)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, r := range resp.Records {
 				revealed = revealed || r.GetRoom() != nil
 			}
@@ -150,9 +147,7 @@ func TestVisibility_Stream(t *testing.T) {
 		events := chatpb.NewEventServiceClient(h.conn)
 		subscribe := func(cursor string) subscribeClient {
 			stream, err := events.Subscribe(alice.withToken(t.Context()), &chatpb.SubscribeRequest{Cursor: cursor, RoomSignals: true})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			synctest.Wait()
 			return stream
 		}
@@ -171,9 +166,7 @@ func TestVisibility_Stream(t *testing.T) {
 		live := subscribe("")
 		h.sendMessage(bob, room, "allowed")
 		cursor, err := readUntil(live, "allowed")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 
 		code.Store(uint32(codes.PermissionDenied))
 		time.Sleep(sessionCheckInterval + heartbeatInterval)

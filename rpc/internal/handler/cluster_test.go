@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/base/chaterr"
@@ -20,9 +21,7 @@ func TestGetSettings_Limits(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	get := func() *chatpb.GetSettingsResponse {
 		resp, err := clusterService{Service: h.Service}.GetSettings(t.Context(), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return resp
 	}
 	got := get()

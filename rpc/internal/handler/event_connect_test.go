@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/oklog/ulid/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -30,9 +31,7 @@ type connectClient struct {
 func (h *testHost) openConnect(t *testing.T, u testUser) *connectClient {
 	t.Helper()
 	c, err := h.tryConnect(t.Context(), t, u)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -184,9 +183,7 @@ func TestConnect_Sends(t *testing.T) {
 				t.Errorf("the receipt of %d is %v", i, r)
 			}
 		}
-		if err := c.CloseSend(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.CloseSend())
 		if _, err := c.Recv(); err != io.EOF {
 			t.Errorf("after CloseSend: got %v, want io.EOF", err)
 		}
@@ -243,9 +240,7 @@ func TestConnect_CloseSendTimeout(t *testing.T) {
 		for range maxConnectStreams {
 			c := h.openConnect(t, alice)
 			c.writeSends(newSendRequest(room, "x"))
-			if err := c.CloseSend(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.CloseSend())
 		}
 		if _, err := h.tryConnect(t.Context(), t, alice); grpcerr.Reason(err) != "LIMIT" {
 			t.Errorf("got %v", err)

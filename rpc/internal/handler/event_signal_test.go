@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
@@ -24,9 +25,7 @@ func (h *testHost) subscribeFor(d time.Duration, u testUser, r *chatpb.Subscribe
 	ctx, cancel := context.WithTimeout(h.t.Context(), d)
 	h.t.Cleanup(cancel)
 	s, err := chatpb.NewEventServiceClient(h.conn).Subscribe(u.withToken(ctx), r)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	synctest.Wait()
 	return s
 }
@@ -224,9 +223,7 @@ func TestPresence_SlowDrain(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
 		h.subscribeFor(time.Minute, alice, &chatpb.SubscribeRequest{})
-		if err := h.Drain(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.Drain(t.Context()))
 		time.Sleep(presence.FailoverTime - time.Second)
 		if !h.options.Signals.Online(alice.Account) {
 			t.Error("alice is offline")

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -68,9 +69,7 @@ func TestSubscribe_Omitted(t *testing.T) {
 		den := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "den"}).Room
 		yard := h.mustPropose(alice.Actor, &state.CreateRoom{Name: "yard"}).Room
 		_, first, err := h.subscribe(t.Context(), alice, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, text := range []string{"one", "two"} {
 			seq := h.mustPropose(bob.Actor, &state.SendMessage{Target: state.ToRoom(lobby), Text: text}).Seq
 			h.mustPropose(alice.Actor, &state.MarkRead{Room: lobby, Seq: seq})
@@ -83,9 +82,7 @@ func TestSubscribe_Omitted(t *testing.T) {
 		h.sendMessage(alice, yard, "three")
 		h.mustPropose(bob.Actor, &state.DeleteAccount{PasswordVersion: 1})
 		_, frame, err := h.subscribe(t.Context(), alice, first.Cursor)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var got []string
 		for _, e := range frame.Events {
 			switch k := e.Kind.(type) {
@@ -181,9 +178,7 @@ func TestSubscribe_Lagged(t *testing.T) {
 		alice := h.newUser("alice")
 		room := h.createLobby(alice)
 		s, _, err := h.subscribe(t.Context(), alice, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		start := time.Now()
 		for range count {
 			h.sendMessage(alice, room, strings.Repeat("x", 200))
@@ -194,9 +189,7 @@ func TestSubscribe_Lagged(t *testing.T) {
 		synctest.Wait() // until the stream is blocked
 		for next := uint64(1); next <= count; {
 			frame, err := s.Recv()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if len(frame.Events) > maxFrameEvents {
 				t.Fatalf("a frame has %d events", len(frame.Events))
 			}
@@ -218,9 +211,7 @@ func TestSubscribe_Skipped(t *testing.T) {
 		alice := h.newUser("alice")
 		room := h.createLobby(alice)
 		s, _, err := h.subscribe(t.Context(), alice, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.Service.options.Hub.Skipped()
 		h.sendMessage(alice, room, "one")
 		h.Service.options.Hub.Skipped()
@@ -228,9 +219,7 @@ func TestSubscribe_Skipped(t *testing.T) {
 		var got []uint64
 		for len(got) < 2 {
 			frame, err := s.Recv()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got = append(got, messageSeqs(frame)...)
 		}
 		if got[0] != 1 || got[1] != 2 {
@@ -262,9 +251,7 @@ func TestSubscribe_Revoked(t *testing.T) {
 				alice, bob := h.newUser("alice"), h.newUser("bob")
 				room := h.createLobby(alice, bob)
 				s, _, err := h.subscribe(t.Context(), bob, "")
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				for range tt.before {
 					h.sendMessage(alice, room, strings.Repeat("x", 200))
 				}
@@ -297,9 +284,7 @@ func TestSubscribe_Expired(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		bob := h.newUser("bob")
 		s, _, err := h.subscribe(t.Context(), bob, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.withLock(func() { h.clockOffset = state.SessionLifetime + time.Second })
 		h.newUser("alice") // log time advances only with entries
 		start := time.Now()
@@ -321,17 +306,13 @@ func TestSubscribe_Left(t *testing.T) {
 		alice, bob := h.newUser("alice"), h.newUser("bob")
 		room := h.createLobby(alice, bob)
 		s, first, err := h.subscribe(t.Context(), bob, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.mustPropose(bob.Actor, &state.LeaveRoom{Room: room})
 		h.sendMessage(alice, room, "bob is gone")
 		// the last event that the test waits for
 		h.mustPropose(bob.Actor, &state.OpenDirectRoom{Name: "bob"})
 		resumed, firstResumed, err := h.subscribe(t.Context(), bob, first.Cursor)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for from, frame := range map[subscribeClient]*chatpb.SubscribeResponse{s: first, resumed: firstResumed} {
 			var got []string
 			for err == nil {
@@ -364,9 +345,7 @@ func TestSubscribe_Heartbeats(t *testing.T) {
 		}
 		for i := range 3 {
 			frame, err := s.Recv()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if got, want := time.Since(start), time.Duration(i+1)*heartbeatInterval; got != want || len(frame.Events) > 0 || frame.Cursor != first.Cursor {
 				t.Errorf("heartbeat %d after %v with %v, want %v", i, got, frame, want)
 			}
@@ -467,9 +446,7 @@ func TestSession_CutOff(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		bob := h.newUser("bob")
 		stream, _, err := h.subscribe(t.Context(), bob, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		list := func() error {
 			_, err := chatpb.NewRoomServiceClient(h.conn).ListRooms(bob.withToken(t.Context()), &chatpb.ListRoomsRequest{})
 			return err
@@ -526,27 +503,19 @@ func TestSubscribe_HiddenHistory(t *testing.T) {
 		h.sendMessage(alice, lobby, "secret")
 		h.mustPropose(alice.Actor, &state.UpdateRoom{Room: lobby, Rules: &state.Rules{HideHistory: true}})
 		_, first, err := h.subscribe(t.Context(), bob, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.mustPropose(bob.Actor, &state.JoinRoom{Room: lobby})
 		live, _, err := h.subscribe(t.Context(), bob, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.mustPropose(alice.Actor, &state.React{Room: lobby, Seq: 1, Key: "x"})
 		h.sendMessage(alice, lobby, "public")
 		h.mustPropose(alice.Actor, &state.React{Room: lobby, Seq: 2, Key: "x"})
 		_, resumed, err := h.subscribe(t.Context(), bob, first.Cursor)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		frames := []*chatpb.SubscribeResponse{resumed}
 		for changes := 0; changes == 0; {
 			frame, err := live.Recv()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, e := range frame.Events {
 				if e.GetMessageChanged() != nil {
 					changes++
@@ -629,9 +598,7 @@ func TestSubscribe_RemovedReaction(t *testing.T) {
 func (h *testHost) mustSubscribe(u testUser, from string) (subscribeClient, *chatpb.SubscribeResponse) {
 	h.t.Helper()
 	stream, first, err := h.subscribe(h.t.Context(), u, from)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return stream, first
 }
 

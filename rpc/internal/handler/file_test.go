@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -29,9 +30,7 @@ type uploadClient = grpc.ClientStreamingClient[chatpb.UploadFileRequest, chatpb.
 func (h *testHost) beginUpload(ctx context.Context, user testUser) uploadClient {
 	h.t.Helper()
 	stream, err := chatpb.NewFileServiceClient(h.conn).UploadFile(user.withToken(ctx))
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.sendUploadFrame(stream, &chatpb.UploadFileRequest{SizeBytes: 2})
 	return stream
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/oklog/ulid/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -99,9 +100,7 @@ func pagedMethods(f *testing.F, h *testHost, caller state.Actor, fields string) 
 		for _, m := range service.Methods {
 			name := service.ServiceName + "." + m.MethodName
 			d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name))
-			if err != nil {
-				f.Fatal(err)
-			}
+			assert.NoError(f, err)
 			tokenField := d.(protoreflect.MethodDescriptor).Input().Fields().ByName("page_token")
 			if tokenField == nil {
 				continue
@@ -186,16 +185,12 @@ func FuzzPageToken(f *testing.F) {
 		}
 		if allItems[m.name] = items; len(tokens) > 0 {
 			content, err := base64.RawURLEncoding.DecodeString(tokens[0])
-			if err != nil {
-				f.Fatal(err)
-			}
+			assert.NoError(f, err)
 			f.Add(content)
 		}
 	}
 	export, err := binary.Append(nil, binary.BigEndian, state.ExportCursor{Index: h.Applied(), Section: 2, ID: room})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	// The export has only one page, and so no token.
 	f.Add(export)
 	for _, size := range []int{16, 25, 40} { // the largest numbers in tokens of encodeCursor

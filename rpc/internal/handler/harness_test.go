@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/zap"
@@ -69,9 +70,7 @@ func (discardLogger) Fatalf(f string, a ...any) { panic(fmt.Sprintf(f, a...)) }
 func newReplica(t testing.TB) *fakeReplica {
 	t.Helper()
 	db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: discardLogger{}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r := &fakeReplica{t: t, db: db, hub: fanout.NewHub(), applySlot: make(chan struct{}, 1)}
 	t.Cleanup(func() {
 		r.submits.Wait()
@@ -207,9 +206,7 @@ func (r *fakeReplica) withLock(f func()) {
 func (r *fakeReplica) mustPropose(caller state.Actor, payload proto.Message) *state.Result {
 	r.t.Helper()
 	c, err := state.NewCommand(caller, nil, payload)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	assert.NoError(r.t, err)
 	result, err := r.Propose(r.t.Context(), c)
 	if err == nil {
 		err = state.Err(result)
@@ -290,9 +287,7 @@ func (h *testHost) connectFrom(addr string) *grpc.ClientConn {
 	conn, err := grpc.NewClient("passthrough:///host", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return dial(ctx, to) }),
 		grpc.WithStaticStreamWindowSize(64<<10), grpc.WithIdleTimeout(0), grpc.WithDisableServiceConfig())
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() {
 		if err := conn.Close(); err != nil {
 			h.t.Error(err)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
@@ -27,9 +28,7 @@ func TestHostUser_CredentialsEnd(t *testing.T) {
 			ctx, cancel := context.WithDeadline(t.Context(), expiry.Add(sessionCheckInterval))
 			defer cancel()
 			sends, err := h.tryConnect(ctx, t, testUser{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			events, _, err := h.subscribe(ctx, testUser{}, "")
 			for err == nil {
 				_, err = events.Recv()

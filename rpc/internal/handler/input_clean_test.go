@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
@@ -73,9 +74,7 @@ func TestSend_PastedText(t *testing.T) {
 		}
 	}
 	list, err := messages.ListMessages(ctx, &chatpb.ListMessagesRequest{Target: send.Target})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if m := list.Messages[0]; m.Text != want+"\n" || len(m.Mentions) != 1 {
 		t.Errorf("got %v", m)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/state"
@@ -52,9 +53,7 @@ func TestMatchPage_Hidden(t *testing.T) {
 			var pages []string
 			for token := ""; pages == nil || token != ""; {
 				names, next, err := list(pattern, token)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				pages, token = append(pages, names), next
 			}
 			if got := fmt.Sprintf("%q", pages); got != want {

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
@@ -135,9 +136,7 @@ func (r *fakeReplica) createDirectRooms(u testUser, n int) {
 			{u.Actor, &state.SendMessage{Target: state.ToUser(name), Text: "hello " + name}},
 		} {
 			command, err := state.NewCommand(c.caller, nil, c.payload)
-			if err != nil {
-				r.t.Fatal(err)
-			}
+			assert.NoError(r.t, err)
 			commands = append(commands, command)
 		}
 		if len(commands) > 1000 || i == n-1 {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
@@ -45,9 +46,7 @@ func (h *testHost) beginStream(bot testUser, room uint64, text string) *testWrit
 	send := newSendRequest(room, text)
 	send.Stream = true
 	resp, err := chatpb.NewMessageServiceClient(h.conn).Send(bot.withToken(h.t.Context()), send)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return &testWriter{h, bot, resp.Receipt.RoomId, resp.Receipt.Seq, text}
 }
 
@@ -59,9 +58,7 @@ func (w *testWriter) call(r *chatpb.AppendMessageRequest) error {
 
 func (w *testWriter) write(text string, finish bool) {
 	w.h.t.Helper()
-	if err := w.call(&chatpb.AppendMessageRequest{Offset: uint32(len(w.text)), Text: text, Finish: finish}); err != nil {
-		w.h.t.Fatal(err)
-	}
+	assert.NoError(w.h.t, w.call(&chatpb.AppendMessageRequest{Offset: uint32(len(w.text)), Text: text, Finish: finish}))
 	w.text += text
 }
 
@@ -217,9 +214,7 @@ func TestAppendPost(t *testing.T) {
 	send.Stream, send.OperationId = true, ""
 	host := hostService{Service: h.Service}
 	posted, err := host.Post(t.Context(), &adminpb.PostRequest{Message: send})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	w := &testWriter{h: h, bot: alice, room: posted.Receipt.RoomId, seq: posted.Receipt.Seq}
 	if _, err := host.AppendPost(t.Context(), &adminpb.AppendPostRequest{}); err == nil {
 		t.Error("an empty request has succeeded")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -41,9 +42,7 @@ func TestListRooms_Order(t *testing.T) {
 	var got []string
 	for request := (&chatpb.ListRoomsRequest{PageSize: 1}); len(got) == 0 || request.PageToken != ""; {
 		page, err := chatpb.NewRoomServiceClient(h.conn).ListRooms(alice.withToken(t.Context()), request)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, r := range page.Rooms {
 			got = append(got, r.Name+r.Peer)
 		}
@@ -66,13 +65,9 @@ func TestPublicDirectory_Off(t *testing.T) {
 	ctx, rooms := alice.withToken(t.Context()), chatpb.NewRoomServiceClient(h.conn)
 	for pattern, want := range map[string][2]int{"": {}, "*": {}, "bo": {}, "b*b": {}, "Bob": {1, 0}, "lobby": {0, 1}, " ": {}} {
 		accounts, err := chatpb.NewAccountServiceClient(h.conn).ListAccounts(ctx, &chatpb.ListAccountsRequest{Pattern: pattern})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		found, err := rooms.SearchRooms(ctx, &chatpb.SearchRoomsRequest{Pattern: pattern})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got := [2]int{len(accounts.Accounts), len(found.Rooms)}; got != want {
 			t.Errorf("%q finds %d accounts and rooms, want %d", pattern, got, want)
 		}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
@@ -148,9 +149,7 @@ func TestHandleCall_Panic(t *testing.T) {
 		if _, err := chatpb.NewRoomServiceClient(h.conn).ListRooms(alice.withToken(t.Context()), &chatpb.ListRoomsRequest{}); err != nil {
 			t.Errorf("next call: %v", err)
 		}
-		if err := h.Service.Drain(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, h.Service.Drain(t.Context()))
 	})
 }
 
@@ -253,9 +252,7 @@ func TestDrain(t *testing.T) {
 		if err == nil {
 			_, err = stream.Recv()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.withLock(func() { h.unblockProposals = unblock })
 		createResult := make(chan error, 1)
 		go func() {
@@ -298,9 +295,7 @@ func TestDrain(t *testing.T) {
 		if err := <-createResult; err != nil {
 			t.Errorf("active call: %v", err)
 		}
-		if err := <-drainResult; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-drainResult)
 		if err := h.Service.Drain(t.Context()); err != nil {
 			t.Errorf("second Drain: %v", err)
 		}
@@ -318,9 +313,7 @@ func TestFault(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		events, _, err := h.subscribe(ctx, alice, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var streams [2]*connectClient
 		for i := range streams {
 			if streams[i], err = h.tryConnect(ctx, t, alice); err != nil {
@@ -557,8 +550,6 @@ func TestCreateRoom_ClosedAfterCommit(t *testing.T) {
 		alice := h.newUser("alice")
 		h.withLock(func() { h.closesOnApply = true })
 		_, err := chatpb.NewRoomServiceClient(h.conn).CreateRoom(alice.withToken(t.Context()), &chatpb.CreateRoomRequest{Name: "lobby"})
-		if err := grpcerr.FromStatus(err); !errors.Is(err, chaterr.ErrUnknownOutcome) {
-			t.Errorf("got %v", err)
-		}
+		assert.IsError(t, grpcerr.FromStatus(err), chaterr.ErrUnknownOutcome)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/internal/text"
 )
@@ -24,7 +25,7 @@ var messageCount = flag.Int("messages", 50_000, "number of messages in Benchmark
 // distribution.
 func readTexts(n int) (texts []string) {
 	if *textFile != "" {
-		return strings.FieldsFunc(string(must(os.ReadFile(*textFile))), func(r rune) bool { return r == '\n' })
+		return strings.FieldsFunc(string(must.Get(os.ReadFile(*textFile))), func(r rune) bool { return r == '\n' })
 	}
 	words := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.3, 4, 50_000)
 	for range n {
@@ -71,7 +72,7 @@ func BenchmarkSearch(b *testing.B) {
 		for i, text := range texts {
 			s.send(s.lobby+uint64(i%rooms), 1, text)
 		}
-		must(0, s.db.Flush())
+		must.Get(0, s.db.Flush())
 		v, q, complete := s.openView(), s.newQuery("absentword"), NewCache(32<<20)
 		readAllPages(v, complete, q, 0)
 		run := func(filters string, cache func() *Cache) {
@@ -102,9 +103,9 @@ func BenchmarkFirstSearch(b *testing.B) {
 			text := texts[(i*7919+turn)%len(texts)]
 			sends[i] = &state.SendMessage{Target: state.ToRoom(s.lobby + uint64(i)), Text: text}
 		}
-		must(0, state.Err(s.apply(s.users[0], sends...)))
+		must.Get(0, state.Err(s.apply(s.users[0], sends...)))
 	}
-	must(0, s.db.Compact(b.Context(), nil, []byte{0xff}, false))
+	must.Get(0, s.db.Compact(b.Context(), nil, []byte{0xff}, false))
 	v, q := s.openView(), s.newQuery("absentword")
 	for _, isIdle := range []bool{false, true} {
 		b.Run(fmt.Sprint("idle=", isIdle), func(b *testing.B) {

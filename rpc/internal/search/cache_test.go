@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
 
 func (s *testState) editFirst(text string) {
-	must(0, state.Err(s.apply(s.users[0], &state.UpdateMessage{Room: s.lobby, Seq: 1, Text: text})))
+	must.Get(0, state.Err(s.apply(s.users[0], &state.UpdateMessage{Room: s.lobby, Seq: 1, Text: text})))
 }
 
 func (s *testState) expectResults(v *state.View, c *Cache, words string, want int) {
@@ -110,7 +111,7 @@ func TestCache_Concurrent(t *testing.T) {
 		v, found := s.openView(), 0
 		v.StopWhen(func() error { runtime.Gosched(); return nil })
 		searches.Go(func() {
-			if must(ReadPage(v, c, s.newQuery(fmt.Sprint(i)), Cursor{}, func(state.Message) bool { found++; return true })); found != 1 {
+			if must.Get(ReadPage(v, c, s.newQuery(fmt.Sprint(i)), Cursor{}, func(state.Message) bool { found++; return true })); found != 1 {
 				t.Errorf("edit %d: got %d results, want 1", i, found)
 			}
 		})

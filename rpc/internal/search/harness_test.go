@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/internal/text"
 )
@@ -30,17 +31,10 @@ type quietLogger struct{ pebble.Logger }
 
 func (quietLogger) Infof(string, ...any) {}
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func newTestState(t testing.TB) *testState {
-	db := must(pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, CacheSize: 64 << 20, Logger: quietLogger{pebble.DefaultLogger}}))
-	t.Cleanup(func() { must(0, db.Close()) })
-	s := &testState{t: t, db: db, state: must(state.Open(db, state.CurrentLevel))}
+	db := must.Get(pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, CacheSize: 64 << 20, Logger: quietLogger{pebble.DefaultLogger}}))
+	t.Cleanup(func() { must.Get(0, db.Close()) })
+	s := &testState{t: t, db: db, state: must.Get(state.Open(db, state.CurrentLevel))}
 	s.apply(state.Actor{}, &state.FormCluster{ClusterId: "c"})
 	for _, name := range userNames {
 		account, hash := s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"}).Account, sha256.Sum256([]byte(name))
@@ -56,11 +50,11 @@ func newTestState(t testing.TB) *testState {
 func (s *testState) apply(a state.Actor, payloads ...proto.Message) *state.Result {
 	var commands []*state.Command
 	for _, payload := range payloads {
-		commands = append(commands, must(state.NewCommand(a, nil, payload)))
+		commands = append(commands, must.Get(state.NewCommand(a, nil, payload)))
 	}
 	index, b := s.state.Applied()+1, s.state.NewBatch()
-	results := must(b.Apply(index, 1, must(state.EncodeEntry(int64(index), commands))))
-	must(b.Commit())
+	results := must.Get(b.Apply(index, 1, must.Get(state.EncodeEntry(int64(index), commands))))
+	must.Get(b.Commit())
 	return results[0]
 }
 
@@ -75,14 +69,14 @@ func (s *testState) createRoom(name string) uint64 {
 // send sends a text n times as alice.
 func (s *testState) send(room uint64, n int, text string) {
 	for range n {
-		must(0, state.Err(s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), Text: text})))
+		must.Get(0, state.Err(s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), Text: text})))
 	}
 }
 
 // openView returns a view that lasts until the end of the test.
 func (s *testState) openView() *state.View {
-	v := must(s.state.NewView(func() {}))
-	s.t.Cleanup(func() { must(0, v.Close()) })
+	v := must.Get(s.state.NewView(func() {}))
+	s.t.Cleanup(func() { must.Get(0, v.Close()) })
 	return v
 }
 
@@ -104,7 +98,7 @@ func readAllPages(v *state.View, c *Cache, q Query, pageSize int) (r searchResul
 	v.StopWhen(func() error { r.reads++; return nil })
 	for next := (Cursor{}); r.pages == 0 || next != (Cursor{}); r.pages++ {
 		left := cmp.Or(pageSize, math.MaxInt)
-		next = must(ReadPage(v, c, q, next, func(m state.Message) bool {
+		next = must.Get(ReadPage(v, c, q, next, func(m state.Message) bool {
 			r.found = append(r.found, messageID{m.Room, m.Seq})
 			left--
 			return left > 0

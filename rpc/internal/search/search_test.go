@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 )
 
@@ -93,7 +94,7 @@ func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []mes
 		if err != nil || q.Room != 0 && q.Room != id && q.Room != room.Parent {
 			continue
 		}
-		must(v.Messages(q.Account, id, 1, room.LastSeq, state.AllMessages, false, math.MaxInt, func(m state.Message) bool {
+		must.Get(v.Messages(q.Account, id, 1, room.LastSeq, state.AllMessages, false, math.MaxInt, func(m state.Message) bool {
 			lacksWord := slices.ContainsFunc(strings.Fields(words), func(w string) bool { return !strings.Contains(" "+m.Text, " "+w) })
 			if lacksWord || m.DeleteTimeMS != 0 || cmp.Or(sender, m.Sender) != m.Sender || m.TimeMS < q.StartMS || m.TimeMS >= q.EndMS {
 				return true
@@ -224,7 +225,7 @@ func TestSearch_HiddenHistory(t *testing.T) {
 	number := func() uint64 { return []uint64{0, 1, room, thread, v.Applied(), math.MaxUint64}[rand.N(6)] }
 	for range 1000 {
 		from := Cursor{number(), number(), SortKey{state.Position{Index: number()}, number(), number(), number()}}
-		must(ReadPage(v, cache, s.newQuery("secret"), from, func(m state.Message) bool {
+		must.Get(ReadPage(v, cache, s.newQuery("secret"), from, func(m state.Message) bool {
 			t.Errorf("%+v: got %+v", from, m)
 			return true
 		}))

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/alecthomas/assert/v2"
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 	"golang.org/x/text/unicode/norm"
@@ -42,17 +43,11 @@ var declarations = []struct {
 func readSentences(t *testing.T, name string) []string {
 	t.Helper()
 	file, err := os.ReadFile("testdata/udhr/" + name + ".txt.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r, err := gzip.NewReader(bytes.NewReader(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	all, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return strings.FieldsFunc(string(all), func(r rune) bool { return strings.ContainsRune("\n.。।", r) })
 }
 

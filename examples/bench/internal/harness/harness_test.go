@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 func TestPercentile(t *testing.T) {
@@ -48,9 +50,7 @@ func TestForEach(t *testing.T) {
 		t.Errorf("got the sum %d and %v, want 5050", sum.Load(), err)
 	}
 	failure := errors.New("failure")
-	if err := ForEach(t.Context(), 1<<30, 3, func(int) error { return failure }); !errors.Is(err, failure) {
-		t.Errorf("got %v, want %v", err, failure)
-	}
+	assert.IsError(t, ForEach(t.Context(), 1<<30, 3, func(int) error { return failure }), failure)
 }
 
 // TestDiskMiB_HardLinks expects that a file counts once, because the snapshots
@@ -58,12 +58,8 @@ func TestForEach(t *testing.T) {
 func TestDiskMiB_HardLinks(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "state")
-	if err := os.WriteFile(name, []byte(RandomText(mib)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Link(name, filepath.Join(dir, "snapshot")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, []byte(RandomText(mib)), 0o600))
+	assert.NoError(t, os.Link(name, filepath.Join(dir, "snapshot")))
 	if got := DiskMiB(dir); got > 1.5 {
 		t.Errorf("got %v MiB, want about 1", got)
 	}
@@ -71,9 +67,7 @@ func TestDiskMiB_HardLinks(t *testing.T) {
 
 func TestReadLines(t *testing.T) {
 	job := Job{Texts: filepath.Join(t.TempDir(), "lines")}
-	if err := os.WriteFile(job.Texts, []byte("one\r\n \n\x03two\tw\xffords"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(job.Texts, []byte("one\r\n \n\x03two\tw\xffords"), 0o600))
 	got, err := job.ReadLines()
 	if want := []string{"one", "two words"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)

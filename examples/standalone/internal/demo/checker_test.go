@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -147,9 +149,7 @@ func TestTraffic_SecondStart(t *testing.T) {
 	addrs := startNode(t)
 	for range 2 {
 		tr, err := startTraffic(t.Context(), addrs, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		tr.startOutage()
 		if _, err = tr.waitForReceipt(t.Context()); err == nil {
 			err = tr.finish(t.Context(), switchTimeout)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
 	"example.com/chat"
@@ -18,18 +19,12 @@ import (
 func startNode(t *testing.T) []string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	addr := listener.Addr().String()
 	files, err := bucket.OpenDir(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	node, err := chat.New(chat.Options{NodeID: "a", DataDir: t.TempDir(), Advertise: addr, BootstrapExpect: 1, Bucket: files})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := grpc.NewServer()
 	node.Register(server)
 	go func() { _ = server.Serve(listener) }() // returns after Stop
@@ -49,13 +44,9 @@ func TestOpenConversations_Twice(t *testing.T) {
 		t.Helper()
 		c, err := openConversations(t.Context(), addrs)
 		defer func() { _ = c.close() }() // the test has its result
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		room, err := c.users["bob"].Room(t.Context(), c.rooms[launch])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return room
 	}
 	if first, second := open(), open(); first.LastSeq == 0 || second.ID != first.ID || second.LastSeq != first.LastSeq {

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -78,23 +80,15 @@ func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	}
 	executable = func() (string, error) { return program, nil }
 	p, err := startCluster(ctx, randomPort(), DefaultNodes, t.ArtifactDir(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = p.close() }) // never fails, because it keeps the data
 	secrets, err := config.ReadSecrets(filepath.Join(p.dir, config.SecretName))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	operator, err := admin.Dial(ctx, admin.Options{Addresses: p.addrs(), ClusterSecret: secrets.Current})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = operator.Close() }) // the test does not depend on it
 	messages, err := startTraffic(ctx, p.addrs(), smokeSenders)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(messages.close)
 	c := &changingCluster{localCluster: p, t: t, ctx: ctx, operator: operator, messages: messages, voters: "server1 server2 server3"}
 	messages.mu.Lock()
@@ -119,16 +113,12 @@ func (c *changingCluster) measureSendsFrom(start time.Time) {
 func (c *changingCluster) join(ids ...string) {
 	c.t.Helper()
 	ports, err := FreePorts(randomPort(), len(ids))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	seeds := strings.Join(c.addrs(), ",")
 	for i, id := range ids {
 		n := c.newProcess(id, ports[i])
 		n.seeds = seeds
-		if err := n.start(); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, n.start())
 		c.nodes = append(c.nodes, n)
 	}
 	c.waitForStatus("all nodes have joined", func(s cluster.Status) bool {
@@ -145,9 +135,7 @@ func (c *changingCluster) remove(remaining string, ids ...string) {
 	result := make(chan error, 1)
 	go func() { result <- c.operator.Remove(c.ctx, ids...) }()
 	c.killLeaderUntil(remaining)
-	if err := <-result; err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, <-result)
 	c.nodes = slices.DeleteFunc(c.nodes, func(n *nodeProcess) bool {
 		isRemoved := slices.Contains(ids, n.id)
 		if isRemoved {
@@ -178,9 +166,7 @@ func (c *changingCluster) killLeader(s cluster.Status) {
 	c.messages.startOutage()
 	if s.FailuresTolerated > 0 {
 		outage, err := c.messages.waitForReceipt(c.ctx)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		c.t.Logf("killed the leader, %s, while the voters were %s: no message was acknowledged for %v", leader.id, voterIDs(s), outage)
 	} else {
 		c.t.Logf("killed the leader, %s, while the voters were %s", leader.id, voterIDs(s))
@@ -190,9 +176,7 @@ func (c *changingCluster) killLeader(s cluster.Status) {
 	if slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.ID == s.NodeID && v.Leaving }) {
 		return
 	}
-	if err := errors.Join(leader.start(), leader.waitReady(c.ctx)); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, errors.Join(leader.start(), leader.waitReady(c.ctx)))
 }
 
 // leaderStatus returns the status of the leader. It waits until there is one.

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/dev/must"
 )
 
 // state is the result of a sequence of entries.
@@ -61,7 +63,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) { return f.current(), nil }
 func (f *fsm) Restore(r io.ReadCloser) error {
 	n := f.node
 	var s state
-	must(json.NewDecoder(r).Decode(&s))
+	must.Do(json.NewDecoder(r).Decode(&s))
 	if n.started.Load() {
 		if n.pause(); n.happens(&n.rates.badSnapshot) {
 			n.ifAlive(func() { n.trace("%d fails to restore %d", n.id, s.Index) })
@@ -140,7 +142,7 @@ func (s *sink) Close() error {
 	if n.happens(&n.rates.badSnapshot) {
 		n.stall()
 	}
-	must(n.disk.write(func() {
+	must.Do(n.disk.write(func() {
 		n.recordCommit(entryID{s.meta.Index, s.meta.Term})
 		if n.trace("%d has the snapshot %s", n.id, s.ID()); written.Index > n.disk.snapshot.Index {
 			n.disk.snapshot = written

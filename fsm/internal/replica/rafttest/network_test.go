@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/replica/rafttransport"
+	"example.com/chat/internal/dev/must"
 )
 
 // network is a node's access to the others. It checks each message that leaves
@@ -63,7 +64,7 @@ func (n network) InstallSnapshot(
 		n.recordCommit(last)
 	})
 	data, err := io.ReadAll(snapshot)
-	must(err)
+	must.Do(err)
 	return call(n, message{to: to, request: new(*req), data: data, last: last, isBulk: true}, resp)
 }
 

@@ -14,6 +14,7 @@ import (
 	"example.com/chat/fsm/internal/raftlog"
 	"example.com/chat/fsm/internal/replica/rafttransport"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/dev/must"
 )
 
 const heartbeatTimeout = 300 * time.Millisecond
@@ -46,13 +47,13 @@ func startNode(c *cluster, id int, d *disk) *node {
 	}{d, raftlog.New(d)}}
 	if d.values == nil {
 		d.values = map[string][]byte{}
-		must(raftlog.SetTerm(log, d.last().term))
+		must.Do(raftlog.SetTerm(log, d.last().term))
 	}
 	n.checkVote(log)
 	var err error
-	n.storage, err = raftlog.NewStorage(log, time.Hour, must)
-	must(err)
-	must(n.storage.SetSnapshot(d.snapshot.Index, d.snapshot.Term))
+	n.storage, err = raftlog.NewStorage(log, time.Hour, must.Do)
+	must.Do(err)
+	must.Do(n.storage.SetSnapshot(d.snapshot.Index, d.snapshot.Term))
 	restart := func() { n.wantsRestart.Store(true) }
 	n.storage.SetRestart(restart)
 	t := rafttransport.NewTransport(network{n}, rafttransport.Options{
@@ -61,17 +62,11 @@ func startNode(c *cluster, id int, d *disk) *node {
 	})
 	logs := t.WrapLogStore(n.storage, &rafttransport.LogSize{})
 	r, err := raft.NewRaft(n.raftConfig(), t.WrapFSM(n.fsm), logs, n.storage, &snapshotStore{node: n}, t)
-	must(err)
+	must.Do(err)
 	c.locked(func() { n.raft, n.transport = r, t })
 	n.started.Store(true)
 	t.Start(r)
 	return n
-}
-
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
 }
 
 func (n *node) raftConfig() *raft.Config {
@@ -90,10 +85,10 @@ func (n *node) crash() (d *disk) {
 		close(n.crashed)
 		d = &disk{log: slices.Clone(n.disk.log), values: maps.Clone(n.disk.values), snapshot: n.disk.snapshot}
 	})
-	must(n.transport.Close())
+	must.Do(n.transport.Close())
 	n.pending.Add(1)
 	go func(shutdown raft.Future) {
-		must(shutdown.Error())
+		must.Do(shutdown.Error())
 		n.pending.Add(-1)
 	}(n.raft.Shutdown())
 	return d

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -39,9 +40,7 @@ func TestChangeAddress_DelaysResponses(t *testing.T) {
 			other <- leader.AppendEntries("c", "c:1", newRequest(9, newEntries(10, 10, 3)), new(raft.AppendEntriesResponse))
 		}()
 		b.accept()
-		if err := <-other; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-other)
 		close(finish)
 		if r := <-delayed; r.err != nil || !r.Success {
 			t.Errorf("delayed response: %+v", r)

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -27,9 +28,7 @@ func TestCommitNotification_Entry(t *testing.T) {
 			leader := newTestTransport(inner)
 			leader.lastStored = tt.lastStored
 			req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 9, PrevLogTerm: 2, LeaderCommitIndex: 8, Entries: newEntries(10, 10, 3)}
-			if err := leader.AppendEntries("b", "b:1", req, new(raft.AppendEntriesResponse)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, leader.AppendEntries("b", "b:1", req, new(raft.AppendEntriesResponse)))
 			var spawned []func()
 			leader.spawn = func(f func()) bool { spawned = append(spawned, f); return true }
 			leader.notifyFollowers(tt.committed)

@@ -1,10 +1,10 @@
 package rafttransport
 
 import (
-	"errors"
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -16,22 +16,16 @@ func TestConfiguration_AfterRestart(t *testing.T) {
 		removal := &raft.Log{Index: 11, Term: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(
 			raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}})}
 		stored := raft.NewInmemStore()
-		if err := stored.StoreLog(removal); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stored.StoreLog(removal))
 		// Raft reads the entry when it starts.
-		if err := leader.WrapLogStore(stored, &LogSize{}).GetLog(11, &raft.Log{}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, leader.WrapLogStore(stored, &LogSize{}).GetLog(11, &raft.Log{}))
 		sent := sendToB(leader, newRequest(10, []*raft.Log{removal}))
 		select {
 		case m := <-inner.messages:
 			t.Error("the server has received its removal before the commit")
 			close(m.response)
 		case r := <-sent:
-			if !errors.Is(r.err, errNotCommitted) {
-				t.Errorf("got %v, want %v", r.err, errNotCommitted)
-			}
+			assert.IsError(t, r.err, errNotCommitted)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -51,9 +52,7 @@ func TestHeartbeat_Delay(t *testing.T) {
 		if total > 3*60*14 || len(distinct) > total/2 {
 			t.Errorf("sent %d heartbeats at %d different times", total, len(distinct))
 		}
-		if err := leader.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, leader.Close())
 		closed := time.Now()
 		if err := leader.AppendEntries("b", "", new(raft.AppendEntriesRequest), new(raft.AppendEntriesResponse)); err != nil || time.Since(closed) > 0 {
 			t.Errorf("heartbeat after Close: delayed by %v, error %v", time.Since(closed), err)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
@@ -101,9 +102,7 @@ func newMembers(t *testing.T, withInbox bool) []*member {
 		}
 		all = append(all, m)
 	}
-	if err := all[0].raft.BootstrapCluster(c).Error(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, all[0].raft.BootstrapCluster(c).Error())
 	return all
 }
 
@@ -150,13 +149,9 @@ func TestInbox_Divergence(t *testing.T) {
 				// rejected, or written in the wrong term
 				_ = old.raft.Apply([]byte("x"), time.Second).Error()
 				last, err := old.logs.LastIndex()
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				var l raft.Log
-				if err := old.logs.GetLog(last, &l); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, old.logs.GetLog(last, &l))
 				if l.Type == raft.LogCommand && l.Term == term {
 					wrong++
 				}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
@@ -47,8 +48,6 @@ func TestInbox_SnapshotOfOldTerm(t *testing.T) {
 			},
 		})
 		synctest.Wait()
-		if err := leader.raft.Barrier(testHeartbeatTimeout).Error(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, leader.raft.Barrier(testHeartbeatTimeout).Error())
 	})
 }
