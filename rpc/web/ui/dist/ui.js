@@ -8,10 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-<<<<<<< HEAD
-import "./ui/chunk-U5YM6FEA.js";
-export * from "./ui/index-GEJBUGVY.js";
-=======
-import "./ui/chunk-G2VTTLIH.js";
-export * from "./ui/index-MTJGYCPD.js";
->>>>>>> 383791a9 (web: make the page for operators an element of the components)
+import "./ui/chunk-447F7JLE.js";
+export * from "./ui/index-QAEA5KYJ.js";

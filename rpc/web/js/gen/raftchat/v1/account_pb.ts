@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/v1/account.proto.
  */
 export const file_raftchat_v1_account: GenFile = /*@__PURE__*/
-  fileDesc("ChlyYWZ0Y2hhdC92MS9hY2NvdW50LnByb3RvEgtyYWZ0Y2hhdC52MSLfAgoHQWNjb3VudBIMCgRuYW1lGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgxkaXNwbGF5X25hbWUYBCABKAkSEgoKYXZhdGFyX3VyaRgFIAEoCRIMCgRkYXRhGAYgASgJEiUKB3ByaXZhY3kYByABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5EiYKBGtpbmQYCCABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIQCghvcGVyYXRvchgJIAEoCBISCgpuYW1lX2lzX2lkGAogASgIEh4KFmRpc3BsYXlfbmFtZV9mcm9tX2hvc3QYCyABKAgSGAoQYXZhdGFyX2Zyb21faG9zdBgMIAEoCCJYCgdQcml2YWN5EhUKDWhpZGVfcHJlc2VuY2UYASABKAgSGQoRaGlkZV9yZWFkX21hcmtlcnMYAiABKAgSGwoTcmVmdXNlX25ld19jb250YWN0cxgDIAEoCCJmCgdTZXNzaW9uEgoKAmlkGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVsYWJlbBgDIAEoCRIPCgdjdXJyZW50GAQgASgIIkwKD1JlZ2lzdGVyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRIVCghwYXNzd29yZBgDIAEoCUIDgAEBIjkKEFJlZ2lzdGVyUmVzcG9uc2USJQoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnQiMwoMTG9naW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSFQoIcGFzc3dvcmQYAiABKAlCA4ABASKVAQoNTG9naW5SZXNwb25zZRISCgV0b2tlbhgBIAEoCUIDgAEBEiUKB2FjY291bnQYAiABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYChByZXBsYWNlZF9zZXNzaW9uGAQgASgIIioKEkNyZWF0ZUd1ZXN0UmVxdWVzdBIUCgxkaXNwbGF5X25hbWUYASABKAkigQEKE0NyZWF0ZUd1ZXN0UmVzcG9uc2USEgoFdG9rZW4YASABKAlCA4ABARIlCgdhY2NvdW50GAIgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudBIvCgtzZXJ2ZXJfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiRgoNTG9nb3V0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDYWxsGAIgASgIEhIKCnNlc3Npb25faWQYAyABKAkiEAoOTG9nb3V0UmVzcG9uc2UiYwoVQ2hhbmdlUGFzc3dvcmRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIZCgxvbGRfcGFzc3dvcmQYAiABKAlCA4ABARIZCgxuZXdfcGFzc3dvcmQYAyABKAlCA4ABASIsChZDaGFuZ2VQYXNzd29yZFJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiUgoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhUKCHBhc3N3b3JkGAIgASgJQgOAAQESDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIioKFEV4cG9ydEFjY291bnRSZXF1ZXN0EhIKCnBhZ2VfdG9rZW4YASABKAkiXAoVRXhwb3J0QWNjb3VudFJlc3BvbnNlEioKB3JlY29yZHMYASADKAsyGS5yYWZ0Y2hhdC52MS5FeHBvcnRSZWNvcmQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIpMDCgxFeHBvcnRSZWNvcmQSJwoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnRIABInCgdzZXNzaW9uGAIgASgLMhQucmFmdGNoYXQudjEuU2Vzc2lvbkgAEiEKBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tSAASJwoHbWVzc2FnZRgEIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2VIABIzCglyZWFjdGlvbnMYBSABKAsyHi5yYWZ0Y2hhdC52MS5FeHBvcnRlZFJlYWN0aW9uc0gAEi8KDXNhdmVkX21lc3NhZ2UYBiABKAsyFi5yYWZ0Y2hhdC52MS5NZXNzYWdlSWRIABIwCg5oaWRkZW5fbWVzc2FnZRgHIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZEgAEhYKDGJsb2NrZWRfdXNlchgIIAEoCUgAEi0KBnJlcG9ydBgJIAEoCzIbLnJhZnRjaGF0LnYxLkV4cG9ydGVkUmVwb3J0SABCBgoEa2luZCJNChFFeHBvcnRlZFJlYWN0aW9ucxIqCgptZXNzYWdlX2lkGAEgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEgwKBGtleXMYAiADKAkifQoORXhwb3J0ZWRSZXBvcnQSKgoKbWVzc2FnZV9pZBgBIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZBIOCgZyZWFzb24YAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk0KE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJXChRMaXN0QWNjb3VudHNSZXNwb25zZRImCghhY2NvdW50cxgBIAMoCzIULnJhZnRjaGF0LnYxLkFjY291bnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEdldE93bkFjY291bnRSZXF1ZXN0Ij4KFUdldE93bkFjY291bnRSZXNwb25zZRIlCgdhY2NvdW50GAEgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudCIoChdCYXRjaEdldEFjY291bnRzUmVxdWVzdBINCgVuYW1lcxgBIAMoCSJCChhCYXRjaEdldEFjY291bnRzUmVzcG9uc2USJgoIYWNjb3VudHMYASADKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IroCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSGQoMZGlzcGxheV9uYW1lGAIgASgJSACIAQESFwoKYXZhdGFyX3VyaRgDIAEoCUgBiAEBEhEKBGRhdGEYBCABKAlIAogBARIaCg1oaWRlX3ByZXNlbmNlGAUgASgISAOIAQESHgoRaGlkZV9yZWFkX21hcmtlcnMYBiABKAhIBIgBARIgChNyZWZ1c2VfbmV3X2NvbnRhY3RzGAcgASgISAWIAQFCDwoNX2Rpc3BsYXlfbmFtZUINCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIQCg5faGlkZV9wcmVzZW5jZUIUChJfaGlkZV9yZWFkX21hcmtlcnNCFgoUX3JlZnVzZV9uZXdfY29udGFjdHMiPgoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IkkKE0Jsb2NrQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcmVtb3ZlGAMgASgIIhYKFEJsb2NrQWNjb3VudFJlc3BvbnNlIhwKGkxpc3RCbG9ja2VkQWNjb3VudHNSZXF1ZXN0IiwKG0xpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRINCgV1c2VycxgBIAMoCSIVChNMaXN0U2Vzc2lvbnNSZXF1ZXN0Ij4KFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKCHNlc3Npb25zGAEgAygLMhQucmFmdGNoYXQudjEuU2Vzc2lvbiJ3ChRVcGRhdGVTZXNzaW9uUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEgoFbGFiZWwYAiABKAlIAIgBARIcCgpwdXNoX3Rva2VuGAMgASgJQgOAAQFIAYgBAUIICgZfbGFiZWxCDQoLX3B1c2hfdG9rZW4iFwoVVXBkYXRlU2Vzc2lvblJlc3BvbnNlIikKGEJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBINCgV1c2VycxgBIAMoCSJFChlCYXRjaEdldFByZXNlbmNlc1Jlc3BvbnNlEigKCXByZXNlbmNlcxgBIAMoCzIVLnJhZnRjaGF0LnYxLlByZXNlbmNlInsKCFByZXNlbmNlEgwKBHVzZXIYASABKAkSKQoFc3RhdGUYAiABKA4yGi5yYWZ0Y2hhdC52MS5QcmVzZW5jZVN0YXRlEjYKEmxhc3RfYWN0aXZpdHlfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqcgoLQWNjb3VudEtpbmQSHAoYQUNDT1VOVF9LSU5EX1VOU1BFQ0lGSUVEEAASFwoTQUNDT1VOVF9LSU5EX1BFUlNPThABEhYKEkFDQ09VTlRfS0lORF9HVUVTVBACEhQKEEFDQ09VTlRfS0lORF9CT1QQAyp/Cg1QcmVzZW5jZVN0YXRlEh4KGlBSRVNFTkNFX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWUFJFU0VOQ0VfU1RBVEVfT0ZGTElORRABEhcKE1BSRVNFTkNFX1NUQVRFX0FXQVkQAhIZChVQUkVTRU5DRV9TVEFURV9PTkxJTkUQAzLvCgoOQWNjb3VudFNlcnZpY2USRwoIUmVnaXN0ZXISHC5yYWZ0Y2hhdC52MS5SZWdpc3RlclJlcXVlc3QaHS5yYWZ0Y2hhdC52MS5SZWdpc3RlclJlc3BvbnNlEj4KBUxvZ2luEhkucmFmdGNoYXQudjEuTG9naW5SZXF1ZXN0GhoucmFmdGNoYXQudjEuTG9naW5SZXNwb25zZRJQCgtDcmVhdGVHdWVzdBIfLnJhZnRjaGF0LnYxLkNyZWF0ZUd1ZXN0UmVxdWVzdBogLnJhZnRjaGF0LnYxLkNyZWF0ZUd1ZXN0UmVzcG9uc2USQQoGTG9nb3V0EhoucmFmdGNoYXQudjEuTG9nb3V0UmVxdWVzdBobLnJhZnRjaGF0LnYxLkxvZ291dFJlc3BvbnNlElkKDkNoYW5nZVBhc3N3b3JkEiIucmFmdGNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXF1ZXN0GiMucmFmdGNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXNwb25zZRJWCg1EZWxldGVBY2NvdW50EiEucmFmdGNoYXQudjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5EZWxldGVBY2NvdW50UmVzcG9uc2USVgoNRXhwb3J0QWNjb3VudBIhLnJhZnRjaGF0LnYxLkV4cG9ydEFjY291bnRSZXF1ZXN0GiIucmFmdGNoYXQudjEuRXhwb3J0QWNjb3VudFJlc3BvbnNlElMKDExpc3RBY2NvdW50cxIgLnJhZnRjaGF0LnYxLkxpc3RBY2NvdW50c1JlcXVlc3QaIS5yYWZ0Y2hhdC52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJWCg1HZXRPd25BY2NvdW50EiEucmFmdGNoYXQudjEuR2V0T3duQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5HZXRPd25BY2NvdW50UmVzcG9uc2USXwoQQmF0Y2hHZXRBY2NvdW50cxIkLnJhZnRjaGF0LnYxLkJhdGNoR2V0QWNjb3VudHNSZXF1ZXN0GiUucmFmdGNoYXQudjEuQmF0Y2hHZXRBY2NvdW50c1Jlc3BvbnNlEmIKEUJhdGNoR2V0UHJlc2VuY2VzEiUucmFmdGNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXF1ZXN0GiYucmFmdGNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXNwb25zZRJWCg1VcGRhdGVBY2NvdW50EiEucmFmdGNoYXQudjEuVXBkYXRlQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USUwoMQmxvY2tBY2NvdW50EiAucmFmdGNoYXQudjEuQmxvY2tBY2NvdW50UmVxdWVzdBohLnJhZnRjaGF0LnYxLkJsb2NrQWNjb3VudFJlc3BvbnNlEmgKE0xpc3RCbG9ja2VkQWNjb3VudHMSJy5yYWZ0Y2hhdC52MS5MaXN0QmxvY2tlZEFjY291bnRzUmVxdWVzdBooLnJhZnRjaGF0LnYxLkxpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRJTCgxMaXN0U2Vzc2lvbnMSIC5yYWZ0Y2hhdC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GiEucmFmdGNoYXQudjEuTGlzdFNlc3Npb25zUmVzcG9uc2USVgoNVXBkYXRlU2Vzc2lvbhIhLnJhZnRjaGF0LnYxLlVwZGF0ZVNlc3Npb25SZXF1ZXN0GiIucmFmdGNoYXQudjEuVXBkYXRlU2Vzc2lvblJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+  fileDesc("ChlyYWZ0Y2hhdC92MS9hY2NvdW50LnByb3RvEgtyYWZ0Y2hhdC52MSLfAgoHQWNjb3VudBIMCgRuYW1lGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgxkaXNwbGF5X25hbWUYBCABKAkSEgoKYXZhdGFyX3VyaRgFIAEoCRIMCgRkYXRhGAYgASgJEiUKB3ByaXZhY3kYByABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5EiYKBGtpbmQYCCABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIQCghvcGVyYXRvchgJIAEoCBISCgpuYW1lX2lzX2lkGAogASgIEh4KFmRpc3BsYXlfbmFtZV9mcm9tX2hvc3QYCyABKAgSGAoQYXZhdGFyX2Zyb21faG9zdBgMIAEoCCJYCgdQcml2YWN5EhUKDWhpZGVfcHJlc2VuY2UYASABKAgSGQoRaGlkZV9yZWFkX21hcmtlcnMYAiABKAgSGwoTcmVqZWN0X25ld19jb250YWN0cxgDIAEoCCJmCgdTZXNzaW9uEgoKAmlkGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVsYWJlbBgDIAEoCRIPCgdjdXJyZW50GAQgASgIIkwKD1JlZ2lzdGVyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRIVCghwYXNzd29yZBgDIAEoCUIDgAEBIjkKEFJlZ2lzdGVyUmVzcG9uc2USJQoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnQiMwoMTG9naW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSFQoIcGFzc3dvcmQYAiABKAlCA4ABASKVAQoNTG9naW5SZXNwb25zZRISCgV0b2tlbhgBIAEoCUIDgAEBEiUKB2FjY291bnQYAiABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYChByZXBsYWNlZF9zZXNzaW9uGAQgASgIIioKEkNyZWF0ZUd1ZXN0UmVxdWVzdBIUCgxkaXNwbGF5X25hbWUYASABKAkigQEKE0NyZWF0ZUd1ZXN0UmVzcG9uc2USEgoFdG9rZW4YASABKAlCA4ABARIlCgdhY2NvdW50GAIgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudBIvCgtzZXJ2ZXJfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiRgoNTG9nb3V0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDYWxsGAIgASgIEhIKCnNlc3Npb25faWQYAyABKAkiEAoOTG9nb3V0UmVzcG9uc2UiYwoVQ2hhbmdlUGFzc3dvcmRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIZCgxvbGRfcGFzc3dvcmQYAiABKAlCA4ABARIZCgxuZXdfcGFzc3dvcmQYAyABKAlCA4ABASIsChZDaGFuZ2VQYXNzd29yZFJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiUgoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhUKCHBhc3N3b3JkGAIgASgJQgOAAQESDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIioKFEV4cG9ydEFjY291bnRSZXF1ZXN0EhIKCnBhZ2VfdG9rZW4YASABKAkiXAoVRXhwb3J0QWNjb3VudFJlc3BvbnNlEioKB3JlY29yZHMYASADKAsyGS5yYWZ0Y2hhdC52MS5FeHBvcnRSZWNvcmQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIpMDCgxFeHBvcnRSZWNvcmQSJwoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnRIABInCgdzZXNzaW9uGAIgASgLMhQucmFmdGNoYXQudjEuU2Vzc2lvbkgAEiEKBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tSAASJwoHbWVzc2FnZRgEIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2VIABIzCglyZWFjdGlvbnMYBSABKAsyHi5yYWZ0Y2hhdC52MS5FeHBvcnRlZFJlYWN0aW9uc0gAEi8KDXNhdmVkX21lc3NhZ2UYBiABKAsyFi5yYWZ0Y2hhdC52MS5NZXNzYWdlSWRIABIwCg5oaWRkZW5fbWVzc2FnZRgHIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZEgAEhYKDGJsb2NrZWRfdXNlchgIIAEoCUgAEi0KBnJlcG9ydBgJIAEoCzIbLnJhZnRjaGF0LnYxLkV4cG9ydGVkUmVwb3J0SABCBgoEa2luZCJNChFFeHBvcnRlZFJlYWN0aW9ucxIqCgptZXNzYWdlX2lkGAEgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEgwKBGtleXMYAiADKAkifQoORXhwb3J0ZWRSZXBvcnQSKgoKbWVzc2FnZV9pZBgBIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZBIOCgZyZWFzb24YAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk0KE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJXChRMaXN0QWNjb3VudHNSZXNwb25zZRImCghhY2NvdW50cxgBIAMoCzIULnJhZnRjaGF0LnYxLkFjY291bnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEdldE93bkFjY291bnRSZXF1ZXN0Ij4KFUdldE93bkFjY291bnRSZXNwb25zZRIlCgdhY2NvdW50GAEgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudCIoChdCYXRjaEdldEFjY291bnRzUmVxdWVzdBINCgVuYW1lcxgBIAMoCSJCChhCYXRjaEdldEFjY291bnRzUmVzcG9uc2USJgoIYWNjb3VudHMYASADKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IroCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSGQoMZGlzcGxheV9uYW1lGAIgASgJSACIAQESFwoKYXZhdGFyX3VyaRgDIAEoCUgBiAEBEhEKBGRhdGEYBCABKAlIAogBARIaCg1oaWRlX3ByZXNlbmNlGAUgASgISAOIAQESHgoRaGlkZV9yZWFkX21hcmtlcnMYBiABKAhIBIgBARIgChNyZWplY3RfbmV3X2NvbnRhY3RzGAcgASgISAWIAQFCDwoNX2Rpc3BsYXlfbmFtZUINCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIQCg5faGlkZV9wcmVzZW5jZUIUChJfaGlkZV9yZWFkX21hcmtlcnNCFgoUX3JlamVjdF9uZXdfY29udGFjdHMiPgoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IkkKE0Jsb2NrQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcmVtb3ZlGAMgASgIIhYKFEJsb2NrQWNjb3VudFJlc3BvbnNlIhwKGkxpc3RCbG9ja2VkQWNjb3VudHNSZXF1ZXN0IiwKG0xpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRINCgV1c2VycxgBIAMoCSIVChNMaXN0U2Vzc2lvbnNSZXF1ZXN0Ij4KFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKCHNlc3Npb25zGAEgAygLMhQucmFmdGNoYXQudjEuU2Vzc2lvbiJ3ChRVcGRhdGVTZXNzaW9uUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEgoFbGFiZWwYAiABKAlIAIgBARIcCgpwdXNoX3Rva2VuGAMgASgJQgOAAQFIAYgBAUIICgZfbGFiZWxCDQoLX3B1c2hfdG9rZW4iFwoVVXBkYXRlU2Vzc2lvblJlc3BvbnNlIikKGEJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBINCgV1c2VycxgBIAMoCSJFChlCYXRjaEdldFByZXNlbmNlc1Jlc3BvbnNlEigKCXByZXNlbmNlcxgBIAMoCzIVLnJhZnRjaGF0LnYxLlByZXNlbmNlInsKCFByZXNlbmNlEgwKBHVzZXIYASABKAkSKQoFc3RhdGUYAiABKA4yGi5yYWZ0Y2hhdC52MS5QcmVzZW5jZVN0YXRlEjYKEmxhc3RfYWN0aXZpdHlfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqcgoLQWNjb3VudEtpbmQSHAoYQUNDT1VOVF9LSU5EX1VOU1BFQ0lGSUVEEAASFwoTQUNDT1VOVF9LSU5EX1BFUlNPThABEhYKEkFDQ09VTlRfS0lORF9HVUVTVBACEhQKEEFDQ09VTlRfS0lORF9CT1QQAyp/Cg1QcmVzZW5jZVN0YXRlEh4KGlBSRVNFTkNFX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWUFJFU0VOQ0VfU1RBVEVfT0ZGTElORRABEhcKE1BSRVNFTkNFX1NUQVRFX0FXQVkQAhIZChVQUkVTRU5DRV9TVEFURV9PTkxJTkUQAzLvCgoOQWNjb3VudFNlcnZpY2USRwoIUmVnaXN0ZXISHC5yYWZ0Y2hhdC52MS5SZWdpc3RlclJlcXVlc3QaHS5yYWZ0Y2hhdC52MS5SZWdpc3RlclJlc3BvbnNlEj4KBUxvZ2luEhkucmFmdGNoYXQudjEuTG9naW5SZXF1ZXN0GhoucmFmdGNoYXQudjEuTG9naW5SZXNwb25zZRJQCgtDcmVhdGVHdWVzdBIfLnJhZnRjaGF0LnYxLkNyZWF0ZUd1ZXN0UmVxdWVzdBogLnJhZnRjaGF0LnYxLkNyZWF0ZUd1ZXN0UmVzcG9uc2USQQoGTG9nb3V0EhoucmFmdGNoYXQudjEuTG9nb3V0UmVxdWVzdBobLnJhZnRjaGF0LnYxLkxvZ291dFJlc3BvbnNlElkKDkNoYW5nZVBhc3N3b3JkEiIucmFmdGNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXF1ZXN0GiMucmFmdGNoYXQudjEuQ2hhbmdlUGFzc3dvcmRSZXNwb25zZRJWCg1EZWxldGVBY2NvdW50EiEucmFmdGNoYXQudjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5EZWxldGVBY2NvdW50UmVzcG9uc2USVgoNRXhwb3J0QWNjb3VudBIhLnJhZnRjaGF0LnYxLkV4cG9ydEFjY291bnRSZXF1ZXN0GiIucmFmdGNoYXQudjEuRXhwb3J0QWNjb3VudFJlc3BvbnNlElMKDExpc3RBY2NvdW50cxIgLnJhZnRjaGF0LnYxLkxpc3RBY2NvdW50c1JlcXVlc3QaIS5yYWZ0Y2hhdC52MS5MaXN0QWNjb3VudHNSZXNwb25zZRJWCg1HZXRPd25BY2NvdW50EiEucmFmdGNoYXQudjEuR2V0T3duQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5HZXRPd25BY2NvdW50UmVzcG9uc2USXwoQQmF0Y2hHZXRBY2NvdW50cxIkLnJhZnRjaGF0LnYxLkJhdGNoR2V0QWNjb3VudHNSZXF1ZXN0GiUucmFmdGNoYXQudjEuQmF0Y2hHZXRBY2NvdW50c1Jlc3BvbnNlEmIKEUJhdGNoR2V0UHJlc2VuY2VzEiUucmFmdGNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXF1ZXN0GiYucmFmdGNoYXQudjEuQmF0Y2hHZXRQcmVzZW5jZXNSZXNwb25zZRJWCg1VcGRhdGVBY2NvdW50EiEucmFmdGNoYXQudjEuVXBkYXRlQWNjb3VudFJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USUwoMQmxvY2tBY2NvdW50EiAucmFmdGNoYXQudjEuQmxvY2tBY2NvdW50UmVxdWVzdBohLnJhZnRjaGF0LnYxLkJsb2NrQWNjb3VudFJlc3BvbnNlEmgKE0xpc3RCbG9ja2VkQWNjb3VudHMSJy5yYWZ0Y2hhdC52MS5MaXN0QmxvY2tlZEFjY291bnRzUmVxdWVzdBooLnJhZnRjaGF0LnYxLkxpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRJTCgxMaXN0U2Vzc2lvbnMSIC5yYWZ0Y2hhdC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GiEucmFmdGNoYXQudjEuTGlzdFNlc3Npb25zUmVzcG9uc2USVgoNVXBkYXRlU2Vzc2lvbhIhLnJhZnRjaGF0LnYxLlVwZGF0ZVNlc3Npb25SZXF1ZXN0GiIucmFmdGNoYXQudjEuVXBkYXRlU2Vzc2lvblJlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
 
 /**
  * Account is the information about a user that the caller may see.
@@ -24,8 +24,8 @@ export const file_raftchat_v1_account: GenFile = /*@__PURE__*/
  * Strangers see neither data nor login_time, nor the Presence of the user. A
  * stranger is a caller who shares no room with the user. An invitation does not
  * count. Anybody can open a direct room, so such a room counts only after the
- * user has opened it, or has read or sent a message in it. For the host
- * program's own clients (Node.Client in Go), nobody is a stranger.
+ * user has opened it, or has read or sent a message in it. For the
+ * application's own clients (Node.Client in Go), nobody is a stranger.
  *
  * @generated from message raftchat.v1.Account
  */
@@ -38,7 +38,7 @@ export type Account = Message<"raftchat.v1.Account"> & {
   name: string;
 
   /**
-   * Not set for a user of the host program who has not used the chat yet.
+   * Not set for a user of the application who has not used the chat yet.
    *
    * @generated from field: google.protobuf.Timestamp create_time = 2;
    */
@@ -98,7 +98,7 @@ export type Account = Message<"raftchat.v1.Account"> & {
   operator: boolean;
 
   /**
-   * Whether name is an ID from the host program: 1 to 255 bytes, which all
+   * Whether name is an ID from the application: 1 to 255 bytes, which all
    * requests compare byte for byte. Do not show such a name. Show display_name,
    * or a placeholder if that is empty. A mention of the user has display_name
    * in the text, and name in Message.mentions.
@@ -108,8 +108,8 @@ export type Account = Message<"raftchat.v1.Account"> & {
   nameIsId: boolean;
 
   /**
-   * Whether the host program supplies display_name and avatar_uri. The user
-   * then cannot change the field.
+   * Whether the application supplies display_name and avatar_uri. The user then
+   * cannot change the field.
    *
    * @generated from field: bool display_name_from_host = 11;
    */
@@ -156,9 +156,9 @@ export type Privacy = Message<"raftchat.v1.Privacy"> & {
    * Only users who already have a direct room with this user can send direct
    * messages or invitations to this user.
    *
-   * @generated from field: bool refuse_new_contacts = 3;
+   * @generated from field: bool reject_new_contacts = 3;
    */
-  refuseNewContacts: boolean;
+  rejectNewContacts: boolean;
 };
 
 /**
@@ -225,8 +225,8 @@ export type RegisterRequest = Message<"raftchat.v1.RegisterRequest"> & {
    * clock of the cluster and up to five minutes ahead of it; see
    * LoginResponse.server_time.
    *
-   * A call that was refused can be corrected and sent again with the same ID,
-   * unless the host program has refused it. If the ID is empty, the cluster
+   * A call that was rejected can be corrected and sent again with the same ID,
+   * unless the application has rejected it. If the ID is empty, the cluster
    * does not detect retries.
    *
    * @generated from field: string operation_id = 1;
@@ -606,7 +606,7 @@ export type ExportRecord = Message<"raftchat.v1.ExportRecord"> & {
     case: "account";
   } | {
     /**
-     * A session of the user. Users whom the host program authenticates have no
+     * A session of the user. Users whom the application authenticates have no
      * sessions.
      *
      * @generated from field: raftchat.v1.Session session = 2;
@@ -932,11 +932,11 @@ export type UpdateAccountRequest = Message<"raftchat.v1.UpdateAccountRequest"> &
   hideReadMarkers?: boolean | undefined;
 
   /**
-   * See Privacy.refuse_new_contacts.
+   * See Privacy.reject_new_contacts.
    *
-   * @generated from field: optional bool refuse_new_contacts = 7;
+   * @generated from field: optional bool reject_new_contacts = 7;
    */
-  refuseNewContacts?: boolean | undefined;
+  rejectNewContacts?: boolean | undefined;
 };
 
 /**
@@ -1093,8 +1093,9 @@ export type UpdateSessionRequest = Message<"raftchat.v1.UpdateSessionRequest"> &
   label?: string | undefined;
 
   /**
-   * The address of the device for push notifications, in the form that the host
-   * program expects. It is deleted when the session ends. At most 2,048 bytes.
+   * The address of the device for push notifications, in the form that the
+   * application expects. It is deleted when the session ends. At most 2,048
+   * bytes.
    *
    * @generated from field: optional string push_token = 3;
    */
@@ -1213,7 +1214,7 @@ export const PresenceSchema: GenMessage<Presence> = /*@__PURE__*/
  */
 export enum AccountKind {
   /**
-   * The kind of a user of the host program who has no account yet. Treat it as
+   * The kind of a user of the application who has no account yet. Treat it as
    * PERSON.
    *
    * @generated from enum value: ACCOUNT_KIND_UNSPECIFIED = 0;
@@ -1221,7 +1222,7 @@ export enum AccountKind {
   UNSPECIFIED = 0,
 
   /**
-   * A person who has registered, or a user of the host program.
+   * A person who has registered, or a user of the application.
    *
    * @generated from enum value: ACCOUNT_KIND_PERSON = 1;
    */
@@ -1257,8 +1258,8 @@ export enum PresenceState {
   /**
    * The user does not exist, or the caller may not see the presence: the caller
    * is a stranger (see Account), one of the two users has set
-   * Privacy.hide_presence, the user blocks the caller, or the host program
-   * refuses it.
+   * Privacy.hide_presence, the user blocks the caller, or the application
+   * rejects it.
    *
    * @generated from enum value: PRESENCE_STATE_UNSPECIFIED = 0;
    */
@@ -1296,7 +1297,7 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * AccountService manages accounts and sessions.
  *
  * The rest of this comment applies to all services of raftchat.v1. Clients can
- * send each call to any node. The host program is the program that embeds the
+ * send each call to any node. The application is the program that embeds the
  * nodes.
  *
  * First steps: A new client knows only the addresses in its configuration, so
@@ -1311,33 +1312,33 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *
  * Users: Most methods are for users. A user is a caller who sends the token
  * from Login in the metadata "authorization: Bearer TOKEN", or a caller whom
- * the host program authenticates by its own means.
+ * the application authenticates by its own means.
  *
  * A session ends 90 days after its login, or after 30 to 31 days without a call
  * or an open stream, unless it belongs to a guest or a bot. It also ends
  * through Logout, DeleteAccount or ChangePassword, when a Login replaces it,
  * when an operator ends it, and when the account has 32 newer sessions.
  *
- * If the host program authenticates with cookies, a login in one tab of a
+ * If the application authenticates with cookies, a login in one tab of a
  * browser changes the caller of all other tabs. To notice that, a client sends
  * the percent-encoded name of the user that it expects in the optional metadata
  * "chat-user". A call as another user then fails with UNAUTHENTICATED.
  *
- * Changes: A method that changes data returns after a majority of the voting
- * nodes has the change on disk and the answering node has applied it. Give each
- * call a deadline, because a node that hangs never answers.
+ * Changes: A method that changes data returns after a quorum has the change on
+ * disk and the responding node has applied it. Give each call a deadline,
+ * because a node that hangs never responds.
  *
- * Retries: "Retry: safe" means that the request has an operation_id. After any
- * error, the client can repeat the call with the same ID on any node for 24
- * hours. The change takes effect only once, and a repetition after a success
- * returns the same result, with rooms and messages in their current state. If
- * the call has ended the session of the caller, a repetition fails with
- * UNAUTHENTICATED, except for ChangePassword. Calls that only read can always
- * be repeated.
+ * Retries: "Retry: safe" means that the request has an operation_id, which is
+ * an idempotency key. After any error, the client can retry the call with the
+ * same ID on any node for 24 hours. The change takes effect only once, and a
+ * retry after a success returns the same result, with rooms and messages in
+ * their current state. If the call has ended the session of the caller, a retry
+ * fails with UNAUTHENTICATED, except for ChangePassword. Calls that only read
+ * are idempotent.
  *
  * Visibility: The caller may be unable to see the result of its own change, for
  * example because of a ban or a block. The room in the response then has only
- * its ID, and the message in the response is not set. The host program can also
+ * its ID, and the message in the response is not set. The application can also
  * hide rooms and accounts from lists and streams (Options.Authorizer in Go), so
  * a page can be short or empty although more pages follow.
  *
@@ -1361,13 +1362,13 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  * URIs and custom data are stored unchanged, and a text can override the
  * direction. Clients must escape all strings for display.
  *
- * Rates: By default, an account can send 250 messages at once and then 50 per
- * second, with at most 256 KiB per second. Other changes that users see count
- * as messages. An account can create 100 rooms per day, including direct rooms.
- * A bot has the rates of messages in each room, and 40 times these rates in all
- * rooms together. The host program can set other rates.
+ * Rate limits: By default, an account can send a burst of 250 messages and then
+ * 50 per second, with at most 256 KiB per second. Other changes that users see
+ * count as messages. An account can create 100 rooms per day, including direct
+ * rooms. A bot has the rate limits of messages in each room, and 40 times these
+ * rate limits in all rooms together. The application can set other rate limits.
  *
- * Consistency: By default, a call reads the state of the answering node, which
+ * Consistency: By default, a call reads the state of the responding node, which
  * may lag behind the leader. Metadata selects the state that a call reads:
  *
  *   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
@@ -1395,8 +1396,8 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *   - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
  *     Log in again.
  *   - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
- *     caller does not allow the call, or the host program refuses it. The
- *     message of the status then has the explanation of the host program.
+ *     caller does not allow the call, or the application rejects it. The
+ *     message of the status then has the explanation of the application.
  *   - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
  *     account of the caller. Disabling an account ends its sessions, so a
  *     caller with a token gets UNAUTHENTICATED instead.
@@ -1430,7 +1431,7 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *     store more than Settings.quota_bytes. Delete messages, or ask an operator
  *     for a higher quota.
  *   - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
- *     full. The largest accounts are refused first. After an earlier attempt
+ *     full. The largest accounts are rejected first. After an earlier attempt
  *     with an unknown outcome, the outcome remains unknown.
  *   - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
  *     skipped it. Do not retry.
@@ -1438,15 +1439,15 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *     change may have been made.
  *   - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
  *     HTTP method or Content-Type. The message says how to call it.
- *   - HOST_REFUSED (the code of the host program): an interceptor or another
- *     function of the host program has refused the call with a status of its
+ *   - HOST_REJECTED (the code of the application): an interceptor or another
+ *     function of the application has rejected the call with a status of its
  *     own. After an earlier attempt with an unknown outcome, the outcome
- *     remains unknown. The refusal of a gRPC stream interceptor lacks this
- *     reason. To find out whether such a refusal comes from the host program,
+ *     remains unknown. The rejection of a gRPC stream interceptor lacks this
+ *     reason. To find out whether such a rejection comes from the application,
  *     make a unary call.
  *
  * An error without such an ErrorInfo comes from gRPC or a proxy, or is a
- * temporary error of the host program. Its code says nothing about what the
+ * temporary error of the application. Its code says nothing about what the
  * cluster did: the change may have been made. Retry with the same operation ID,
  * and resume a stream. If UNAUTHENTICATED or PERMISSION_DENIED persists, the
  * caller needs other credentials. RESOURCE_EXHAUSTED can mean that the request
@@ -1455,7 +1456,7 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *
  * Connections: Behind a TCP load balancer, all nodes have one address. "Another
  * node" then means a new connection. Open a new connection if a call gets no
- * answer, or if calls have failed for a second.
+ * response, or if calls have failed for a second.
  *
  * @generated from service raftchat.v1.AccountService
  */
@@ -1472,8 +1473,8 @@ export const AccountService: GenService<{
    *
    * To keep users from imitating others, names that look alike count as one
    * name: those with the same skeleton (UTS 39), such as user1 and userl, or
-   * alice in Latin and in Cyrillic letters. The IDs of the host program's users
-   * are never refused for this reason. Some names, such as admin, are INVALID.
+   * alice in Latin and in Cyrillic letters. The IDs of the application's users
+   * are never rejected for this reason. Some names, such as admin, are INVALID.
    * So is a name that begins with "guest-", or that mixes Latin, Cyrillic and
    * Greek letters within a word.
    *
@@ -1485,9 +1486,9 @@ export const AccountService: GenService<{
    *
    * Reasons:
    *
-   *   - NAME_TAKEN (ALREADY_EXISTS) also if the host program has reserved the
+   *   - NAME_TAKEN (ALREADY_EXISTS) also if the application has reserved the
    *     name, or if its account was deleted in the last 30 days.
-   *   - HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates the
+   *   - HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
    *     users itself.
    *   - TLS_REQUIRED (FAILED_PRECONDITION) if the connection has no TLS and
    *     comes from another machine.
@@ -1566,12 +1567,12 @@ export const AccountService: GenService<{
    *
    * A node that lags behind or is cut off from the others does not know of the
    * logout yet. It still accepts reads and signals of these sessions, and
-   * answers from its old state. After an hour without a leader, such a node
+   * responds from its old state. After an hour without a leader, such a node
    * accepts no session.
    *
-   * All clients of a user of the host program share one session. Its end makes
+   * All clients of a user of the application share one session. Its end makes
    * their streams and running changes fail with UNAVAILABLE. They try again,
-   * and the host program accepts or refuses each client.
+   * and the application accepts or rejects each client.
    *
    * Callers: users.
    *
@@ -1669,7 +1670,7 @@ export const AccountService: GenService<{
    * ListAccounts lists the accounts whose names match a pattern, sorted by
    * name.
    *
-   * Such a search needs a public directory, which only the host program can
+   * Such a search needs a public directory, which only the application can
    * enable. Without a public directory, users find an account only by its exact
    * name: the list has the account whose name equals the pattern, or is empty.
    * Guests always find only exact names.
@@ -1699,7 +1700,8 @@ export const AccountService: GenService<{
    * BatchGetAccounts returns accounts by their exact names, and omits names
    * that have no account. Other users receive no event when a profile changes,
    * so clients should read the accounts again after some minutes. With
-   * GetSettingsResponse.host_starts_conversations, it also omits strangers.
+   * GetSettingsResponse.host_starts_conversations, it also omits users who
+   * share no room with the caller.
    *
    * Callers: users.
    *
@@ -1726,7 +1728,7 @@ export const AccountService: GenService<{
   /**
    * UpdateAccount changes the fields of the caller's account that are set in
    * the request. It fails with NOT_ALLOWED if it would change a field that the
-   * host program supplies.
+   * application supplies.
    *
    * Callers: users.
    *
@@ -1791,9 +1793,9 @@ export const AccountService: GenService<{
    *
    * Callers: users.
    *
-   * Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the host program authenticates
-   * the caller. The host program then manages the sessions and their push
-   * tokens itself.
+   * Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
+   * caller. The application then manages the sessions and their push tokens
+   * itself.
    *
    * @generated from rpc raftchat.v1.AccountService.ListSessions
    */

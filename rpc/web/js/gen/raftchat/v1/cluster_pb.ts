@@ -32,7 +32,7 @@ export const GetStatusRequestSchema: GenMessage<GetStatusRequest> = /*@__PURE__*
  */
 export type GetStatusResponse = Message<"raftchat.v1.GetStatusResponse"> & {
   /**
-   * The node that has answered.
+   * The node that has responded.
    *
    * @generated from field: string node_id = 1;
    */
@@ -129,7 +129,7 @@ export type GetSettingsResponse = Message<"raftchat.v1.GetSettingsResponse"> & {
   settings?: Settings | undefined;
 
   /**
-   * Whether only the host program starts conversations. CreateRoom, invitations
+   * Whether only the application starts conversations. CreateRoom, invitations
    * and calls for a direct room that does not exist then fail with NOT_ALLOWED.
    * Users find only those with whom they share or have shared a room.
    *
@@ -153,7 +153,7 @@ export type GetSettingsResponse = Message<"raftchat.v1.GetSettingsResponse"> & {
   maxAttachments: number;
 
   /**
-   * Whether the answering node has a bucket. Without one, uploads fail with
+   * Whether the responding node has a bucket. Without one, uploads fail with
    * NO_BUCKET.
    *
    * @generated from field: bool stores_files = 5;
@@ -161,7 +161,7 @@ export type GetSettingsResponse = Message<"raftchat.v1.GetSettingsResponse"> & {
   storesFiles: boolean;
 
   /**
-   * Whether the host program authenticates the users. Register, Login and
+   * Whether the application authenticates the users. Register, Login and
    * CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
    *
    * @generated from field: bool host_accounts = 6;
@@ -217,7 +217,7 @@ export type Settings = Message<"raftchat.v1.Settings"> & {
   guestsAllowed: boolean;
 
   /**
-   * Whether Register is refused, so that only operators create accounts with
+   * Whether Register is rejected, so that only operators create accounts with
    * passwords.
    *
    * @generated from field: bool registration_closed = 5;
@@ -235,7 +235,7 @@ export type Settings = Message<"raftchat.v1.Settings"> & {
    * The bytes that an account may store in its first year. Each further year
    * adds the same amount. The default is 100 MiB, which is half a million
    * messages of 100 bytes, and 0 means no limit. Operators can give an account
-   * a fixed quota instead. Without that, bots and the host program have no
+   * a fixed quota instead. Without that, bots and the application have no
    * quota.
    *
    * Messages, reactions, rooms, memberships, profiles, reports, and the marks
@@ -244,9 +244,9 @@ export type Settings = Message<"raftchat.v1.Settings"> & {
    * to 200 of a room or a membership. An operation ID counts with 96 bytes for
    * up to two days. Nobody is charged for what another user does.
    *
-   * All guests from one address together have twice the rates of one account,
-   * and can add twice this quota in two days. The same holds for the accounts
-   * from one address on their first day.
+   * All guests from one address together have twice the rate limits of one
+   * account, and can add twice this quota in two days. The same holds for the
+   * accounts from one address on their first day.
    *
    * @generated from field: int64 quota_bytes = 7;
    */
@@ -263,7 +263,7 @@ export type Settings = Message<"raftchat.v1.Settings"> & {
    * The bytes that the files of an account may have in its first year. Each
    * further year adds the same amount. The default is 10 GiB, and 0 means no
    * limit. Operators can give an account a fixed quota instead. Without that,
-   * bots and the host program have no quota.
+   * bots and the application have no quota.
    *
    * A file counts from the start of its upload until its message or avatar is
    * gone, or for a day if it is never used. An account with a quota can also
@@ -313,7 +313,7 @@ export type Server = Message<"raftchat.v1.Server"> & {
   address: string;
 
   /**
-   * Whether the server counts for the majority.
+   * Whether the server counts towards the quorum.
    *
    * @generated from field: bool voter = 3;
    */
@@ -395,9 +395,10 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
  */
 export const ClusterService: GenService<{
   /**
-   * GetStatus returns the state of the answering node. If the caller is a user,
-   * it also returns the servers of the cluster. A node answers even if it has
-   * no leader, is draining or has failed, and never waits for a newer state.
+   * GetStatus returns the state of the responding node. If the caller is a
+   * user, it also returns the servers of the cluster. A node responds even if
+   * it has no leader, is draining or has failed, and never waits for a newer
+   * state.
    *
    * Callers: everyone. See AccountService for the definition of users.
    *
@@ -410,7 +411,7 @@ export const ClusterService: GenService<{
   },
   /**
    * GetSettings returns the settings that operators have chosen, as the
-   * answering node knows them.
+   * responding node knows them.
    *
    * Callers: everyone.
    *

@@ -567,7 +567,7 @@ export type Event = Message<"raftchat.v1.Event"> & {
     case: "messageAppended";
   } | {
     /**
-     * Only for sinks of the host program: a user has reported a message.
+     * Only for sinks of the application: a user has reported a message.
      *
      * @generated from field: raftchat.v1.Report message_reported = 30;
      */
@@ -986,10 +986,10 @@ export const EventService: GenService<{
    *     stalled, so a stalled node still serves a new stream for 2 seconds, or
    *     longer if it has thousands of streams.
    *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-   *     stream. If the host program authenticates the caller, only the host
-   *     program knows which client has logged out. So a logout ends all streams
-   *     of the user with the code UNAVAILABLE instead. Resume then, and the
-   *     host program accepts or refuses the new stream.
+   *     stream. If the application authenticates the caller, only the
+   *     application knows which client has logged out. So a logout ends all
+   *     streams of the user with the code UNAVAILABLE instead. Resume then, and
+   *     the application accepts or rejects the new stream.
    *   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
    *     node is busy. Resume.
    *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -1009,13 +1009,13 @@ export const EventService: GenService<{
    * in any order, and can put several outcomes into one frame. Each send has
    * the same effect as MessageService.Send.
    *
-   * The first frame of the node arrives at once and has max_in_flight, the
+   * The first frame of the node arrives immediately and has max_in_flight, the
    * maximum number of sends that may wait for their outcomes. Further sends
-   * fail with OVERLOADED (RESOURCE_EXHAUSTED). The rates that AccountService
-   * describes apply in addition, and are lower by default.
+   * fail with OVERLOADED (RESOURCE_EXHAUSTED). The rate limits that
+   * AccountService describes apply in addition, and are lower by default.
    *
    * If the stream ends, the sends without an outcome may have taken effect.
-   * Repeat these sends with the same operation IDs on any node. Sends that wait
+   * Retry these sends with the same operation IDs on any node. Sends that wait
    * at the same time may be stored in any order.
    *
    * Callers: users. The outcomes have the reasons of MessageService.Send. The
@@ -1028,7 +1028,7 @@ export const EventService: GenService<{
    *   - OVERLOADED (RESOURCE_EXHAUSTED): the client has continued to send, but
    *     has not read any outcomes for a minute.
    *   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
-   *     stream. A user of the host program gets UNAVAILABLE, as for Subscribe.
+   *     stream. A user of the application gets UNAVAILABLE, as for Subscribe.
    *   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
    *     shutting down or was removed from the cluster. It first returns the
    *     outcomes of accepted sends. Continue on another node.
@@ -1063,7 +1063,7 @@ export const EventService: GenService<{
    *   - LIMIT (RESOURCE_EXHAUSTED): the room has more than 100 members. Do not
    *     retry.
    *   - RATE_LIMITED (RESOURCE_EXHAUSTED): a node accepts 50 signals of an
-   *     account at once, and then 10 per second.
+   *     account in a burst, and then 10 per second.
    *
    * @generated from rpc raftchat.v1.EventService.SendSignal
    */

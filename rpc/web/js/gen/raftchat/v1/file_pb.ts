@@ -53,7 +53,7 @@ export type UploadFileRequest = Message<"raftchat.v1.UploadFileRequest"> & {
 
   /**
    * The room for which the file is meant, or empty. With a room, the cluster
-   * and the host program can refuse the file before it is transferred.
+   * and the application can reject the file before it is transferred.
    *
    * @generated from field: string room_id = 4;
    */
@@ -234,7 +234,7 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  * one avatar. A second use fails with INVALID, so upload the file again.
  * Retries and edits keep the files of their message. An avatar must be a PNG,
  * JPEG, GIF or WebP image of at most 5 MiB and 1,024 by 1,024 pixels. When the
- * host program posts or imports a message, the uploader must be its sender.
+ * application posts or imports a message, the uploader must be its sender.
  *
  * Access: A user may download a file if the user may read the message, has sent
  * it, or may see the avatar. Before its use, only the uploader may. The access
@@ -253,7 +253,7 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  * The body is the content of the file, and not a form. Content-Length is
  * required, and Content-Type is the media type. The parameters are optional.
  * The response is the Attachment as JSON. With "Expect: 100-continue", a
- * refusal arrives before the body is sent. A page of another origin needs PUT
+ * rejection arrives before the body is sent. A page of another origin needs PUT
  * or the header Authorization.
  *
  * 	GET or HEAD /files/ID
@@ -267,8 +267,8 @@ export const FileURLSchema: GenMessage<FileURL> = /*@__PURE__*/
  * The following reasons are possible for all methods of this service:
  *
  *   - NO_BUCKET (FAILED_PRECONDITION): the cluster stores no files, because the
- *     host program has not set Options.Bucket.
- *   - BUCKET_UNAVAILABLE (UNAVAILABLE): the bucket fails or does not answer.
+ *     application has not set Options.Bucket.
+ *   - BUCKET_UNAVAILABLE (UNAVAILABLE): the bucket fails or does not respond.
  *     Retry later. All other services continue to work.
  *
  * @generated from service raftchat.v1.FileService
@@ -277,7 +277,7 @@ export const FileService: GenService<{
   /**
    * UploadFile stores a file. The first frame describes the file, and the
    * following frames have its content. The call returns after the content is
-   * durable in the bucket, and a majority of the voting nodes knows the file.
+   * durable in the bucket, and a quorum knows the file.
    *
    * An upload may take any time, but each 64 KiB must arrive within 30 seconds.
    * An upload that fails leaves nothing behind, and uses no quota.
@@ -321,7 +321,7 @@ export const FileService: GenService<{
    *
    *   - NO_SUCH_FILE (NOT_FOUND) if the file does not exist, or if the caller
    *     may not read it.
-   *   - FILE_DAMAGED (DATA_LOSS) if the bucket has lost or changed the content.
+   *   - FILE_CORRUPT (DATA_LOSS) if the bucket has lost or changed the content.
    *     Discard what has arrived, and tell an operator.
    *   - OVERLOADED and TRANSFER_STALLED as for UploadFile.
    *
@@ -344,9 +344,9 @@ export const FileService: GenService<{
    * the caller ends, and when the caller loses the access to the file. It
    * cannot be used for anything else.
    *
-   * The request of an <img> lacks the credentials of the host program. So the
-   * host program identifies the caller during this call, and not when the URL
-   * is used. If the host program ends a login, it should also call Logout.
+   * The request of an <img> lacks the credentials of the application. So the
+   * application identifies the caller during this call, and not when the URL is
+   * used. If the application ends a login, it should also call Logout.
    *
    * Callers: users.
    *

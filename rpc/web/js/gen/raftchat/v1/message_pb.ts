@@ -165,7 +165,7 @@ export type Message = Message$1<"raftchat.v1.Message"> & {
   threadReplyTime?: Timestamp | undefined;
 
   /**
-   * How to show data, such as "order". Only the host program and its bots send
+   * How to show data, such as "order". Only the application and its bots send
    * or edit a message with a type, so users cannot forge it. A client that does
    * not know the type shows the text.
    *
@@ -174,7 +174,7 @@ export type Message = Message$1<"raftchat.v1.Message"> & {
   type: string;
 
   /**
-   * Whether the host program has posted the message without a sender.
+   * Whether the application has posted the message without a sender.
    *
    * @generated from field: bool system = 46;
    */
@@ -520,7 +520,7 @@ export type SendRequest = Message$1<"raftchat.v1.SendRequest"> & {
   /**
    * See Message.type. At most 64 ASCII characters without spaces. A message
    * with a type needs a text. The call fails with NOT_ALLOWED unless the caller
-   * is a bot, or the host program acts as the caller.
+   * is a bot, or the application acts as the caller.
    *
    * @generated from field: string type = 45;
    */
@@ -529,14 +529,14 @@ export type SendRequest = Message$1<"raftchat.v1.SendRequest"> & {
   /**
    * Begins a message with STREAM_STATE_OPEN, which AppendMessage continues. Its
    * text may be empty. The call fails with NOT_ALLOWED unless the caller is a
-   * bot, or the host program acts as the caller. It fails with LIMIT if the
+   * bot, or the application acts as the caller. It fails with LIMIT if the
    * sender has 1,000 open messages in this room or thread.
    *
    * The writer counts the bytes of the text, so the cluster stores this text
    * exactly as it is. The text is not cleaned, and has the rules of
-   * AppendMessageRequest.text instead. The host program (Options.BeforeCommit
-   * in Go) sees it and can refuse the message, but cannot change the text. So
-   * the first append always has the size of this text as its offset.
+   * AppendMessageRequest.text instead. The application (Options.BeforeCommit in
+   * Go) sees it and can reject the message, but cannot change the text. So the
+   * first append always has the size of this text as its offset.
    *
    * @generated from field: bool stream = 46;
    */
@@ -1671,7 +1671,7 @@ export enum StreamState {
   STOPPED = 2,
 
   /**
-   * The writer has failed, or has been silent for a minute.
+   * The writer has failed, or has been idle for a minute.
    *
    * @generated from enum value: STREAM_STATE_INTERRUPTED = 3;
    */
@@ -1770,7 +1770,7 @@ export const MessageService: GenService<{
   /**
    * Send adds a message to a room. If the target is a user, it adds the message
    * to the direct room with that user, and creates the room if necessary. It
-   * returns after a majority of the voting nodes has the message on disk.
+   * returns after a quorum has the message on disk.
    *
    * Callers: members of the room with the role in Rules.send. If the target is
    * a user, all users; but a guest cannot create a direct room.
@@ -1807,7 +1807,7 @@ export const MessageService: GenService<{
    * interrupted. Sinks and notifications see the message once, at its end.
    *
    * Callers: the sender of the message, while the rules allow it to send. It
-   * must be a bot, unless the host program acts as the caller.
+   * must be a bot, unless the application acts as the caller.
    *
    * Reasons:
    *
@@ -1895,8 +1895,8 @@ export const MessageService: GenService<{
   /**
    * SearchMessages finds the messages that meet all conditions of the request,
    * in one room or in all rooms of the caller, with their threads. It reads the
-   * current messages, so it reflects edits at once. It omits deleted messages,
-   * and the messages that ListMessages omits.
+   * current messages, so it reflects edits immediately. It omits deleted
+   * messages, and the messages that ListMessages omits.
    *
    * The newest message is first. The replies in a thread are sorted at the
    * place of their root message, or last if the root has expired. So these
@@ -2079,7 +2079,7 @@ export const MessageService: GenService<{
   },
   /**
    * ReportMessage sends a complaint about a message to the operators and the
-   * host program, with a copy of the message and of the messages around it; see
+   * application, with a copy of the message and of the messages around it; see
    * Report. The sender is not informed. The caller can also report a message
    * after hiding it, or after blocking its sender.
    *

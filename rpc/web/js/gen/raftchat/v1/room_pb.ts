@@ -202,7 +202,7 @@ export type Room = Message<"raftchat.v1.Room"> & {
   notificationSettings?: NotificationSettings | undefined;
 
   /**
-   * The key that the host program has given this private room, such as
+   * The key that the application has given this private room, such as
    * "order:4711". Empty for the rooms of users, who cannot set it. A room with
    * a key has no owner, stays when its members leave, and has the key as its
    * name.
@@ -310,7 +310,7 @@ export type Rules = Message<"raftchat.v1.Rules"> & {
   react: MemberRole;
 
   /**
-   * Mention all members at once. The default is MODERATOR.
+   * Mention all members. The default is MODERATOR.
    *
    * @generated from field: raftchat.v1.MemberRole mention_everyone = 5;
    */
@@ -326,7 +326,7 @@ export type Rules = Message<"raftchat.v1.Rules"> & {
   /**
    * The minimum time between two messages of a member below MODERATOR, in the
    * room and its threads together. At most 6 hours. It does not apply to the
-   * bots of the host program.
+   * bots of the application.
    *
    * @generated from field: google.protobuf.Duration slow_mode = 7;
    */
@@ -351,8 +351,8 @@ export type Rules = Message<"raftchat.v1.Rules"> & {
    * but takes effect only while Settings.longer_retention_allowed is set.
    *
    * The removal can be late by a minute, or by a sixtieth of the retention if
-   * that is longer. If millions of messages or threads expire at once, it takes
-   * some minutes more.
+   * that is longer. If millions of messages or threads expire together, it
+   * takes some minutes more.
    *
    * @generated from field: google.protobuf.Duration retention = 9;
    */
@@ -1042,8 +1042,8 @@ export type ListMembersRequest = Message<"raftchat.v1.ListMembersRequest"> & {
 
   /**
    * Only users who match; see ListAccountsRequest. It needs no public
-   * directory. A pattern finds no user whose account the host program hides
-   * from the caller.
+   * directory. A pattern finds no user whose account the application hides from
+   * the caller.
    *
    * @generated from field: string pattern = 5;
    */
@@ -1613,7 +1613,8 @@ export const RoomService: GenService<{
    * kinds of rooms count separately, with 1,000 each:
    *
    *   - Direct rooms that other users have opened, until the user opens them or
-   *     sends a message. So strangers cannot displace the rooms of a user.
+   *     sends a message. So unknown senders cannot displace the rooms of a
+   *     user.
    *   - Rooms with more than 100 members, which cannot be archived. If more
    *     than 1,000 rooms of a user grow to this size, the cluster archives them
    *     after all.
@@ -1647,8 +1648,8 @@ export const RoomService: GenService<{
    *     MODERATOR cannot withdraw an invitation.
    *   - BANNED removes a user, who then cannot join or be invited. It also
    *     removes the user's reactions in the room and its threads: from 100
-   *     messages at once, and from the others about a minute later, unless the
-   *     ban has ended by then.
+   *     messages immediately, and from the others about a minute later, unless
+   *     the ban has ended by then.
    *   - READER, MEMBER and MODERATOR change the permissions of a member. A
    *     READER who leaves and joins again is still a READER. Only moderators
    *     can invite such a user, who then joins as a MEMBER.
@@ -1723,7 +1724,7 @@ export const RoomService: GenService<{
    * GetUnreadCount returns the number for a badge: the unread messages in the
    * active rooms of the caller and in their followed threads. Only the messages
    * that the NotificationSettings select count, so a muted room adds nothing,
-   * and a large room by default only its mentions. Rooms that the host program
+   * and a large room by default only its mentions. Rooms that the application
    * hides from the caller do not count.
    *
    * Callers: users.

@@ -29,26 +29,26 @@ export const file_raftchat_v1_socket: GenFile = /*@__PURE__*/
  * # Calls
  *
  * A call has the same effect, rules and reasons as over gRPC. Each call gets
- * exactly one answer with its ID, also after a cancellation. Calls run
- * concurrently, and their answers arrive in any order. At most 100 calls may
- * wait for their answers, and further calls fail with OVERLOADED
- * (RESOURCE_EXHAUSTED). Answers are not compressed, and a large answer delays
- * the messages behind it.
+ * exactly one response with its ID, also after a cancellation. Calls run
+ * concurrently, and their responses arrive in any order. At most 100 calls may
+ * wait for their responses, and further calls fail with OVERLOADED
+ * (RESOURCE_EXHAUSTED). Responses are not compressed, and a large response
+ * delays the messages behind it.
  *
  * # The subscription
  *
  * A call of EventService.Subscribe yields messages with a frame and without an
- * ID. These frames include the signals and the heartbeats. The answer of the
+ * ID. These frames include the signals and the heartbeats. The response of the
  * call is the failure that ends the subscription. A socket has one subscription
- * at a time, so a new subscription cancels the previous one. The answer of the
- * previous subscription arrives before the first frame of the new one.
+ * at a time, so a new subscription cancels the previous one. The response of
+ * the previous subscription arrives before the first frame of the new one.
  *
  * # Authentication
  *
  * The node authenticates each call on its own, with the current token of the
- * socket. A token that has expired or was revoked thus fails at once.
+ * socket. A token that has expired or was revoked thus fails immediately.
  *
- * The middleware and the proxies of the host program see only the handshake.
+ * The middleware and the proxies of the application see only the handshake.
  * This has three consequences:
  *
  *   - If the handshake identifies the user without a token, for example by a
@@ -59,9 +59,9 @@ export const file_raftchat_v1_socket: GenFile = /*@__PURE__*/
  *     makes its calls over HTTP, and opens a socket for each subscription.
  *   - A token cannot replace the header Authorization of the handshake, which a
  *     proxy may have checked. Such a call fails with HTTP_REQUIRED, too.
- *   - If only a middleware checks the tokens of the host program, valid tokens
- *     fail on a socket. So repeat a call or a subscription over HTTP if it
- *     fails with UNAUTHENTICATED, and stay with HTTP if it succeeds there.
+ *   - If only a middleware checks the tokens of the application, valid tokens
+ *     fail on a socket. So retry a call or a subscription over HTTP if it fails
+ *     with UNAUTHENTICATED, and stay with HTTP if it succeeds there.
  *
  * # Closing
  *
@@ -74,23 +74,23 @@ export const file_raftchat_v1_socket: GenFile = /*@__PURE__*/
  *   - 1002, 1003, 1007: a message violates RFC 6455, is text, or is no valid
  *     SocketRequest.
  *   - 1008: the client has sent too many frames that start no call, such as
- *     pings, fragments and refused calls. It may send 500 such frames at once,
- *     and then 100 per second.
+ *     pings, fragments and rejected calls. It may send a burst of 500 such
+ *     frames, and then 100 per second.
  *   - 1009: a message has more than 256 KiB.
  *
- * Before the codes 1000 and 1001, the node answers all calls that it has
- * started. A call without an answer thus has had no effect. After any other end
- * of a socket, its outcome is unknown: repeat it with the same operation ID.
+ * Before the codes 1000 and 1001, the node responds to all calls that it has
+ * started. A call without a response thus has had no effect. After any other
+ * end of a socket, its outcome is unknown: retry it with the same operation ID.
  *
  * The node also drops a socket if a message takes more than 30 seconds to
- * arrive or to be read. It answers pings, but sends none.
+ * arrive or to be read. It responds to pings, but sends none.
  *
  * @generated from message raftchat.v1.SocketRequest
  */
 export type SocketRequest = Message<"raftchat.v1.SocketRequest"> & {
   /**
    * The ID of the call, which the client chooses. It is not 0, and differs from
-   * the IDs of all calls that have no answer yet.
+   * the IDs of all calls that have no response yet.
    *
    * @generated from field: uint32 id = 1;
    */
@@ -157,7 +157,7 @@ export type SocketRequest = Message<"raftchat.v1.SocketRequest"> & {
 
   /**
    * Cancels the call with this ID instead of starting one. The node ignores the
-   * other fields, and the whole message if the call has its answer already.
+   * other fields, and the whole message if the call has its response already.
    *
    * @generated from field: bool cancel = 9;
    */
@@ -180,7 +180,7 @@ export const SocketRequestSchema: GenMessage<SocketRequest> = /*@__PURE__*/
  */
 export type SocketResponse = Message<"raftchat.v1.SocketResponse"> & {
   /**
-   * The ID of the call that this message answers, or 0 for a frame.
+   * The ID of the call that this message responds to, or 0 for a frame.
    *
    * @generated from field: uint32 id = 1;
    */
@@ -208,8 +208,8 @@ export type SocketResponse = Message<"raftchat.v1.SocketResponse"> & {
     case: "failure";
   } | {
     /**
-     * A frame of the oldest subscription that has no answer yet. It has no ID,
-     * so that the node can send the same bytes on all its sockets.
+     * A frame of the oldest subscription that has no response yet. It has no
+     * ID, so that the node can send the same bytes on all its sockets.
      *
      * @generated from field: raftchat.v1.SubscribeResponse frame = 4;
      */

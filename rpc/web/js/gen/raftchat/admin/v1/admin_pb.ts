@@ -148,14 +148,14 @@ export const ManagedReportSchema: GenMessage<ManagedReport> = /*@__PURE__*/
   messageDesc(file_raftchat_admin_v1_admin, 1);
 
 /**
- * Sink is the progress of a function of the host program that receives all
+ * Sink is the progress of a function of the application that receives all
  * events.
  *
  * @generated from message raftchat.admin.v1.Sink
  */
 export type Sink = Message<"raftchat.admin.v1.Sink"> & {
   /**
-   * The name that the host program has given the sink.
+   * The name that the application has given the sink.
    *
    * @generated from field: string name = 1;
    */
@@ -394,7 +394,7 @@ export type UpdateAccountRequest = Message<"raftchat.admin.v1.UpdateAccountReque
 
   /**
    * A quota for this account in place of raftchat.v1.Settings.quota_bytes. It
-   * also applies to a bot, and to the calls that the host program makes as this
+   * also applies to a bot, and to the calls that the application makes as this
    * user. 0 means no limit, and -1 removes the account's own quota.
    *
    * @generated from field: optional int64 quota_bytes = 8;
@@ -1107,13 +1107,13 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
  * errors. Lists have pages as in raftchat.v1.
  *
  * Callers: users whose accounts are operators. Other users get NOT_ALLOWED
- * (PERMISSION_DENIED). The host program and programs with the credentials of
- * the nodes may call all methods without an account, so they can create the
- * first operator.
+ * (PERMISSION_DENIED). The application and programs with the credentials of the
+ * nodes may call all methods without an account, so they can create the first
+ * operator.
  *
  * A person can make changes only within an hour after the login. Later changes
  * fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
- * again. This does not apply to bots, or to users whom the host program
+ * again. This does not apply to bots, or to users whom the application
  * authenticates.
  *
  * Consistency: A user who has lost the rights of an operator must not read
@@ -1124,7 +1124,7 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
  * operator can read a room after joining it with SetRole, and can act as a user
  * after setting a password with UpdateAccount. Neither stays secret: the
  * members see the new member, the sessions of the user end, the sinks of the
- * host program receive an event, and the node writes each change to its audit
+ * application receive an event, and the node writes each change to its audit
  * log. That log also has each call that reads the data of users.
  *
  * Passwords and tokens that an operator has created stay valid after the
@@ -1164,11 +1164,11 @@ export const AdminService: GenService<{
    * Reasons:
    *
    *   - NAME_TAKEN (ALREADY_EXISTS), as for
-   *     raftchat.v1.AccountService.Register. If the host program authenticates
+   *     raftchat.v1.AccountService.Register. If the application authenticates
    *     the users itself or has reserved the name, only an account with the
    *     same name counts.
    *   - INVALID (INVALID_ARGUMENT) for a bot with a password.
-   *   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the host program
+   *   - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the application
    *     authenticates the users itself or has reserved the name.
    *   - TLS_REQUIRED for a password, as for
    *     raftchat.v1.AccountService.Register.
@@ -1232,7 +1232,7 @@ export const AdminService: GenService<{
   },
   /**
    * DeleteAccount deletes an account, like
-   * raftchat.v1.AccountService.DeleteAccount. A user of the host program gets a
+   * raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
    * new account with the user's next call. To lock such a user out, disable the
    * account instead.
    *
@@ -1254,7 +1254,7 @@ export const AdminService: GenService<{
   /**
    * ReleaseName lets anybody take the name of a deleted account, which would
    * otherwise stay taken for 30 days. The new account receives what users send
-   * to that name, so create it at once if the name is for a certain user.
+   * to that name, so create it immediately if the name is for a certain user.
    * ReleaseName also frees the name of a deleted or renamed public room, and
    * removes the hash by which imports recognize a deleted user.
    *
@@ -1406,7 +1406,7 @@ export const AdminService: GenService<{
     output: typeof UpdateSettingsResponseSchema;
   },
   /**
-   * ListSinks returns the progress of the sinks of the host program.
+   * ListSinks returns the progress of the sinks of the application.
    * ClusterService reports the errors of sinks as findings.
    *
    * @generated from rpc raftchat.admin.v1.AdminService.ListSinks

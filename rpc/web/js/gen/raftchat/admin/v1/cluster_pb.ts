@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/cluster.proto.
  */
 export const file_raftchat_admin_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9yYWZ0Y2hhdC9hZG1pbi92MS9jbHVzdGVyLnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSKjAwoNQ2x1c3RlclN0YXR1cxIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEh8KBHJvbGUYBCABKA4yES5yYWZ0Y2hhdC52MS5Sb2xlEg0KBXJlYWR5GAUgASgIEg4KBmRldGFpbBgGIAEoCRIMCgR0ZXJtGAcgASgEEhcKD2NvbW1pdHRlZF9pbmRleBgIIAEoBBIVCg1hcHBsaWVkX2luZGV4GAkgASgEEhYKDnZlcmlmaWVkX2luZGV4GAogASgEEg0KBWxldmVsGAsgASgNEg4KBnZvdGVycxgMIAEoBRIaChJmYWlsdXJlc190b2xlcmF0ZWQYDSABKAUSKgoHc2VydmVycxgOIAMoCzIZLnJhZnRjaGF0LmFkbWluLnYxLlNlcnZlchIsCghmaW5kaW5ncxgPIAMoCzIaLnJhZnRjaGF0LmFkbWluLnYxLkZpbmRpbmcSLwoGYmFja3VwGBAgASgLMh8ucmFmdGNoYXQuYWRtaW4udjEuQmFja3VwU3RhdHVzIrsBCgxCYWNrdXBTdGF0dXMSKQoGd2luZG93GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiYKA2FnZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtvbGRlc3RfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKYmFzZV9ieXRlcxgEIAEoAxITCgtzdGF0ZV9ieXRlcxgFIAEoAyK1AQoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSKwoEcm9sZRgDIAEoDjIdLnJhZnRjaGF0LmFkbWluLnYxLlNlcnZlclJvbGUSDQoFYWxpdmUYBCABKAgSDwoHbGVhdmluZxgFIAEoCBILCgNsYWcYBiABKAQSNAoQbGFzdF9hbnN3ZXJfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiVQoHRmluZGluZxIMCgRjb2RlGAEgASgJEg8KB25vZGVfaWQYAiABKAkSEAoIY3JpdGljYWwYAyABKAgSDAoEdGV4dBgEIAEoCRILCgNmaXgYBSABKAkiYgoEU3RlcBItCgZhY3Rpb24YASABKA4yHS5yYWZ0Y2hhdC5hZG1pbi52MS5TdGVwQWN0aW9uEg8KB25vZGVfaWQYAiABKAkSGgoSZmFpbHVyZXNfdG9sZXJhdGVkGAMgASgFIhIKEEdldFN0YXR1c1JlcXVlc3QiRQoRR2V0U3RhdHVzUmVzcG9uc2USMAoGc3RhdHVzGAEgASgLMiAucmFmdGNoYXQuYWRtaW4udjEuQ2x1c3RlclN0YXR1cyIRCg9EaWFnbm9zZVJlcXVlc3QiRAoQRGlhZ25vc2VSZXNwb25zZRIwCgZzdGF0dXMYASABKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5DbHVzdGVyU3RhdHVzIjsKFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhAKCG5vZGVfaWRzGAEgAygJEhEKCXBsYW5fb25seRgCIAEoCCI/ChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2USJgoFc3RlcHMYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TdGVwIiYKEktlZXBTZXJ2ZXJzUmVxdWVzdBIQCghub2RlX2lkcxgBIAMoCSIVChNLZWVwU2VydmVyc1Jlc3BvbnNlIiwKGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSpyCgpTZXJ2ZXJSb2xlEhsKF1NFUlZFUl9ST0xFX1VOU1BFQ0lGSUVEEAASFQoRU0VSVkVSX1JPTEVfVk9URVIQARIXChNTRVJWRVJfUk9MRV9TVEFOREJZEAISFwoTU0VSVkVSX1JPTEVfUkVQTElDQRADKqUBCgpTdGVwQWN0aW9uEhsKF1NURVBfQUNUSU9OX1VOU1BFQ0lGSUVEEAASHAoYU1RFUF9BQ1RJT05fQkVDT01FX1ZPVEVSEAESHgoaU1RFUF9BQ1RJT05fQkVDT01FX1NUQU5EQlkQAhIdChlTVEVQX0FDVElPTl9CRUNPTUVfTEVBREVSEAMSHQoZU1RFUF9BQ1RJT05fTEVBVkVfQ0xVU1RFUhAEMvIDCg5DbHVzdGVyU2VydmljZRJWCglHZXRTdGF0dXMSIy5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTdGF0dXNSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuR2V0U3RhdHVzUmVzcG9uc2USUwoIRGlhZ25vc2USIi5yYWZ0Y2hhdC5hZG1pbi52MS5EaWFnbm9zZVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5EaWFnbm9zZVJlc3BvbnNlEmIKDVJlbW92ZVNlcnZlcnMSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVTZXJ2ZXJzUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZVNlcnZlcnNSZXNwb25zZRJcCgtLZWVwU2VydmVycxIlLnJhZnRjaGF0LmFkbWluLnYxLktlZXBTZXJ2ZXJzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLktlZXBTZXJ2ZXJzUmVzcG9uc2UScQoSVHJhbnNmZXJMZWFkZXJzaGlwEiwucmFmdGNoYXQuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBotLnJhZnRjaGF0LmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_cluster]);
+  fileDesc("Ch9yYWZ0Y2hhdC9hZG1pbi92MS9jbHVzdGVyLnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSKjAwoNQ2x1c3RlclN0YXR1cxIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEh8KBHJvbGUYBCABKA4yES5yYWZ0Y2hhdC52MS5Sb2xlEg0KBXJlYWR5GAUgASgIEg4KBmRldGFpbBgGIAEoCRIMCgR0ZXJtGAcgASgEEhcKD2NvbW1pdHRlZF9pbmRleBgIIAEoBBIVCg1hcHBsaWVkX2luZGV4GAkgASgEEhYKDnZlcmlmaWVkX2luZGV4GAogASgEEg0KBWxldmVsGAsgASgNEg4KBnZvdGVycxgMIAEoBRIaChJmYWlsdXJlc190b2xlcmF0ZWQYDSABKAUSKgoHc2VydmVycxgOIAMoCzIZLnJhZnRjaGF0LmFkbWluLnYxLlNlcnZlchIsCghmaW5kaW5ncxgPIAMoCzIaLnJhZnRjaGF0LmFkbWluLnYxLkZpbmRpbmcSLwoGYmFja3VwGBAgASgLMh8ucmFmdGNoYXQuYWRtaW4udjEuQmFja3VwU3RhdHVzIrsBCgxCYWNrdXBTdGF0dXMSKQoGd2luZG93GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiYKA2FnZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgtvbGRlc3RfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKYmFzZV9ieXRlcxgEIAEoAxITCgtzdGF0ZV9ieXRlcxgFIAEoAyK3AQoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSKwoEcm9sZRgDIAEoDjIdLnJhZnRjaGF0LmFkbWluLnYxLlNlcnZlclJvbGUSDQoFYWxpdmUYBCABKAgSDwoHbGVhdmluZxgFIAEoCBILCgNsYWcYBiABKAQSNgoSbGFzdF9yZXNwb25zZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJVCgdGaW5kaW5nEgwKBGNvZGUYASABKAkSDwoHbm9kZV9pZBgCIAEoCRIQCghjcml0aWNhbBgDIAEoCBIMCgR0ZXh0GAQgASgJEgsKA2ZpeBgFIAEoCSJiCgRTdGVwEi0KBmFjdGlvbhgBIAEoDjIdLnJhZnRjaGF0LmFkbWluLnYxLlN0ZXBBY3Rpb24SDwoHbm9kZV9pZBgCIAEoCRIaChJmYWlsdXJlc190b2xlcmF0ZWQYAyABKAUiEgoQR2V0U3RhdHVzUmVxdWVzdCJFChFHZXRTdGF0dXNSZXNwb25zZRIwCgZzdGF0dXMYASABKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5DbHVzdGVyU3RhdHVzIhEKD0RpYWdub3NlUmVxdWVzdCJEChBEaWFnbm9zZVJlc3BvbnNlEjAKBnN0YXR1cxgBIAEoCzIgLnJhZnRjaGF0LmFkbWluLnYxLkNsdXN0ZXJTdGF0dXMiOwoUUmVtb3ZlU2VydmVyc1JlcXVlc3QSEAoIbm9kZV9pZHMYASADKAkSEQoJcGxhbl9vbmx5GAIgASgIIj8KFVJlbW92ZVNlcnZlcnNSZXNwb25zZRImCgVzdGVwcxgBIAMoCzIXLnJhZnRjaGF0LmFkbWluLnYxLlN0ZXAiJgoSS2VlcFNlcnZlcnNSZXF1ZXN0EhAKCG5vZGVfaWRzGAEgAygJIhUKE0tlZXBTZXJ2ZXJzUmVzcG9uc2UiLAoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlKnIKClNlcnZlclJvbGUSGwoXU0VSVkVSX1JPTEVfVU5TUEVDSUZJRUQQABIVChFTRVJWRVJfUk9MRV9WT1RFUhABEhcKE1NFUlZFUl9ST0xFX1NUQU5EQlkQAhIXChNTRVJWRVJfUk9MRV9SRVBMSUNBEAMqpQEKClN0ZXBBY3Rpb24SGwoXU1RFUF9BQ1RJT05fVU5TUEVDSUZJRUQQABIcChhTVEVQX0FDVElPTl9CRUNPTUVfVk9URVIQARIeChpTVEVQX0FDVElPTl9CRUNPTUVfU1RBTkRCWRACEh0KGVNURVBfQUNUSU9OX0JFQ09NRV9MRUFERVIQAxIdChlTVEVQX0FDVElPTl9MRUFWRV9DTFVTVEVSEAQy8gMKDkNsdXN0ZXJTZXJ2aWNlElYKCUdldFN0YXR1cxIjLnJhZnRjaGF0LmFkbWluLnYxLkdldFN0YXR1c1JlcXVlc3QaJC5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTdGF0dXNSZXNwb25zZRJTCghEaWFnbm9zZRIiLnJhZnRjaGF0LmFkbWluLnYxLkRpYWdub3NlUmVxdWVzdBojLnJhZnRjaGF0LmFkbWluLnYxLkRpYWdub3NlUmVzcG9uc2USYgoNUmVtb3ZlU2VydmVycxInLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZVNlcnZlcnNSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlU2VydmVyc1Jlc3BvbnNlElwKC0tlZXBTZXJ2ZXJzEiUucmFmdGNoYXQuYWRtaW4udjEuS2VlcFNlcnZlcnNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuS2VlcFNlcnZlcnNSZXNwb25zZRJxChJUcmFuc2ZlckxlYWRlcnNoaXASLC5yYWZ0Y2hhdC5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Gi0ucmFmdGNoYXQuYWRtaW4udjEuVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_cluster]);
 
 /**
  * ClusterStatus is the state of a node and of its cluster, as that node knows
@@ -228,7 +228,7 @@ export type Server = Message<"raftchat.admin.v1.Server"> & {
   role: ServerRole;
 
   /**
-   * Whether the server answers.
+   * Whether the server responds.
    *
    * @generated from field: bool alive = 4;
    */
@@ -250,11 +250,12 @@ export type Server = Message<"raftchat.admin.v1.Server"> & {
   lag: bigint;
 
   /**
-   * The time of the server's last answer. Unset if the node knows of no answer.
+   * The time of the server's last response. Unset if the node knows of no
+   * response.
    *
-   * @generated from field: google.protobuf.Timestamp last_answer_time = 7;
+   * @generated from field: google.protobuf.Timestamp last_response_time = 7;
    */
-  lastAnswerTime?: Timestamp | undefined;
+  lastResponseTime?: Timestamp | undefined;
 };
 
 /**
@@ -400,7 +401,7 @@ export const DiagnoseRequestSchema: GenMessage<DiagnoseRequest> = /*@__PURE__*/
 export type DiagnoseResponse = Message<"raftchat.admin.v1.DiagnoseResponse"> & {
   /**
    * The status of GetStatus, corrected by the examination. It has the findings
-   * of all servers. If no leader has answered, leader_id is empty and
+   * of all servers. If no leader has responded, leader_id is empty and
    * failures_tolerated is -1.
    *
    * @generated from field: raftchat.admin.v1.ClusterStatus status = 1;
@@ -537,7 +538,7 @@ export enum ServerRole {
   UNSPECIFIED = 0,
 
   /**
-   * The server counts for the majority that commits a change.
+   * The server counts towards the quorum that commits a change.
    *
    * @generated from enum value: SERVER_ROLE_VOTER = 1;
    */
@@ -611,15 +612,15 @@ export const StepActionSchema: GenEnum<StepAction> = /*@__PURE__*/
   enumDesc(file_raftchat_admin_v1_cluster, 1);
 
 /**
- * ClusterService shows and changes the servers of a cluster. Every node answers
+ * ClusterService shows and changes the servers of a cluster. Every node serves
  * every method, and passes a call on to the leader where that is necessary. The
  * comment of raftchat.v1.AccountService describes sessions and errors.
  *
- * Callers: The host program, and programs with the credentials of the nodes,
- * may call all methods. Users whose accounts are operators may call GetStatus
- * and Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other
- * methods, so that a stolen password cannot take the cluster apart. All other
- * users get NOT_ALLOWED from every method.
+ * Callers: The application, and programs with the credentials of the nodes, may
+ * call all methods. Users whose accounts are operators may call GetStatus and
+ * Diagnose. They get NOT_ALLOWED (PERMISSION_DENIED) from the other methods, so
+ * that a stolen password cannot take the cluster apart. All other users get
+ * NOT_ALLOWED from every method.
  *
  * Consistency: GetStatus and Diagnose also work without a leader, because
  * operators need them most then. The other methods fail with NO_LEADER
@@ -631,7 +632,7 @@ export const ClusterService: GenService<{
   /**
    * GetStatus returns the status of the leader. If the node reaches no leader,
    * it returns its own status or, if it has not joined a cluster yet, the
-   * status of a member. It waits up to a second for each node that is silent.
+   * status of a member. It waits up to a second for each unresponsive node.
    *
    * @generated from rpc raftchat.admin.v1.ClusterService.GetStatus
    */
@@ -643,7 +644,7 @@ export const ClusterService: GenService<{
   /**
    * Diagnose examines the whole cluster. It collects the findings of every
    * server, and lets every server connect to all other servers. This takes some
-   * seconds if a server does not answer.
+   * seconds if a server does not respond.
    *
    * @generated from rpc raftchat.admin.v1.ClusterService.Diagnose
    */
@@ -655,13 +656,13 @@ export const ClusterService: GenService<{
   /**
    * RemoveServers marks servers for removal, and returns without waiting. The
    * leader then removes one server after the other, also servers that do not
-   * answer. A new leader continues the removal.
+   * respond. A new leader continues the removal.
    *
    * Reasons, after which nothing has changed:
    *
    *   - NO_SUCH_SERVER (NOT_FOUND).
    *   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
-   *     would not answer.
+   *     would not respond.
    *
    * Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
    * complete.
@@ -696,7 +697,7 @@ export const ClusterService: GenService<{
    *
    *   - NO_SUCH_SERVER (NOT_FOUND).
    *   - INVALID (INVALID_ARGUMENT) if the server is not a voter or does not
-   *     answer.
+   *     respond.
    *
    * Retry: harmless with a node ID. Without a node ID, each success changes the
    * leader.

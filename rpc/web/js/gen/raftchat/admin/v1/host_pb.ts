@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/host.proto.
  */
 export const file_raftchat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSLCAQoRRW5zdXJlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgsKA2tleRgCIAEoCRIZCgxkaXNwbGF5X25hbWUYAyABKAlIAIgBARIRCgRkYXRhGAQgASgJSAGIAQESIQoFcnVsZXMYBSABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjUKEkVuc3VyZVJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSIeCg9GaW5kUm9vbVJlcXVlc3QSCwoDa2V5GAEgASgJIjMKEEZpbmRSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iTgoUUmVtb3ZlTWVtYmVyc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHbWVtYmVycxgDIAMoCSIXChVSZW1vdmVNZW1iZXJzUmVzcG9uc2UiXgoLUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC5yYWZ0Y2hhdC52MS5TZW5kUmVxdWVzdBIOCgZzZW5kZXIYAyABKAkiNQoMUG9zdFJlc3BvbnNlEiUKB3JlY2VpcHQYASABKAsyFC5yYWZ0Y2hhdC52MS5SZWNlaXB0IlwKEUFwcGVuZFBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZhcHBlbmQYAiABKAsyIS5yYWZ0Y2hhdC52MS5BcHBlbmRNZXNzYWdlUmVxdWVzdCIUChJBcHBlbmRQb3N0UmVzcG9uc2UiXAoRVXBkYXRlUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBnVwZGF0ZRgCIAEoCzIhLnJhZnRjaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJGChNSZWFkTWVzc2FnZXNSZXF1ZXN0Ei8KBXF1ZXJ5GAEgASgLMiAucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVxdWVzdCJHChRSZWFkTWVzc2FnZXNSZXNwb25zZRIvCgRwYWdlGAEgASgLMiEucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVzcG9uc2UiLgoPUmVhZEZpbGVSZXF1ZXN0EgsKA3VyaRgBIAEoCRIOCgZvZmZzZXQYAiABKAQiTQoQUmVhZEZpbGVSZXNwb25zZRIrCgphdHRhY2htZW50GAEgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIrYEChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSEQoJc291cmNlX2lkGAwgASgJEg4KBnB1YmxpYxgNIAEoCBIUCgxkaXJlY3RfdXNlcnMYAyADKAkSFAoMZGlzcGxheV9uYW1lGAQgASgJEg0KBXRvcGljGAUgASgJEg8KB21lbWJlcnMYBiADKAkSNAoIbWVzc2FnZXMYByADKAsyIi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USUQoNZGlzcGxheV9uYW1lcxgIIAMoCzI6LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5EaXNwbGF5TmFtZXNFbnRyeRIVCg12YWxpZGF0ZV9vbmx5GAkgASgIEhcKD2NvbmZpcm1lZF91c2VycxgLIAMoCRJUCg91c2VyX3NvdXJjZV9pZHMYDiADKAsyOy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuVXNlclNvdXJjZUlkc0VudHJ5GjMKEURpc3BsYXlOYW1lc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaNAoSVXNlclNvdXJjZUlkc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi6AIKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRI2CglyZWFjdGlvbnMYByADKAsyIy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFJlYWN0aW9uEgwKBHRleHQYCCABKAkSEAoIbWVudGlvbnMYCSADKAkSLAoLYXR0YWNobWVudHMYCiADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkieAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEiwKBW5vdGVzGAQgAygLMh0ucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZSJaCgpJbXBvcnROb3RlEg0KBWluZGV4GAEgASgFEi8KBGtpbmQYAiABKA4yIS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlS2luZBIMCgR0ZXh0GAMgASgJKooBCg5JbXBvcnROb3RlS2luZBIgChxJTVBPUlRfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYSU1QT1JUX05PVEVfS0lORF9DTEVBTkVEEAESGgoWSU1QT1JUX05PVEVfS0lORF9FTVBUWRACEhwKGElNUE9SVF9OT1RFX0tJTkRfUkVGVVNFRBADMr0GCgtIb3N0U2VydmljZRJZCgpFbnN1cmVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVzcG9uc2USUwoIRmluZFJvb20SIi5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEmIKDVJlbW92ZU1lbWJlcnMSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRJHCgRQb3N0Eh4ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaHy5yYWZ0Y2hhdC5hZG1pbi52MS5Qb3N0UmVzcG9uc2USWQoKQXBwZW5kUG9zdBIkLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElkKClVwZGF0ZVBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXNwb25zZRJfCgxSZWFkTWVzc2FnZXMSJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GicucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USUwoIUmVhZEZpbGUSIi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEmUKDkltcG9ydE1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSLCAQoRRW5zdXJlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgsKA2tleRgCIAEoCRIZCgxkaXNwbGF5X25hbWUYAyABKAlIAIgBARIRCgRkYXRhGAQgASgJSAGIAQESIQoFcnVsZXMYBSABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjUKEkVuc3VyZVJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSIeCg9GaW5kUm9vbVJlcXVlc3QSCwoDa2V5GAEgASgJIjMKEEZpbmRSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iTgoUUmVtb3ZlTWVtYmVyc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHbWVtYmVycxgDIAMoCSIXChVSZW1vdmVNZW1iZXJzUmVzcG9uc2UiXgoLUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC5yYWZ0Y2hhdC52MS5TZW5kUmVxdWVzdBIOCgZzZW5kZXIYAyABKAkiNQoMUG9zdFJlc3BvbnNlEiUKB3JlY2VpcHQYASABKAsyFC5yYWZ0Y2hhdC52MS5SZWNlaXB0IlwKEUFwcGVuZFBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZhcHBlbmQYAiABKAsyIS5yYWZ0Y2hhdC52MS5BcHBlbmRNZXNzYWdlUmVxdWVzdCIUChJBcHBlbmRQb3N0UmVzcG9uc2UiXAoRVXBkYXRlUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBnVwZGF0ZRgCIAEoCzIhLnJhZnRjaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJGChNSZWFkTWVzc2FnZXNSZXF1ZXN0Ei8KBXF1ZXJ5GAEgASgLMiAucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVxdWVzdCJHChRSZWFkTWVzc2FnZXNSZXNwb25zZRIvCgRwYWdlGAEgASgLMiEucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVzcG9uc2UiLgoPUmVhZEZpbGVSZXF1ZXN0EgsKA3VyaRgBIAEoCRIOCgZvZmZzZXQYAiABKAQiTQoQUmVhZEZpbGVSZXNwb25zZRIrCgphdHRhY2htZW50GAEgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIrYEChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSEQoJc291cmNlX2lkGAwgASgJEg4KBnB1YmxpYxgNIAEoCBIUCgxkaXJlY3RfdXNlcnMYAyADKAkSFAoMZGlzcGxheV9uYW1lGAQgASgJEg0KBXRvcGljGAUgASgJEg8KB21lbWJlcnMYBiADKAkSNAoIbWVzc2FnZXMYByADKAsyIi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USUQoNZGlzcGxheV9uYW1lcxgIIAMoCzI6LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5EaXNwbGF5TmFtZXNFbnRyeRIVCg12YWxpZGF0ZV9vbmx5GAkgASgIEhcKD2NvbmZpcm1lZF91c2VycxgLIAMoCRJUCg91c2VyX3NvdXJjZV9pZHMYDiADKAsyOy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuVXNlclNvdXJjZUlkc0VudHJ5GjMKEURpc3BsYXlOYW1lc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaNAoSVXNlclNvdXJjZUlkc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi6AIKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRI2CglyZWFjdGlvbnMYByADKAsyIy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFJlYWN0aW9uEgwKBHRleHQYCCABKAkSEAoIbWVudGlvbnMYCSADKAkSLAoLYXR0YWNobWVudHMYCiADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkieAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEiwKBW5vdGVzGAQgAygLMh0ucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZSJaCgpJbXBvcnROb3RlEg0KBWluZGV4GAEgASgFEi8KBGtpbmQYAiABKA4yIS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlS2luZBIMCgR0ZXh0GAMgASgJKosBCg5JbXBvcnROb3RlS2luZBIgChxJTVBPUlRfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYSU1QT1JUX05PVEVfS0lORF9DTEVBTkVEEAESGgoWSU1QT1JUX05PVEVfS0lORF9FTVBUWRACEh0KGUlNUE9SVF9OT1RFX0tJTkRfUkVKRUNURUQQAzK9BgoLSG9zdFNlcnZpY2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureRoomRequest
@@ -52,7 +52,7 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
 
   /**
    * Replaces all rules if it is set. Here, the default of Rules.invite is
-   * NOBODY, so that only the host program adds members.
+   * NOBODY, so that only the application adds members.
    *
    * @generated from field: raftchat.v1.Rules rules = 5;
    */
@@ -693,8 +693,8 @@ export type ImportMessagesResponse = Message<"raftchat.admin.v1.ImportMessagesRe
   added: number;
 
   /**
-   * Number of messages whose IDs the room had already. After a repeated call,
-   * they include those that the first attempt has added.
+   * Number of messages whose IDs the room had already. After a retry, they
+   * include those that the first attempt has added.
    *
    * @generated from field: int32 existing = 3;
    */
@@ -778,9 +778,9 @@ export enum ImportNoteKind {
   /**
    * The message is skipped because of an error, so its content is missing.
    *
-   * @generated from enum value: IMPORT_NOTE_KIND_REFUSED = 3;
+   * @generated from enum value: IMPORT_NOTE_KIND_REJECTED = 3;
    */
-  REFUSED = 3,
+  REJECTED = 3,
 }
 
 /**
@@ -790,11 +790,11 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
   enumDesc(file_raftchat_admin_v1_host, 0);
 
 /**
- * HostService lets the host program run conversations of its own, such as one
+ * HostService lets the application run conversations of its own, such as one
  * for each order. The comment of raftchat.v1.AccountService describes retries
  * and errors.
  *
- * Callers: the host program, and programs with the credentials of the nodes.
+ * Callers: the application, and programs with the credentials of the nodes.
  * These methods read messages and send in the name of users, who cannot notice
  * that. So they are not for the accounts of operators: the servers for users do
  * not have this service. The audit log records imports, and all calls from
@@ -803,9 +803,9 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  * Consistency: All methods see everything that was acknowledged before, and
  * need a leader for that.
  *
- * Users: If the host program authenticates the users itself, a user whom
- * EnsureRoom or Post names gets an account, unless the host program says that
- * it has no such user.
+ * Users: If the application authenticates the users itself, a user whom
+ * EnsureRoom or Post names gets an account, unless the application says that it
+ * has no such user.
  *
  * @generated from service raftchat.admin.v1.HostService
  */
@@ -860,7 +860,7 @@ export const HostService: GenService<{
   },
   /**
    * Post sends a message to any room or thread. Rules, bans and the hooks of
-   * the host program do not apply. A sender does not become a member, but the
+   * the application do not apply. A sender does not become a member, but the
    * export and the erasure of its account include the message.
    *
    * Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
@@ -938,12 +938,12 @@ export const HostService: GenService<{
   /**
    * ImportMessages adds old messages to a room, with their senders, times,
    * edits, reactions, replies and threads. A room takes imports until a user or
-   * the host program sends a message to it.
+   * the application sends a message to it.
    *
    * An import notifies nobody, reaches no sink, leaves nothing unread, and has
-   * no rate. Subscribers receive room_changed with imported in place of the
-   * messages. Missing senders, reactors and members become accounts without a
-   * password. An existing account with the same name counts as that user.
+   * no rate limit. Subscribers receive room_changed with imported in place of
+   * the messages. Missing senders, reactors and members become accounts without
+   * a password. An existing account with the same name counts as that user.
    *
    * An import gives history only to those who could read it at its source. New
    * rooms are private unless the request says public. A room that no import has
@@ -956,17 +956,17 @@ export const HostService: GenService<{
    * made the account a member, or the application authenticates the users.
    *
    * The room remembers the ID of each message for as long as it has the
-   * message. So a call can be repeated at any time, and adds nothing twice.
-   * Wait for its success before the next call for the same room: a message
-   * cannot be inserted before a newer one.
+   * message. So a call is idempotent, and adds nothing twice. Wait for its
+   * success before the next call for the same room: a message cannot be
+   * inserted before a newer one.
    *
    * The cluster remembers for good which room the first call has created for a
-   * room_key or a room_name, and which accounts for members and
-   * direct_users. Later calls use that room, even if it has another name by
-   * then. If the room or one of the direct users was deleted, they create
-   * nothing, and refuse each message with a note. To import such messages
-   * again, choose another key or name, or create a room and use its room_id.
-   * AdminService.ReleaseName makes the cluster forget a deleted user.
+   * room_key or a room_name, and which accounts for members and direct_users.
+   * Later calls use that room, even if it has another name by then. If the room
+   * or one of the direct users was deleted, they create nothing, and reject
+   * each message with a note. To import such messages again, choose another key
+   * or name, or create a room and use its room_id. AdminService.ReleaseName
+   * makes the cluster forget a deleted user.
    *
    * A bad message does not fail the call. It is skipped, and has a note in the
    * response. Use validate_only first to find most of these messages.

@@ -1,1 +1,0 @@
-import{i as a,j as b,k as c,l as d,m as e,qa as f,ra as g,sa as h,ta as i,ua as j}from"./chunk-U5YM6FEA.js";export{g as ChatApp,h as ChatRoom,i as ChatRoomList,j as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
