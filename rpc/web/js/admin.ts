@@ -24,7 +24,7 @@ export type AdminClient = Service<typeof AdminService> & Pick<Service<typeof Clu
 /**
  * createAdminClient returns a client that shares the session, the nodes, the
  * retries and the errors of chat. Its calls fail with the reason NOT_ALLOWED if
- * the user is not an operator, and with UNIMPLEMENTED if the host program does
+ * the user is not an operator, and with UNIMPLEMENTED if the application does
  * not serve the services for operators.
  */
 export function createAdminClient(chat: Client): AdminClient {

@@ -1,7 +1,7 @@
 // This script builds the modules that nodes serve into ../ui/dist: the client,
 // its module for operators, and the components. Run it with make client.
 //
-// The results are committed, so that a host program needs only Go. They must
+// The results are committed, so that an application needs only Go. They must
 // therefore be the same on each machine.
 import { build } from "esbuild";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -60,7 +60,10 @@ rmSync(dist, { recursive: true, force: true });
 mkdirSync(`${dist}/ui`, { recursive: true });
 for (const [name, content] of files) writeFileSync(`${dist}/${name}`, content);
 
-/** useServedClient lets the components share client.js with the host's page. */
+/**
+ * useServedClient lets the components share client.js with the application's
+ * page.
+ */
 function useServedClient(b) {
   b.onResolve({ filter: new RegExp("^chat-client$") }, () => ({ path: "../client.js", external: true }));
   b.onResolve({ filter: new RegExp("^chat-client/admin$") }, () => ({ path: "../admin.js", external: true }));
@@ -101,7 +104,7 @@ function compress(text, committed) {
     const old = readFileSync(committed);
     if (brotliDecompressSync(old).toString() === text) return old;
   } catch {
-    // The file is new or damaged.
+    // The file is new or corrupt.
   }
   return brotliCompressSync(text);
 }

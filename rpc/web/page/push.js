@@ -67,7 +67,7 @@ async function subscribe() {
 
 async function unsubscribe() {
   const registration = await navigator.serviceWorker.getRegistration();
-  // The registration may be missing, or belong to the host program.
+  // The registration may be missing, or belong to the application.
   if (registration?.scope !== new URL(".", location).href) return;
   await (await registration.pushManager.getSubscription())?.unsubscribe();
 }

@@ -54,11 +54,11 @@ for (const start of [(o) => alice.files.upload(new Blob([content]), o), (o) => b
 }
 await bob.files.stream(file.uri).cancel();
 
-// A proxy changes the content, or refuses its size.
+// A proxy changes the content, or rejects its size.
 const changeContent = async (url, init) => new Response("other", await fetch(url, init));
 await assert.rejects(connect("bob", { fetch: changeContent }).files.download(file.uri), { reason: "FILE_CORRUPT" });
-const refuse = async () => new Response("<h1>too large</h1>", { status: 413 });
-await assert.rejects(connect("bob", { fetch: refuse }).files.upload(new Blob([])), { reason: "FILE_TOO_LARGE" });
+const reject = async () => new Response("<h1>too large</h1>", { status: 413 });
+await assert.rejects(connect("bob", { fetch: reject }).files.upload(new Blob([])), { reason: "FILE_TOO_LARGE" });
 const huge = new Blob(Array(40).fill(new Blob([content])));
 await assert.rejects(alice.files.upload(huge), { reason: "FILE_TOO_LARGE" });
 

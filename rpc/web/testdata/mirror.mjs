@@ -95,12 +95,12 @@ async function testWindow() {
 
 // A page that arrives after the reader has left the room leaves no gap.
 async function testLatePage(key) {
-  let onAnswer;
-  const fetchLate = (url, init) => fetch(url, init).finally(() => url.endsWith("/ListMessages") && onAnswer?.());
+  let onResponse;
+  const fetchLate = (url, init) => fetch(url, init).finally(() => url.endsWith("/ListMessages") && onResponse?.());
   const mirror = await openMirror(connect("ada", { fetch: fetchLate }));
   const close = mirror.watch(key);
   await mirror.loadAround(key, 330n);
-  onAnswer = close;
+  onResponse = close;
   await mirror.loadEarlier(key);
   assert.deepEqual(mirror.get(key).messages.map((m) => m.seq), [902n]);
   mirror.close();
@@ -165,7 +165,7 @@ async function testSharedStorage() {
   const tabs = [];
   for (const client of [ada, connect("ada", { fetch: withoutSend }), connect("ada", { fetch: withoutSend })])
     tabs.push(await openMirror(client, { storage }));
-  tabs[0].send(key, { text: "refused", replyTo: 99n });
+  tabs[0].send(key, { text: "rejected", replyTo: 99n });
   await until(() => assert.ok(tabs[0].get(key).outgoing[0].error));
   tabs[1].send(key, { text: "one" });
   tabs[2].send(key, { text: "two" });
@@ -184,4 +184,4 @@ await testLateEvents();
 await testMassHiding();
 await testBadge();
 await testSharedStorage();
-process.exit(); // the closed tabs would repeat their calls for 30 seconds
+process.exit(); // the closed tabs would retry their calls for 30 seconds

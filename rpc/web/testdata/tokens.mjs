@@ -103,14 +103,14 @@ async function talk(path, lifetime) {
   }
   for (const user of pair) {
     assert.deepEqual(user.texts(), want);
-    if (!lifetime) user.errors.delete("NO_LEADER"); // A busy machine may answer late.
+    if (!lifetime) user.errors.delete("NO_LEADER"); // A busy machine may respond late.
     assert.deepEqual([...user.errors], [""]);
     assert.ok(user.calls >= 2 && user.calls <= (lifetime ? 9 : 3), `${user.calls} calls of the token function`);
   }
   return `${want.length} messages, ${pair.map((user) => user.calls)} tokens`;
 }
 
-// Waiting calls share one call of the function. The refusal of the new token,
+// Waiting calls share one call of the function. The rejection of the new token,
 // here that of another user, is final.
 async function share(path) {
   const user = newUser(path);
@@ -133,10 +133,10 @@ async function fail() {
   alice.expire();
   alice.cutStreams();
   mirror.send(mirror.rooms[0].key, { text: "2" });
-  const refused = alice.chat.accounts.getOwnAccount({}).catch((err) => err);
+  const rejected = alice.chat.accounts.getOwnAccount({}).catch((err) => err);
   await alice.until(() => mirror.state === "lost" && reason(mirror.error) === "NO_TOKEN");
   assert.match(mirror.error.message, /the issuer is down; try again/);
-  assert.deepEqual([reason(await refused), retryable(await refused)], ["NO_TOKEN", true]);
+  assert.deepEqual([reason(await rejected), retryable(await rejected)], ["NO_TOKEN", true]);
   await bob.send(alice, "1");
   alice.issue = issue;
   await alice.until(() => alice.texts().length === 3 && mirror.state === "live");
@@ -162,7 +162,7 @@ async function logOut(path) {
   assert.equal(reason(user.mirror.error), "UNAUTHENTICATED");
 }
 
-// A logout ends the events, although the host program still accepts the token,
+// A logout ends the events, although the application still accepts the token,
 // whether that is a fixed one or one of a function.
 async function callLogout(path) {
   const user = newUser(path);
@@ -190,8 +190,8 @@ async function deny() {
   assert.equal(user.mirror.state, "lost");
   const now = Date.now;
   Date.now = () => now() + 3_600_000;
-  let refusals = 2;
-  user.issue = () => (refusals-- > 0 ? `${user.name} 0` : issue());
+  let rejections = 2;
+  user.issue = () => (rejections-- > 0 ? `${user.name} 0` : issue());
   await user.until(() => user.mirror.state === "live");
 }
 

@@ -38,15 +38,15 @@ export interface Options {
   endpoints?: string[];
 
   /**
-   * The token of an earlier login, or a token of the host program. Without a
+   * The token of an earlier login, or a token of the application. Without a
    * token, the cookies of the page authenticate the calls.
    *
    * For tokens that expire, pass a function. The client calls it for the first
-   * token, and again when a node, a middleware or a proxy answers
+   * token, and again when a node, a middleware or a proxy responds with
    * UNAUTHENTICATED or 401: once for all waiting calls, and at most once a
-   * second. It must then return a new token, and not the refused one from a
+   * second. It must then return a new token, and not the rejected one from a
    * cache. Calls, subscriptions and mirrors continue with the new token, and
-   * fail only if it is refused, too. After a logout or a login, the client no
+   * fail only if it is rejected, too. After a logout or a login, the client no
    * longer calls the function.
    *
    * If the function returns no token, calls and subscriptions end with
@@ -142,9 +142,9 @@ export interface Subscription extends AsyncGenerator<Event, void, undefined> {
 /**
  * Client calls a chat cluster.
  *
- * It sends each call to one node, and repeats the call at another node if the
+ * It sends each call to one node, and retries the call at another node if the
  * first node cannot serve it. Each call that changes data has an operation ID,
- * so a repeated call takes effect only once. The client gives up after 30
+ * so a retried call takes effect only once. The client gives up after 30
  * seconds, or after the call option timeoutMs.
  *
  * While the program reads {@link Client.events}, one WebSocket carries the
@@ -245,7 +245,7 @@ export class Client {
   /**
    * logout ends the session on all nodes, and in all tabs that use the session.
    * The subscriptions and mirrors of this client end with UNAUTHENTICATED, even
-   * if the host program still accepts the token. logout also succeeds if the
+   * if the application still accepts the token. logout also succeeds if the
    * session has already ended.
    */
   async logout(): Promise<void> {
@@ -299,7 +299,7 @@ export class Client {
   /**
    * exportZip returns a ZIP archive with the result of export as account.jsonl,
    * and with the avatar and the files of the user's messages as files/ID-NAME.
-   * missing.txt lists files that are damaged, or were deleted meanwhile.
+   * missing.txt lists files that are corrupt, or were deleted meanwhile.
    */
   exportZip(o?: CallOptions): Promise<Blob> {
     return exportZip(this, o);
@@ -309,8 +309,8 @@ export class Client {
    * newOperationId returns an ID for one operation.
    *
    * The client gives each call a new ID, so a request that the program itself
-   * repeats would take effect twice. To prevent that, put an ID into the
-   * request and store the request. The program can then repeat the request for
+   * retries would take effect twice. To prevent that, put an ID into the
+   * request and store the request. The program can then retry the request for
    * 24 hours, also after a reload of the page.
    */
   newOperationId(): string {

@@ -2,7 +2,7 @@ import { anySignal } from "../base/abort.ts";
 import { ChatError } from "../base/errors.ts";
 import { URLCache } from "./fileurls.ts";
 import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
-import { repeat } from "../base/repeat.ts";
+import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
 import { download, upload, type TransferOptions } from "../transport/transfer.ts";
 import { stallTimeout, type FailoverTransport } from "../transport/transport.ts";
@@ -13,8 +13,8 @@ export interface UploadOptions extends TransferOptions {
   name?: string;
 
   /**
-   * The room for which the file is meant. With it, the cluster and the host
-   * program can refuse the file before it is transferred.
+   * The room for which the file is meant. With it, the cluster and the
+   * application can reject the file before it is transferred.
    */
   roomId?: string;
 }
@@ -47,7 +47,7 @@ const failureTime = 60_000;
  *
  * A transfer may take any time. If its node fails, or nothing moves for 10
  * seconds, it continues on another node. It gives up when its attempts have got
- * no further for 30 seconds, or a few minutes if the nodes are silent.
+ * no further for 30 seconds, or a few minutes if the nodes are unresponsive.
  * FileService in the schema lists the reasons of errors.
  */
 export class Files {
@@ -106,21 +106,21 @@ export class Files {
     const signal = o.signal ? anySignal(o.signal, replaced.signal) : replaced.signal;
     let failures = 0;
     let failureEnd = 0; // as in Date.now
-    const load = async (cause?: "error" | "silence") => {
+    const load = async (cause?: "error" | "stall") => {
       if (cause === "error") {
         failures = Date.now() < failureEnd ? failures + 1 : 1;
         failureEnd = Date.now() + failureTime;
         await sleep((failures - 1) * 1_000, signal);
       }
-      const url = await repeat(signal, () => this.#urls.get(uri, !!cause));
+      const url = await retry(signal, () => this.#urls.get(uri, !!cause));
       if (failures >= maxFailures) throw new ChatError("NOT_LOADED", "the browser cannot load or show this file");
       if (signal.aborted || (cause !== "error" && url === element.src)) return;
       setSource(element, url, !!cause);
-      // A silent node causes no error event for minutes.
+      // An unresponsive node causes no error event for minutes.
       const isWaiting = () => ("complete" in element ? !element.naturalWidth : element.readyState < 1);
-      setTimeout(() => element.src === url && element.isConnected && isWaiting() && start("silence"), stallTimeout);
+      setTimeout(() => element.src === url && element.isConnected && isWaiting() && start("stall"), stallTimeout);
     };
-    const start = (cause?: "error" | "silence") => load(cause).catch((err) => signal.aborted || o.onError?.(err));
+    const start = (cause?: "error" | "stall") => load(cause).catch((err) => signal.aborted || o.onError?.(err));
     element.addEventListener("error", () => start("error"), { signal });
     void start();
   }

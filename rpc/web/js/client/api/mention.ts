@@ -80,7 +80,7 @@ export function findMentions(text: string, members: readonly Named[], chosen: re
  * A mention must not hold up its message. So the search among the members ends
  * after 2 s, which can be too short for a room with tens of thousands. Names
  * are then still found, but display names only among the members who were
- * searched. If no node answers within 3 s, the word after each @ counts as a
+ * searched. If no node responds within 3 s, the word after each @ counts as a
  * name. The cluster drops the names of those who cannot read the room.
  */
 export async function findRoomMentions(

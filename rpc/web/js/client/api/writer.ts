@@ -41,9 +41,9 @@ type Ending = "finish" | "interrupt";
  *     for await (const token of tokens) answer.write(token);
  *     await answer.close();
  *
- * The first write is sent at once, and later writes are joined for 200 ms. The
- * writer survives failed nodes like any call, and no text appears twice. If it
- * sends nothing for a minute, the cluster marks the message as interrupted.
+ * The first write is sent immediately, and later writes are joined for 200 ms.
+ * The writer survives failed nodes like any call, and no text appears twice. If
+ * it sends nothing for a minute, the cluster marks the message as interrupted.
  *
  * After a line end above 15 KiB, and at 16 KiB at the latest, the text continues
  * in a new message. Each message has replyTo, but only the first has the other
@@ -65,7 +65,7 @@ export class MessageWriter {
    *
    * The error has the reason STREAM_ENDED if the message was stopped or
    * interrupted, NO_SUCH_MESSAGE if it was deleted, and NOT_ALLOWED if the user
-   * is not a bot. It is retryable if no node has answered for a minute.
+   * is not a bot. It is retryable if no node has responded for a minute.
    */
   readonly signal: AbortSignal = this.#failed.signal;
 
@@ -180,7 +180,7 @@ export class MessageWriter {
   async #fail(err: unknown) {
     this.#error = err;
     this.#failed.abort(err);
-    // After a refused choice, readers would wait for a minute. If this call
+    // After a rejected choice, readers would wait for a minute. If this call
     // fails too, the leader ends the message then.
     if (this.#message && reason(err) === "INVALID") await this.#append("", "interrupt").catch(() => {});
   }

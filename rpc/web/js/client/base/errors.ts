@@ -20,7 +20,7 @@ export class ChatError extends Error {
  * reason returns the stable name of an error's cause, such as "NO_SUCH_USER".
  * The schema lists the reasons of each method.
  *
- * If the host program or a proxy has denied access, the result is the name of
+ * If the application or a proxy has denied access, the result is the name of
  * the status code, such as "PERMISSION_DENIED". The result is "" for an error
  * that does not come from a call.
  */
@@ -29,32 +29,32 @@ export const reason = (err: unknown): string => (err instanceof ChatError ? err.
 /**
  * retryable reports whether a call has failed because the cluster could not
  * complete it, or because the token function has failed. The program can then
- * repeat the request with the same operation ID. Otherwise the cluster has
- * refused the request, and would refuse it again.
+ * retry the request with the same operation ID. Otherwise the cluster has
+ * rejected the request, and would reject it again.
  */
 export const retryable = (err: unknown): boolean =>
   err instanceof ChatError &&
-  ((reasonClasses[err.reason] ?? "refused") !== "refused" || transferReasons.includes(err.reason));
+  ((reasonClasses[err.reason] ?? "rejected") !== "rejected" || transferReasons.includes(err.reason));
 
 /**
- * isRefusedByHost reports whether the host program has refused a call with a
+ * isRejectedByHost reports whether the application has rejected a call with a
  * status of its own, although it knows the user.
  */
-export function isRefusedByHost(err: unknown): boolean {
+export function isRejectedByHost(err: unknown): boolean {
   if (!(err instanceof ChatError) || err.reason === "UNAUTHENTICATED") return false;
   const { byChat, errorClass } = toFailure(err.cause);
-  return !byChat && errorClass === "refused";
+  return !byChat && errorClass === "rejected";
 }
 
-/** The client does not keep repeating a transfer that has failed like this. */
+/** The client does not keep retrying a transfer that has failed like this. */
 const transferReasons = ["BUCKET_UNAVAILABLE", "TRANSFER_STALLED"];
 
 /** ErrorClass says how the client proceeds after a failed attempt. */
 export type ErrorClass =
-  | "refused" // other nodes would refuse it, too
+  | "rejected" // other nodes would reject it, too
   | "notDone" // no effect; try another node
   | "outcomeUnknown" // may have taken effect; try another node
-  | "overloaded"; // no effect; retry after a pause
+  | "overloaded"; // no effect; retry after a backoff
 
 const reasonClasses: Record<string, ErrorClass> = {
   NO_LEADER: "notDone",
@@ -76,8 +76,8 @@ export interface Failure {
   errorClass: ErrorClass;
 
   /**
-   * Whether the error comes from chat, and not from the host program, a proxy
-   * or the browser.
+   * Whether the error comes from chat, and not from the application, a proxy or
+   * the browser.
    */
   byChat: boolean;
 
@@ -104,7 +104,7 @@ export function toFailure(err: unknown): Failure {
   const byHost = named === "HOST_REJECTED";
   return {
     error: new ChatError(named && !byHost ? named : codeName(e.code), e.rawMessage || codeName(e.code), err),
-    errorClass: named ? (reasonClasses[named] ?? "refused") : "outcomeUnknown",
+    errorClass: named ? (reasonClasses[named] ?? "rejected") : "outcomeUnknown",
     byChat: !!named && !byHost,
     denied: e.code === Code.Unauthenticated || e.code === Code.PermissionDenied,
     retryDelay: named && delay && delayedReasons.includes(named) ? durationMs(delay) : 0,
@@ -112,7 +112,7 @@ export function toFailure(err: unknown): Failure {
 }
 
 /**
- * The time in milliseconds for which a call is repeated while a proxy denies
+ * The time in milliseconds for which a call is retried while a proxy denies
  * access. A proxy that reloads its rules denies access for a moment. If the
  * denial lasts longer, only the user can help.
  */

@@ -1,4 +1,4 @@
-// A node refuses a password without TLS, but only after others could read it.
+// A node rejects a password without TLS, but only after others could read it.
 // So the client keeps passwords and tokens off such connections.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { ChatError } from "./errors.ts";

@@ -2,8 +2,8 @@ import { untilAborted } from "./abort.ts";
 
 /**
  * sleep waits for ms milliseconds, and returns false. If the network or the
- * page returns before that, sleep returns true at once. If signal aborts, sleep
- * rejects with the reason of the signal.
+ * page returns before that, sleep returns true immediately. If signal aborts,
+ * sleep rejects with the reason of the signal.
  */
 export async function sleep(ms: number, signal?: AbortSignal): Promise<boolean> {
   const listeners = new AbortController();

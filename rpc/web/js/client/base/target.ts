@@ -2,8 +2,8 @@
 export const toRoom = (id: string) => ({ to: { case: "roomId", value: id } }) as const;
 
 /**
- * toKey returns the target of a message to the room with a key of the host
- * program, such as "order:4711". The user must be a member.
+ * toKey returns the target of a message to the room with a key of the
+ * application, such as "order:4711". The user must be a member.
  */
 export const toKey = (key: string) => ({ to: { case: "roomKey", value: key } }) as const;
 

@@ -1,7 +1,7 @@
 import type { Client } from "../api/client.ts";
 import { maxUnread } from "./mirroredroom.ts";
 import { countNotifying, muteTimeLeft } from "../base/notifications.ts";
-import { repeat } from "../base/repeat.ts";
+import { retry } from "../base/retry.ts";
 import type { RoomStore } from "./roomstore.ts";
 
 /** The milliseconds for which changes are collected before one call. */
@@ -75,7 +75,7 @@ export class Badge {
     this.#countTimer ??= setTimeout(async () => {
       this.#isOutdated = this.#store.markers.size > 0;
       const before = this.#countLoaded();
-      const response = await repeat(this.#signal, () => this.#client.rooms.getUnreadCount({})).catch(() => undefined);
+      const response = await retry(this.#signal, () => this.#client.rooms.getUnreadCount({})).catch(() => undefined);
       this.#countTimer = undefined;
       if (!response || this.#signal.aborted) return; // the loaded rooms still count
       const total = BigInt(response.unread);

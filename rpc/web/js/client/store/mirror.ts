@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { Badge } from "./badge.ts";
 import { getMessages, listMessages, listThreads } from "./calls.ts";
 import type { Client, Subscription } from "../api/client.ts";
-import { isRefusedByHost, reason } from "../base/errors.ts";
+import { isRejectedByHost, reason } from "../base/errors.ts";
 import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
 import type { Event, MessageAppended, Signal } from "../../gen/raftchat/v1/event_pb.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
@@ -32,7 +32,7 @@ import {
 } from "./mirroredroom.ts";
 import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { ProfileCache } from "./profiles.ts";
-import { repeat } from "../base/repeat.ts";
+import { retry } from "../base/retry.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TypingTracker } from "./typing.ts";
 import { contains, keepNewest, keepOldest, maxWindowSize, windowSize, withMessages } from "./window.ts";
@@ -255,7 +255,7 @@ export class Mirror {
    */
   async resolve(roomKey: string): Promise<string> {
     const loaded = this.rooms.find(({ room }) => room.key && room.key === roomKey);
-    return loaded?.key ?? (await this.#repeat(() => this.#client.rooms.getRoom({ roomKey }))).room!.id;
+    return loaded?.key ?? (await this.#retry(() => this.#client.rooms.getRoom({ roomKey }))).room!.id;
   }
 
   /**
@@ -315,7 +315,7 @@ export class Mirror {
     const roomId = parseThreadKey(key)?.roomId ?? key;
     // The key may come from an address, so a rejection must not end the mirror.
     if (roomId && !this.get(roomId) && this.state !== "loading")
-      void this.#exclusive(() => this.#repeatOptional(() => this.#loadRoom(roomId, true))).then(() => this.#notify());
+      void this.#exclusive(() => this.#retryOptional(() => this.#loadRoom(roomId, true))).then(() => this.#notify());
     this.#loadReadMarkers([key]);
     this.#notify();
     let isWatching = true;
@@ -749,10 +749,10 @@ export class Mirror {
     const { accounts } = this.#client;
     const loaded = new Set(this.rooms.map((r) => r.key));
     const [{ rooms, nextPageToken }, threads, own, blocked] = await Promise.all([
-      this.#repeat(() => this.#client.rooms.listRooms({ pageSize: Math.max(this.#pageSize, loaded.size) })),
-      this.#repeatOptional(() => listThreads(this.#client, "")),
-      this.#repeatOptional(() => accounts.getOwnAccount({})),
-      this.#repeatOptional(() => accounts.listBlockedAccounts({})),
+      this.#retry(() => this.#client.rooms.listRooms({ pageSize: Math.max(this.#pageSize, loaded.size) })),
+      this.#retryOptional(() => listThreads(this.#client, "")),
+      this.#retryOptional(() => accounts.getOwnAccount({})),
+      this.#retryOptional(() => accounts.listBlockedAccounts({})),
     ]);
     this.#account = own?.account;
     this.blocked = blocked?.users ?? [];
@@ -798,12 +798,12 @@ export class Mirror {
     this.#stale.clear();
     for (const [key, withMessages] of stale) {
       try {
-        await this.#repeat(() =>
+        await this.#retry(() =>
           parseThreadKey(key) ? this.#loadThread(key, withMessages) : this.#loadRoom(key, withMessages),
         );
       } catch (err) {
         const lost = ["NO_SUCH_ROOM", "NOT_MEMBER", "NO_SUCH_MESSAGE", "NOT_ALLOWED"];
-        if (!lost.includes(reason(err)) && !isRefusedByHost(err)) throw err;
+        if (!lost.includes(reason(err)) && !isRejectedByHost(err)) throw err;
         this.#store.remove(this.#store.toKey(key));
       }
     }
@@ -833,12 +833,12 @@ export class Mirror {
     const key = roomKey(room);
     if (lacksLastMessage(room)) {
       const list = () => listMessages(this.#client, key, 1, { beforeSeq: room.lastSeq + 1n });
-      room.lastMessage = (await this.#repeatOptional(list))?.messages[0];
+      room.lastMessage = (await this.#retryOptional(list))?.messages[0];
     }
     const old = this.get(key);
     this.#store.setRoom(room, withMessages);
     const isShown = canRead(room) && this.#store.watched.includes(key);
-    if (withMessages && isShown) await this.#repeatOptional(() => this.#reloadMessages(key));
+    if (withMessages && isShown) await this.#retryOptional(() => this.#reloadMessages(key));
     if (room.threadRoot) {
       const r = this.get(key);
       if (r && !r.root) await this.#loadRoots(room.threadRoot.roomId, [r]);
@@ -857,7 +857,7 @@ export class Mirror {
    * #loadThreads reads the threads that the user follows or watches in a room.
    */
   async #loadThreads(roomId: string) {
-    const followed = (await this.#repeatOptional(() => listThreads(this.#client, roomId))) ?? [];
+    const followed = (await this.#retryOptional(() => listThreads(this.#client, roomId))) ?? [];
     for (const thread of followed) this.#setRoom(thread, true);
     const others = this.#store.selectThreads(roomId).filter((r) => !followed.some((thread) => thread.id === r.room.id));
     for (const { key } of others) this.#reload(key);
@@ -868,7 +868,7 @@ export class Mirror {
   /** #loadRoots reads the root messages of some threads of a room. */
   async #loadRoots(roomId: string, threads: MirroredRoom[]) {
     const seqs = threads.map((r) => r.room.threadRoot!.seq);
-    for (const [seq, root] of (await this.#repeatOptional(() => getMessages(this.#client, roomId, seqs))) ?? []) {
+    for (const [seq, root] of (await this.#retryOptional(() => getMessages(this.#client, roomId, seqs))) ?? []) {
       this.#store.update(threadKey({ roomId, seq }), { root });
       if (root?.threadId) this.#store.setThreadId(threadKey(root), root.threadId);
     }
@@ -908,7 +908,7 @@ export class Mirror {
 
   /** #reloadSome reads some messages of a room again. */
   async #reloadSome(roomId: string, seqs: bigint[]) {
-    const found = await this.#repeatOptional(() => getMessages(this.#client, roomId, seqs));
+    const found = await this.#retryOptional(() => getMessages(this.#client, roomId, seqs));
     for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
   }
 
@@ -990,7 +990,7 @@ export class Mirror {
       const room = this.get(roomId)?.room;
       if (!room || room.threadRoot || !this.#store.watched.includes(roomId)) return;
       const list = () => this.#client.rooms.listMembers({ roomId, pageSize: maxSignalMembers });
-      const page = room.members <= maxSignalMembers ? await this.#repeatOptional(list) : undefined;
+      const page = room.members <= maxSignalMembers ? await this.#retryOptional(list) : undefined;
       const others = page?.members.filter(({ name }) => name && name !== this.user && !this.blocked.includes(name));
       this.#publish(roomId, { readMarkers: new Map(others?.map((m) => [m.name, m.readSeq])) });
     };
@@ -1006,17 +1006,16 @@ export class Mirror {
     else setTimeout(() => this.#sendMarker(roomId), markerDelay);
   }
 
-  #repeat<T>(call: () => Promise<T>): Promise<T> {
-    return repeat(this.#closed.signal, call);
+  #retry<T>(call: () => Promise<T>): Promise<T> {
+    return retry(this.#closed.signal, call);
   }
 
   /**
-   * #repeatOptional is #repeat for data without which the mirror still works.
-   * It returns undefined if the call is rejected, for example by the
-   * application.
+   * #retryOptional is #retry for data without which the mirror still works. It
+   * returns undefined if the call is rejected, for example by the application.
    */
-  #repeatOptional<T>(call: () => Promise<T>): Promise<T | undefined> {
-    return this.#repeat(call).catch(() => undefined);
+  #retryOptional<T>(call: () => Promise<T>): Promise<T | undefined> {
+    return this.#retry(call).catch(() => undefined);
   }
 
   /** #publish changes a room and calls the listeners. */

@@ -10,7 +10,7 @@ import {
   type SendRequest,
 } from "../../gen/raftchat/v1/message_pb.ts";
 import { targetKey, toTarget, type OutgoingMessage } from "./mirroredroom.ts";
-import { repeat } from "../base/repeat.ts";
+import { retry } from "../base/retry.ts";
 
 /**
  * Draft is the content of a new message. SendRequest in the schema describes
@@ -110,10 +110,10 @@ export class Outbox {
    * IDs. A rejected message stays rejected until the user decides.
    */
   restore() {
-    for (const { id, json, time, refusal } of this.#readStored()) {
+    for (const { id, json, time, rejection } of this.#readStored()) {
       if (this.#stored.has(id)) continue;
       try {
-        const error = refusal && new ChatError(refusal.reason, refusal.message);
+        const error = rejection && new ChatError(rejection.reason, rejection.message);
         this.#add({ request: fromJsonString(SendRequestSchema, json), time: new Date(time), error });
       } catch {
         // The message is from another version of the client.
@@ -150,7 +150,7 @@ export class Outbox {
       try {
         if (this.#lookups.has(request)) await this.#lookups.get(request);
         throwIfAborted(signal);
-        const { receipt } = await repeat(signal, () => this.#client.messages.send(request));
+        const { receipt } = await retry(signal, () => this.#client.messages.send(request));
         this.#sending.delete(key);
         this.#set(key, this.#getOthers(key, request), toMessage(request, receipt!, user));
       } catch (error) {
@@ -214,7 +214,7 @@ interface StoredMessage {
   id: string; // the operation ID
   json: string; // the request
   time: number;
-  refusal?: { reason: string; message: string };
+  rejection?: { reason: string; message: string };
 }
 
 /** Each change stores all unsent messages, so their JSON is cached. */
@@ -222,6 +222,6 @@ const stored = new WeakMap<SendRequest, string>();
 function toStored({ request, time, error }: OutgoingMessage): StoredMessage {
   let json = stored.get(request);
   if (!json) stored.set(request, (json = toJsonString(SendRequestSchema, request)));
-  const refusal = error ? { reason: reason(error), message: (error as Error).message } : undefined;
-  return { id: request.operationId, json, time: time.getTime(), refusal };
+  const rejection = error ? { reason: reason(error), message: (error as Error).message } : undefined;
+  return { id: request.operationId, json, time: time.getTime(), rejection };
 }

@@ -11,7 +11,7 @@ const showTime = 6_000;
  * The backoff after a rejected signal, as in a room that is too large for
  * signals.
  */
-const refusalPause = 60_000;
+const rejectionBackoff = 60_000;
 
 /**
  * TypingTracker knows who is typing in each room, and sends the signal "typing"
@@ -57,7 +57,7 @@ export class TypingTracker {
     const sent = (this.#lastSignal = { roomId, nextTime: Date.now() + sendInterval, call: new AbortController() });
     this.#client
       .sendSignal({ target: toRoom(roomId), name: "typing" }, { timeoutMs: sendInterval, signal: sent.call.signal })
-      .catch((err) => retryable(err) || (sent.nextTime += refusalPause));
+      .catch((err) => retryable(err) || (sent.nextTime += rejectionBackoff));
   }
 
   /**

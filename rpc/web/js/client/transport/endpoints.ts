@@ -3,7 +3,7 @@ import type { Socket } from "./socket.ts";
 import type { Watchdog } from "./watchdog.ts";
 
 /**
- * A node that answers but has no leader will probably work again soon, because
+ * A node that responds but has no leader will probably work again soon, because
  * an election takes less than a second. So the first steadyRetries attempts
  * have a constant delay, in milliseconds, and only later attempts back off.
  */
@@ -81,31 +81,31 @@ export class EndpointList {
 
   /**
    * markFailed records that a node could not serve a call, and sets the time of
-   * its next attempt. answered is true if the node itself has reported the
+   * its next attempt. responded is true if the node itself has reported the
    * failure. Concurrent calls that fail together count as one failure.
    */
-  markFailed(e: Endpoint, answered: boolean) {
+  markFailed(e: Endpoint, responded: boolean) {
     const now = Date.now();
     if (now < e.retryAt) return;
     e.failures++;
     const backoff = Math.min(50 * 2 ** e.failures, maxRetryDelay) * (0.75 + Math.random() / 2);
-    e.retryAt = now + (answered && e.failures <= steadyRetries ? steadyRetryDelay : backoff);
+    e.retryAt = now + (responded && e.failures <= steadyRetries ? steadyRetryDelay : backoff);
   }
 
   /**
-   * checkStreams is called when a node has not answered a call. The event
+   * checkStreams is called when a node has not responded to a call. The event
    * streams of that node have then probably failed, too. So checkStreams ends
-   * those that have been silent for the given time, without waiting for their
-   * own timeout.
+   * those that have been idle for the given time, without waiting for their own
+   * timeout.
    */
-  checkStreams(e: Endpoint, silence: number) {
-    for (const watchdog of e.watchdogs) watchdog.cancelAfter(silence);
+  checkStreams(e: Endpoint, idleTime: number) {
+    for (const watchdog of e.watchdogs) watchdog.cancelAfter(idleTime);
   }
 
   /**
    * waitForRetry waits until a node may be tried again, and for at least
    * minDelay. If the network or the page returns, it ends early, and all nodes
-   * may be tried at once.
+   * may be tried immediately.
    */
   async waitForRetry(signal?: AbortSignal, minDelay = 0) {
     const delay = Math.min(...this.#endpoints.map((e) => e.retryAt)) - Date.now();

@@ -3,7 +3,7 @@ import { ChatError, type Failure } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 
 /**
- * TokenFunction returns a new token of the host program, which consists of
+ * TokenFunction returns a new token of the application, which consists of
  * printable ASCII. It returns "", null or undefined if the user is no longer
  * logged in. The signal aborts when the client stops waiting, after 10 seconds.
  */
@@ -13,17 +13,17 @@ export type TokenFunction = (signal: AbortSignal) => string | null | undefined |
 const tokenTimeout = 10_000;
 
 /**
- * The milliseconds between two calls of the token function, so that refused
+ * The milliseconds between two calls of the token function, so that rejected
  * calls cannot flood the issuer of the tokens. While the function fails, the
- * pause doubles up to maxTokenPause.
+ * backoff doubles up to maxTokenBackoff.
  */
-const minTokenPause = 1_000;
-const maxTokenPause = 8_000;
+const minTokenBackoff = 1_000;
+const maxTokenBackoff = 8_000;
 
 /**
  * The milliseconds for which a token counts as new for the call that has waited
- * for it. The refusal of a new token is final. A later refusal may mean that
- * this token has expired too, for example during an outage.
+ * for it. The rejection of a new token is final. A later rejection may mean
+ * that this token has expired too, for example during an outage.
  */
 const freshTokenTime = 5_000;
 
@@ -54,8 +54,8 @@ export class TokenSource {
 
   async #renew() {
     // The limit applies if somebody sets the clock back.
-    const pause = Math.min(this.#nextCall - Date.now(), maxTokenPause);
-    if (pause > 0) await sleep(pause);
+    const backoff = Math.min(this.#nextCall - Date.now(), maxTokenBackoff);
+    if (backoff > 0) await sleep(backoff);
     try {
       const token = this.closed ? "" : await this.#call();
       if (!token) throw new ChatError("UNAUTHENTICATED", "there is no new token; log in again");
@@ -65,7 +65,7 @@ export class TokenSource {
       this.#failures++;
       throw err;
     } finally {
-      this.#nextCall = Date.now() + Math.min(minTokenPause * 2 ** Math.max(this.#failures - 1, 0), maxTokenPause);
+      this.#nextCall = Date.now() + Math.min(minTokenBackoff * 2 ** Math.max(this.#failures - 1, 0), maxTokenBackoff);
     }
   }
 
@@ -96,7 +96,7 @@ function noToken(cause: unknown): ChatError {
 export class AttemptTokens {
   #source: TokenSource;
   #token = ""; // of the last attempt
-  #isRefused = false; // #token
+  #isRejected = false; // #token
   #isFresh = false; // #token, when the last attempt began
   #renewTime = 0; // as in Date.now
 
@@ -107,11 +107,12 @@ export class AttemptTokens {
   /**
    * next returns the token for the next attempt. It rejects as
    * TokenSource.renew does, and with NO_TOKEN if signal aborts. The next call
-   * then returns the old token, whose refusal may have been a fault of a proxy.
+   * then returns the old token, whose rejection may have been a fault of a
+   * proxy.
    */
   async next(signal: AbortSignal): Promise<string> {
-    const mustRenew = this.#isRefused && this.#token === this.#source.token;
-    this.#isRefused = false;
+    const mustRenew = this.#isRejected && this.#token === this.#source.token;
+    this.#isRejected = false;
     if (mustRenew || !this.#source.token) {
       await untilAborted(this.#source.renew(), signal).catch((err) => {
         throw signal.aborted ? noToken("no response yet") : err;
@@ -127,7 +128,7 @@ export class AttemptTokens {
    * next token may cure it.
    */
   markFailed({ error }: Failure): boolean {
-    return (this.#isRefused = error.reason === "UNAUTHENTICATED" && !this.#isFresh);
+    return (this.#isRejected = error.reason === "UNAUTHENTICATED" && !this.#isFresh);
   }
 
   /** markAccepted records that a node has accepted the last token. */

@@ -9,7 +9,7 @@ export class Session {
   /** The source of the tokens, while the client uses a token function. */
   source?: TokenSource;
 
-  /** The name of the user whom the host program must identify, or "". */
+  /** The name of the user whom the application must identify, or "". */
   user = "";
 
   #token = "";
@@ -36,7 +36,7 @@ export class Session {
   }
 
   /**
-   * This signal aborts when the client logs out. The host program may accept a
+   * This signal aborts when the client logs out. The application may accept a
    * token even after that, so the client must end its subscriptions itself.
    */
   get loggedOut(): AbortSignal {
@@ -68,8 +68,7 @@ export class Session {
   /**
    * trackReplacement announces a call that may replace the session of a token.
    * The promise has the new token, or "" if the session was not replaced. The
-   * repetition of a finished call returns the same token, which replaces
-   * nothing.
+   * retry of a finished call returns the same token, which replaces nothing.
    */
   trackReplacement(token: string, call: Promise<string>) {
     const earlier = this.#successors.get(token);
@@ -78,9 +77,9 @@ export class Session {
   }
 
   /**
-   * successor returns the token with which to repeat a call that has failed
-   * with err, or "" if err has another cause than the replacement of the
-   * session. A node can refuse the old token before the new one has arrived.
+   * successor returns the token with which to retry a call that has failed with
+   * err, or "" if err has another cause than the replacement of the session. A
+   * node can reject the old token before the new one has arrived.
    */
   async successor(token: string, err: unknown): Promise<string> {
     return (reason(err) === "UNAUTHENTICATED" && (await this.#successors.get(token))) || "";
@@ -89,7 +88,7 @@ export class Session {
   /**
    * headers returns the headers of a call, with the token and the expected
    * user. It also adds the newest log index, so that a read includes everything
-   * that this client has seen, whichever node answers.
+   * that this client has seen, whichever node responds.
    */
   headers(token: string, init?: HeadersInit): Headers {
     const h = new Headers(init);

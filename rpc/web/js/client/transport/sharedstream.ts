@@ -78,7 +78,7 @@ export async function* subscribeShared(
  * socket, six streams over HTTP/1.1 would block all calls of a browser.
  * Therefore only the tab that holds a Web Lock has a connection, and it sends
  * the frames to the other tabs. If that tab closes, the next tab gets the lock,
- * and continues at the same cursor. If that tab does not answer, another tab
+ * and continues at the same cursor. If that tab does not respond, another tab
  * takes the lock from it.
  */
 export class SharedStream {
@@ -117,7 +117,7 @@ export class SharedStream {
   #received: string;
   #queue: Post[] = [];
 
-  /** The reason why the cluster has refused the connection. */
+  /** The reason why the cluster has rejected the connection. */
   #error?: unknown;
 
   /** #notify is called after a change of #queue or #error. */
@@ -132,7 +132,7 @@ export class SharedStream {
     this.#signals = new SharedSignals(name, o.request);
     this.#channel = new BroadcastChannel(name);
     this.#channel.onmessage = ({ data }: MessageEvent<Post | typeof ping>) => {
-      if (data === ping) return this.#answerPing();
+      if (data === ping) return this.#respondToPing();
       if (data.frame) onFrame(data.frame);
       this.#add(data);
     };
@@ -150,10 +150,10 @@ export class SharedStream {
 
   /**
    * next returns the next post. It returns undefined when the signal has
-   * aborted, and rejects if the cluster refuses the connection.
+   * aborted, and fails if the cluster rejects the connection.
    *
    * If no post arrives in time, next pings the tab with the connection. If the
-   * ping gets no answer, this tab takes the lock.
+   * ping gets no response, this tab takes the lock.
    */
   async next(): Promise<Post | undefined> {
     let pinged = !this.#received; // #start has sent a ping
@@ -251,12 +251,14 @@ export class SharedStream {
   }
 
   /**
-   * #answerPing tells the other tabs that this tab still has a working
+   * #respondToPing tells the other tabs that this tab still has a working
    * connection. A suspended page may receive pings while its connection stands
-   * still, so #answerPing does not answer if the connection makes no progress.
+   * still, so #respondToPing does not respond if the connection makes no
+   * progress.
    */
-  #answerPing() {
-    // Without a node, the time has to cover an attempt and the pause after it.
+  #respondToPing() {
+    // Without a node, the time has to cover an attempt and the backoff after
+    // it.
     const maxInactivity = this.#live ? heartbeatTimeout : 2 * heartbeatTimeout;
     if (!this.#isConnected || Date.now() - this.#lastActive > maxInactivity) return;
     const frame = this.#live ? create(SubscribeResponseSchema, { cursor: this.#received }) : undefined;

@@ -26,10 +26,10 @@ const maxRequestBytes = 200 << 10;
 const maxUnreadBytes = 1 << 20;
 
 /**
- * If a call gets no answer, and the socket has also been silent for this many
+ * If a call gets no response, and the socket has also been idle for this many
  * milliseconds, the socket counts as broken.
  */
-const maxSilence = 1_500;
+const maxIdleTime = 1_500;
 
 /**
  * The headers that a SocketRequest can express, with their valid values. A call
@@ -45,12 +45,12 @@ const socketHeaders: Record<string, RegExp> = {
 /** SocketEnd says how a socket has ended. */
 export type SocketEnd =
   | "notOpened" // the node is down, or something blocks sockets
-  | "broken" // cut off or silent
+  | "broken" // cut off or unresponsive
   | "closed"; // by the client or the node
 
-/** Call is a call or a subscription that waits for its answer. */
+/** Call is a call or a subscription that waits for its response. */
 interface Call {
-  onAnswer: (answer: SocketResponse | ConnectError) => void;
+  onResponse: (response: SocketResponse | ConnectError) => void;
   onFrame?: (frame: SubscribeResponse, bytes: number) => void;
   isCancelled?: boolean;
 }
@@ -119,7 +119,7 @@ export class Socket {
     return this.state === "open";
   }
 
-  /** release closes the socket as soon as its calls have their answers. */
+  /** release closes the socket as soon as its calls have their responses. */
   release() {
     this.#isReleased = true;
     this.isReusable = false;
@@ -143,13 +143,13 @@ export class Socket {
     throwIfAborted(signal);
     const path = `/${method.parent.typeName}/${method.name}`;
     let id = 0;
-    const answered = new Promise<SocketResponse | ConnectError>((onAnswer) => {
-      id = this.#start(path, toBinary(method.input, request), headers, { onAnswer });
+    const responded = new Promise<SocketResponse | ConnectError>((onResponse) => {
+      id = this.#start(path, toBinary(method.input, request), headers, { onResponse });
     });
-    const answer = await untilAborted(answered, signal).finally(() => this.#cancel(id, watchdog));
-    if (answer instanceof ConnectError || answer.kind.case !== "response") throw toError(answer);
-    const header = new Headers({ "Chat-Index": String(answer.index) });
-    const message = fromBinary(method.output, answer.kind.value);
+    const response = await untilAborted(responded, signal).finally(() => this.#cancel(id, watchdog));
+    if (response instanceof ConnectError || response.kind.case !== "response") throw toError(response);
+    const header = new Headers({ "Chat-Index": String(response.index) });
+    const message = fromBinary(method.output, response.kind.value);
     return { stream: false, service: method.parent, method, header, message, trailer: new Headers() };
   }
 
@@ -164,10 +164,10 @@ export class Socket {
     throwIfAborted(signal);
     const unread: { frame: SubscribeResponse; bytes: number }[] = [];
     let unreadBytes = 0;
-    let answer: SocketResponse | ConnectError | undefined;
+    let response: SocketResponse | ConnectError | undefined;
     let notify = () => {};
     const call: Call = {
-      onAnswer: (a) => ((answer = a), notify()),
+      onResponse: (r) => ((response = r), notify()),
       onFrame: (frame, bytes) => {
         if (unreadBytes > maxUnreadBytes) return this.#cancel(id);
         unread.push({ frame, bytes });
@@ -189,7 +189,7 @@ export class Socket {
           unreadBytes -= next.bytes;
           yield next.frame;
         } else if (call.isCancelled) return;
-        else if (answer) throw toError(answer);
+        else if (response) throw toError(response);
         else await untilAborted(new Promise<void>((resolve) => (notify = resolve)), signal);
       }
     } finally {
@@ -202,7 +202,7 @@ export class Socket {
     const id = ++this.#lastId;
     const token = headers.get("Authorization")?.slice("Bearer ".length) ?? "";
     if (this.state !== "open") {
-      call.onAnswer(cutOff());
+      call.onResponse(cutOff());
       return id;
     }
     this.#calls.set(id, call);
@@ -220,12 +220,12 @@ export class Socket {
     return id;
   }
 
-  /** #cancel does nothing if the call has its answer. */
+  /** #cancel does nothing if the call has its response. */
   #cancel(id: number, watchdog?: Watchdog) {
     const call = this.#calls.get(id);
     if (!call || call.isCancelled) return;
     call.isCancelled = true;
-    if (watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxSilence) return this.#end("broken");
+    if (watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxIdleTime) return this.#end("broken");
     this.#send({ id, cancel: true });
     if (this.#isReleased) this.release();
   }
@@ -244,7 +244,7 @@ export class Socket {
       if (!oldest?.isCancelled) oldest?.onFrame?.(kind.value, bytes);
     } else if (kind.case) {
       if (kind.case === "failure" && kind.value.reason === "HTTP_REQUIRED") this.isReusable = false;
-      this.#calls.get(id)?.onAnswer(response);
+      this.#calls.get(id)?.onResponse(response);
       this.#calls.delete(id);
       if (this.#isReleased) this.release();
     }
@@ -252,7 +252,7 @@ export class Socket {
 
   /**
    * byNode says that the node has closed the socket in order. The calls without
-   * an answer have then had no effect.
+   * a response have then had no effect.
    */
   #end(end: SocketEnd, byNode = false) {
     if (this.state === "ended") return;
@@ -262,7 +262,7 @@ export class Socket {
     this.#endHandshake();
     this.#ws?.close();
     const error = byNode ? chatError(Code.Unavailable, "CLOSED", "the node has closed the connection") : cutOff();
-    for (const call of this.#calls.values()) call.onAnswer(error);
+    for (const call of this.#calls.values()) call.onResponse(error);
     this.#calls.clear();
     this.#onEnd(end);
   }
@@ -270,11 +270,11 @@ export class Socket {
 
 const cutOff = () => new ConnectError("the connection was cut off", Code.Unavailable);
 
-/** toError returns the error that the same answer has over HTTP. */
-function toError(answer: SocketResponse | ConnectError): ConnectError {
-  if (answer instanceof ConnectError) return answer;
-  if (answer.kind.case !== "failure") return new ConnectError("the stream has ended");
-  const { code, reason, message, retryDelay } = answer.kind.value;
+/** toError returns the error that the same response has over HTTP. */
+function toError(response: SocketResponse | ConnectError): ConnectError {
+  if (response instanceof ConnectError) return response;
+  if (response.kind.case !== "failure") return new ConnectError("the stream has ended");
+  const { code, reason, message, retryDelay } = response.kind.value;
   const error = chatError(code in Code ? code : Code.Unknown, reason, message);
   if (retryDelay) error.details.push({ desc: RetryInfoSchema, value: { retryDelay } });
   return error;

@@ -9,10 +9,11 @@ import type { Attempt } from "./watchdog.ts";
 // All times are in milliseconds.
 
 /**
- * Some proxies never answer the handshake of a socket. So after this time, the
- * stream starts over HTTP while the handshake continues. If sockets have worked
- * before, a slow handshake rather means that many clients are returning to the
- * node, which a second connection would only burden. The stream then waits.
+ * Some proxies never respond to the handshake of a socket. So after this time,
+ * the stream starts over HTTP while the handshake continues. If sockets have
+ * worked before, a slow handshake rather means that many clients are returning
+ * to the node, which a second connection would only burden. The stream then
+ * waits.
  */
 const firstHandshakeTime = 1_000;
 
@@ -20,17 +21,17 @@ const firstHandshakeTime = 1_000;
  * The time for which the client avoids sockets after a fault. It doubles with
  * each further fault, and is then stretched at random by up to a half.
  */
-const minPause = 4_000;
-const maxPause = 300_000;
+const minBackoff = 4_000;
+const maxBackoff = 300_000;
 
 /** The age at which a working socket proves that the faults are over. */
 const healthyAge = 15_000;
 
 /**
  * A socket stays with its node, even behind a load balancer that has better
- * nodes. So if nodes have refused the stream for this time, HTTP takes over.
+ * nodes. So if nodes have rejected the stream for this time, HTTP takes over.
  */
-const maxRefusedTime = 2_000;
+const maxRejectedTime = 2_000;
 
 type Request = MessageInitShape<typeof SubscribeRequestSchema>;
 
@@ -42,16 +43,16 @@ type Request = MessageInitShape<typeof SubscribeRequestSchema>;
  *
  * A browser does not tell why a handshake has failed. So the same attempt
  * continues over HTTP. If that fails too, the node is down. If it works,
- * something blocks sockets, and the source tries them again after a pause.
+ * something blocks sockets, and the source tries them again after a backoff.
  */
 export class StreamSource {
-  /** The sockets remain while nodes refuse the stream, as in an election. */
+  /** The sockets remain while nodes reject the stream, as in an election. */
   #sockets = new Map<Endpoint, Socket>();
   #hasWorked = false; // a socket, since the last failed handshake
   #hasBroken = false; // a socket, since the last healthy one
-  #pauses = 0; // since the last healthy socket
-  #pauseEnd = 0; // as in Date.now
-  #refused = new Streak();
+  #backoffs = 0; // since the last healthy socket
+  #backoffEnd = 0; // as in Date.now
+  #rejected = new Streak();
 
   constructor(readonly useSockets: boolean) {}
 
@@ -63,7 +64,7 @@ export class StreamSource {
   /**
    * read makes one attempt, and yields its frames. It throws the error with
    * which the stream ends. It returns if the caller should start the next
-   * attempt at once, for example because a socket has become available.
+   * attempt immediately, for example because a socket has become available.
    */
   async *read(endpoint: Endpoint, request: Request, attempt: Attempt): AsyncGenerator<SubscribeResponse> {
     let socket = this.#connect(endpoint);
@@ -75,8 +76,8 @@ export class StreamSource {
     }
     attempt.watchdog.resume();
     for await (const frame of readStream(endpoint.baseUrl, request, attempt)) {
-      this.#refused.update(false);
-      if (needsHttp || socket?.state === "ended") this.#pause();
+      this.#rejected.update(false);
+      if (needsHttp || socket?.state === "ended") this.#backOff();
       needsHttp = false;
       yield frame;
       // Heartbeats bring the loop here every few seconds.
@@ -98,9 +99,9 @@ export class StreamSource {
       for await (const frame of socket.subscribe(request, attempt)) {
         if (!isAccepted) this.#releaseOthers(socket);
         isAccepted = this.#hasWorked = true;
-        this.#refused.update(false);
+        this.#rejected.update(false);
         if (socket.state === "open") endpoint.sockets.add(socket);
-        if (Date.now() - socket.startTime > healthyAge) [this.#hasBroken, this.#pauses] = [false, 0];
+        if (Date.now() - socket.startTime > healthyAge) [this.#hasBroken, this.#backoffs] = [false, 0];
         yield frame;
       }
       return false;
@@ -112,15 +113,15 @@ export class StreamSource {
       // A middleware may check the token, and sees it only over HTTP.
       if (reason === "UNAUTHENTICATED" && !wasUsed) return true;
       // Without a token, each further attempt would need a handshake.
-      const isLasting = this.#refused.update(true) >= maxRefusedTime;
-      if (isLasting || !attempt.headers.has("Authorization")) this.#pause();
+      const isLasting = this.#rejected.update(true) >= maxRejectedTime;
+      if (isLasting || !attempt.headers.has("Authorization")) this.#backOff();
       throw err;
     }
   }
 
   /** #connect returns a socket, which may still be opening, or none. */
   #connect(endpoint: Endpoint): Socket | undefined {
-    if (!this.useSockets || !globalThis.WebSocket || this.#isPaused) return undefined;
+    if (!this.useSockets || !globalThis.WebSocket || this.#isBackingOff) return undefined;
     const old = this.#sockets.get(endpoint);
     if (old?.isReusable) return old;
     old?.release();
@@ -140,19 +141,19 @@ export class StreamSource {
   #recordEnd(end: SocketEnd) {
     if (end === "notOpened") this.#hasWorked = false;
     if (end !== "broken") return;
-    if (this.#hasBroken) this.#pause();
+    if (this.#hasBroken) this.#backOff();
     this.#hasBroken = true;
   }
 
-  #pause() {
-    if (this.#isPaused) return;
-    this.#pauseEnd = Date.now() + Math.min(minPause * 2 ** this.#pauses++, maxPause) * (1 + Math.random() / 2);
+  #backOff() {
+    if (this.#isBackingOff) return;
+    this.#backoffEnd = Date.now() + Math.min(minBackoff * 2 ** this.#backoffs++, maxBackoff) * (1 + Math.random() / 2);
     this.#releaseOthers();
   }
 
-  get #isPaused(): boolean {
-    const rest = this.#pauseEnd - Date.now();
-    return rest > 0 && rest <= 2 * maxPause; // Somebody may set the clock back.
+  get #isBackingOff(): boolean {
+    const rest = this.#backoffEnd - Date.now();
+    return rest > 0 && rest <= 2 * maxBackoff; // Somebody may set the clock back.
   }
 
   #releaseOthers(kept?: Socket) {

@@ -10,7 +10,7 @@ import { responseTimeout, maxResponseTimeout, type FailoverTransport } from "./t
 import { Watchdog } from "./watchdog.ts";
 
 /**
- * A node sends a heartbeat every 5 seconds. If a stream is silent for more than
+ * A node sends a heartbeat every 5 seconds. If a stream is idle for more than
  * this many milliseconds, the subscription continues on another node.
  */
 export const heartbeatTimeout = 7_000;
@@ -26,13 +26,13 @@ const pollTime = 1_000;
 
 /**
  * After a suspension of the page, the stream has most likely failed. When the
- * page returns, a stream ends at once if it has been silent for this many
+ * page returns, a stream ends immediately if it has been idle for this many
  * milliseconds.
  */
 const returnTimeout = 6_000;
 
 /**
- * The milliseconds for which a subscription keeps trying while all nodes refuse
+ * The milliseconds for which a subscription keeps trying while all nodes reject
  * it with LIMIT.
  */
 const maxLimitedTime = 60_000;
@@ -65,10 +65,10 @@ export interface SubscriptionOptions {
 }
 
 /**
- * subscribe yields the frames of a subscription without a gap or a repetition.
- * If a node fails, it continues on another node. It ends when o.signal aborts.
+ * subscribe yields the frames of a subscription without gaps or duplicates. If
+ * a node fails, it continues on another node. It ends when o.signal aborts.
  *
- * subscribe throws a ChatError only if a node refuses the subscription with a
+ * subscribe throws a ChatError only if a node rejects the subscription with a
  * reason, if the user has logged out, or if access is denied from the start.
  */
 export async function* subscribe(
@@ -113,7 +113,7 @@ async function* readStreams(
       if (o.signal.aborted) return;
       if (!retryable(err)) throw err;
       o.onLost(err);
-      continue; // TokenSource pauses between the calls of its function.
+      continue; // TokenSource backs off between the calls of its function.
     }
     const endpoint = t.endpoints.pick();
     if (endpoint === leaderless) leaderless = undefined;
@@ -150,7 +150,7 @@ async function* readStreams(
       if (changed.aborted) continue;
       const failure = toFailure(err);
       const { error, errorClass } = failure;
-      cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not answered`) : error;
+      cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not responded`) : error;
       if (tokens?.markFailed(failure)) continue;
       // A node that cannot flush its response ends the stream by itself.
       if ((polls || firstFrameTime) && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
@@ -166,7 +166,7 @@ async function* readStreams(
       // Other errors do not end the streak, because one node that is down would
       // then hide the denials of all other nodes.
       const isDenied = !accepted && failure.denied && denied.update(true) >= maxDeniedTime;
-      if ((errorClass === "refused" && !limitIsTemporary) || isDenied) throw error;
+      if ((errorClass === "rejected" && !limitIsTemporary) || isDenied) throw error;
       if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
       if (!firstFrameTime && watchdog.timedOut) {
         timeout = Math.min(2 * timeout, maxResponseTimeout);
@@ -177,10 +177,10 @@ async function* readStreams(
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
     }
-    // A node without a leader still answers, so the subscription remains live
+    // A node without a leader still responds, so the subscription remains live
     // while it tries each other node once.
     if (!leaderless) o.onLost(cause);
-    // The failed node may be due again after the pause below.
+    // The failed node may be due again after the backoff below.
     if (leaderless || firstFrameTime) t.endpoints.moveToBack(endpoint);
     const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
     const delay = 20 + (firstFrameTime ? Math.random() * spread : 0);

@@ -34,8 +34,8 @@ export const noSuchFile = () => new ChatError("NO_SUCH_FILE", "no such file");
 
 /**
  * The client cannot see bytes move that wait in buffers, of which there are up
- * to maxBufferedBytes. So the answer to an upload gets the additional time that
- * they need on a link with slowBytesPerMs.
+ * to maxBufferedBytes. So the response to an upload gets the additional time
+ * that they need on a link with slowBytesPerMs.
  */
 const maxBufferedBytes = 2 << 20;
 const slowBytesPerMs = 32;
@@ -78,12 +78,12 @@ async function checkReadable(file: Blob) {
     });
 }
 
-type Answer = { status: number; index: string | null; text: string };
+type UploadResponse = { status: number; index: string | null; text: string };
 
 /** In a browser, only XMLHttpRequest reports the progress of a request. */
 function postWithXHR(url: string, file: Blob, { headers, signal }: Attempt, onSent: (bytes: number) => void) {
   const xhr = new XMLHttpRequest();
-  const answer = new Promise<Answer>((resolve, reject) => {
+  const response = new Promise<UploadResponse>((resolve, reject) => {
     xhr.onload = () => resolve({ status: xhr.status, index: xhr.getResponseHeader("Chat-Index"), text: xhr.response });
     xhr.onerror = xhr.onabort = () => reject(new Error("the connection is lost"));
   });
@@ -91,7 +91,7 @@ function postWithXHR(url: string, file: Blob, { headers, signal }: Attempt, onSe
   xhr.open("POST", url);
   headers.forEach((value, name) => xhr.setRequestHeader(name, value));
   xhr.send(file);
-  return untilAborted(answer, signal).finally(() => xhr.abort());
+  return untilAborted(response, signal).finally(() => xhr.abort());
 }
 
 /**

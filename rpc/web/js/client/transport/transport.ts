@@ -16,8 +16,8 @@ import { Watchdog, type Attempt } from "./watchdog.ts";
 const callTimeout = 30_000;
 
 /**
- * The milliseconds that a node has to answer a call before the client tries
- * another node. The time doubles after each node that does not answer, up to
+ * The milliseconds that a node has to respond to a call before the client tries
+ * another node. The time doubles after each node that does not respond, up to
  * maxResponseTimeout.
  */
 export const responseTimeout = 2_000;
@@ -41,7 +41,7 @@ export interface Call {
   timeoutMs?: number;
   header?: HeadersInit;
 
-  /** The milliseconds for which the first node may be silent. */
+  /** The milliseconds for which the first node may be unresponsive. */
   timeout: number;
   changesState?: boolean;
   replacesSession?: boolean;
@@ -54,7 +54,7 @@ export interface Call {
 }
 
 /**
- * FailoverTransport sends each call to one node, and repeats the call at
+ * FailoverTransport sends each call to one node, and retries the call at
  * another node if the first node cannot serve it. All attempts have the same
  * operation ID, so the call takes effect only once. An attempt uses the socket
  * of a subscription if the node has one, and otherwise HTTP.
@@ -100,18 +100,18 @@ export class FailoverTransport implements Transport {
     const changesState = "operationId" in method.input.field;
     const { request, size } = this.#createRequest(method.input, init, changesState);
     if (this.exposed && hasCredentials(method, request)) throw tlsRequired(this.exposed);
-    // For this method, the node waits for servers that do not answer.
+    // For this method, the node waits for servers that do not respond.
     const timeout = method.name === "Diagnose" ? maxResponseTimeout : responseTimeout;
     const call = { signal, timeoutMs, header, timeout, changesState, replacesSession: replacesSession(method) };
     return this.tryNodes(call, async (endpoint, attempt) => {
-      // A large answer on a slow link shows its progress only over HTTP. So a
+      // A large response on a slow link shows its progress only over HTTP. So a
       // call that has had a timeout uses no socket.
       const sockets = attempt.watchdog.timeout === responseTimeout ? [...endpoint.sockets] : [];
       const socket = sockets.find((s) => s.accepts(method, size, attempt.headers));
-      const answer = await socket?.call(method, request, attempt).catch((err) => {
+      const overSocket = await socket?.call(method, request, attempt).catch((err) => {
         if (toFailure(err).error.reason !== "HTTP_REQUIRED") throw err; // This socket accepts no more calls.
       });
-      const response = answer ?? (await post(endpoint, method, request, attempt));
+      const response = overSocket ?? (await post(endpoint, method, request, attempt));
       this.session.updateIndex(Number(response.header.get("Chat-Index")));
       return response;
     });
@@ -119,7 +119,7 @@ export class FailoverTransport implements Transport {
 
   /**
    * tryNodes calls run for one node after another, until a node serves or
-   * refuses the call, or the time is up. If run throws a ChatError, the call
+   * rejects the call, or the time is up. If run throws a ChatError, the call
    * ends with that error.
    */
   async tryNodes<T>(call: Call, run: (endpoint: Endpoint, attempt: Attempt) => Promise<T>): Promise<T> {
@@ -129,7 +129,7 @@ export class FailoverTransport implements Transport {
     let token = this.session.token;
     const tokens = this.session.source && new AttemptTokens(this.session.source);
     let { deadline, ended } = startTimeLimit(call);
-    // maybeDone says that an attempt without an answer may have taken effect.
+    // maybeDone says that an attempt without a response may have taken effect.
     let maybeDone = false;
     // triedOther says that the call has already moved away from a busy node.
     let triedOther = false;
@@ -171,8 +171,8 @@ export class FailoverTransport implements Transport {
       if (!lastError || !ended.aborted) lastError = failure.error;
       maybeDone ||= !!call.changesState && failure.errorClass === "outcomeUnknown";
       if (tokens?.markFailed(failure)) continue;
-      let pause: Promise<unknown>;
-      if (failure.errorClass === "refused") {
+      let backoff: Promise<unknown>;
+      if (failure.errorClass === "rejected") {
         this.endpoints.markWorking(endpoint);
         // Perhaps only this node cannot reach the bucket.
         if (failure.error.reason === "BUCKET_UNAVAILABLE" && !triedOther && this.endpoints.preferOther(endpoint)) {
@@ -185,8 +185,8 @@ export class FailoverTransport implements Transport {
           token = successor;
           continue;
         }
-        if (!failure.retryDelay || Date.now() + failure.retryDelay > deadline) throw refusalError(failure, maybeDone);
-        pause = sleep(failure.retryDelay, ended);
+        if (!failure.retryDelay || Date.now() + failure.retryDelay > deadline) throw rejectionError(failure, maybeDone);
+        backoff = sleep(failure.retryDelay, ended);
       } else if (failure.errorClass === "overloaded") {
         this.endpoints.markWorking(endpoint);
         if (!triedOther && this.endpoints.preferOther(endpoint)) {
@@ -194,20 +194,20 @@ export class FailoverTransport implements Transport {
           continue;
         }
         const delay = Math.max(failure.retryDelay, minOverloadDelay);
-        // A busy node refuses many clients at the same time. The pause is
-        // random, so that they do not return together.
-        pause = sleep(delay * (1 + Math.random() / 2), ended);
+        // A busy node rejects many clients at the same time. The backoff has
+        // jitter, so that they do not return together.
+        backoff = sleep(delay * (1 + Math.random() / 2), ended);
       } else {
-        if (denied.update(failure.denied) >= maxDeniedTime) throw refusalError(failure, maybeDone);
+        if (denied.update(failure.denied) >= maxDeniedTime) throw rejectionError(failure, maybeDone);
         this.endpoints.markFailed(endpoint, failure.errorClass === "notDone");
         if (watchdog.timedOut) {
           timeout = Math.min(2 * timeout, maxTimeout);
           this.endpoints.checkStreams(endpoint, responseTimeout);
         }
-        pause = this.endpoints.waitForRetry(ended);
+        backoff = this.endpoints.waitForRetry(ended);
       }
       try {
-        await pause;
+        await backoff;
       } catch {
         throwIfAborted(signal);
         throw giveUpError(lastError, maybeDone);
@@ -274,14 +274,14 @@ const endsSession = ({ name, parent }: DescMethodUnary, { sessionId }: Record<st
   parent.name === "AccountService" && (name === "DeleteAccount" || (name === "Logout" && !sessionId));
 
 /**
- * refusalError returns the error of a refused call. maybeDone says that an
+ * rejectionError returns the error of a rejected call. maybeDone says that an
  * earlier attempt may have taken effect.
  *
- * The cluster checks the operation ID before the rules, so most refusals prove
- * that the earlier attempt had no effect. But if the call was refused before it
- * reached the log, the outcome remains unknown.
+ * The cluster checks the operation ID before the rules, so most rejections
+ * prove that the earlier attempt had no effect. But if the call was rejected
+ * before it reached the log, the outcome remains unknown.
  */
-function refusalError({ error: err, byChat }: Failure, maybeDone: boolean): ChatError {
+function rejectionError({ error: err, byChat }: Failure, maybeDone: boolean): ChatError {
   if (!maybeDone || (byChat && !["UNAUTHENTICATED", "RATE_LIMITED", "NO_SPACE"].includes(err.reason))) return err;
   const hasEnded = byChat && err.reason === "UNAUTHENTICATED";
   return unknownOutcome(err, hasEnded ? "the session has ended since the first attempt" : err.message);
@@ -295,5 +295,5 @@ const unknownOutcome = (err: ChatError, cause = err.message) =>
  */
 function giveUpError(err: ChatError, maybeDone: boolean): ChatError {
   if (maybeDone) return unknownOutcome(err);
-  return retryable(err) ? err : new ChatError("NO_LEADER", `no node answers: ${err.message}`, err);
+  return retryable(err) ? err : new ChatError("NO_LEADER", `no node responds: ${err.message}`, err);
 }

@@ -17,7 +17,7 @@ export interface Attempt {
  * the watchdog uses the time of day. All times are in milliseconds.
  */
 export class Watchdog {
-  /** Whether the watchdog has aborted the call because of its silence. */
+  /** Whether the watchdog has aborted the call because it was idle. */
   timedOut = false;
 
   #fetch?: typeof fetch;
@@ -27,8 +27,8 @@ export class Watchdog {
   #timer: ReturnType<typeof setInterval>;
 
   /**
-   * timeout is the longest allowed silence, and can be changed later.
-   * fetch replaces the global function. onProgress is called when bytes arrive.
+   * timeout is the longest allowed idle time, and can be changed later. fetch
+   * replaces the global function. onProgress is called when bytes arrive.
    */
   constructor(
     public timeout: number,
@@ -98,12 +98,12 @@ export class Watchdog {
   }
 
   /**
-   * cancelAfter aborts the call now if it has been silent for the given time.
+   * cancelAfter aborts the call now if it has been idle for the given time.
    */
-  cancelAfter(silence: number) {
-    if (this.#paused || Date.now() - this.#lastProgress < silence) return;
+  cancelAfter(idleTime: number) {
+    if (this.#paused || Date.now() - this.#lastProgress < idleTime) return;
     this.timedOut = true;
-    this.#call.abort(new Error("the node has not answered"));
+    this.#call.abort(new Error("the node has not responded"));
   }
 
   /** pause stops the timeout while the program processes a frame. */

@@ -37,7 +37,7 @@ class Login extends ChatElement {
   `;
 
   protected firstUpdated() {
-    // The form must not take the focus from the page of the host program.
+    // The form must not take the focus from the application's page.
     const isFree = document.activeElement === document.body && window === top;
     if (isFree) this.querySelector("input")!.focus({ preventScroll: true });
   }

@@ -47,7 +47,7 @@ export async function editProfile(from: Element) {
   });
 }
 
-/** OwnAvatar shows the picture of the user, and changes it at once. */
+/** OwnAvatar shows the picture of the user, and changes it immediately. */
 class OwnAvatar extends ChatElement {
   static styles = css`
     chat-own-avatar { --size: 56px; display: flex; flex-wrap: wrap; align-items: center; gap: 8px; color: var(--ink); }
@@ -126,7 +126,9 @@ export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
   });
 }
 
-/** toggleBlock blocks a user after a question, or ends the block at once. */
+/**
+ * toggleBlock blocks a user after a question, or ends the block immediately.
+ */
 function toggleBlock(from: Element, user: string) {
   const root = from.getRootNode();
   const { accounts } = session.client;

@@ -60,7 +60,7 @@ export class Composer extends ChatElement implements ComposerElement {
     this.#afterEdit(() => this.#draft.change({ edit }));
   }
 
-  /** takeBack moves a message that the cluster has refused into the draft. */
+  /** takeBack moves a message that the cluster has rejected into the draft. */
   takeBack(outgoing: OutgoingMessage) {
     const { text, mentions, replyTo, attachments } = outgoing.request;
     this.#afterEdit(() => {
@@ -147,16 +147,16 @@ export class Composer extends ChatElement implements ComposerElement {
   protected render() {
     const draft = this.#draft;
     const { text } = this.#typed;
-    const refusal = this.#describeRefusal();
-    const label = draft.edit ? t("editMessage") : refusal || this.#describeTarget();
+    const rejection = this.#describeRejection();
+    const label = draft.edit ? t("editMessage") : rejection || this.#describeTarget();
     const { index, selected } = this.#suggestions ?? {};
     const id = this.#id;
-    const mayAttach = !refusal && !draft.edit && storesFiles();
+    const mayAttach = !rejection && !draft.edit && storesFiles();
     const waiting = draft.waiting.filter((c) => c.uploads.length);
     return html`
       ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="queue">${waiting.map((c) => this.#renderWaiting(c))}</div>
-      <div class="notice" role="alert">${this.#renderNotice(refusal)}</div>
+      <div class="notice" role="alert">${this.#renderNotice(rejection)}</div>
       <form part="composer" @submit=${(e: Event) => (e.preventDefault(), this.#submit())}>
         ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
         <div class="line">
@@ -164,13 +164,13 @@ export class Composer extends ChatElement implements ComposerElement {
           <div class="grow">
             <div class="copy" aria-hidden="true" data-text=${text.slice(0, maxMeasured)}></div>
             <textarea part="input" name="text" rows="1" dir=${text ? "auto" : nothing} .value=${live(text)}
-              placeholder=${label} aria-label=${label} ?disabled=${!!refusal} aria-autocomplete="list"
+              placeholder=${label} aria-label=${label} ?disabled=${!!rejection} aria-autocomplete="list"
               aria-controls=${selected ? id : nothing} aria-activedescendant=${selected ? `${id}-${index}` : nothing}
               aria-describedby="${id}-pause"
               @input=${this.#onInput} @keydown=${this.#onKey} @paste=${this.#onPaste} @blur=${this.#onBlur}
               @keyup=${this.#followCursor} @click=${this.#followCursor}></textarea>
           </div>
-          ${refusal ? nothing : this.#renderButtons()}
+          ${rejection ? nothing : this.#renderButtons()}
         </div>
       </form>
       ${this.#renderStatus()}`;
@@ -182,19 +182,19 @@ export class Composer extends ChatElement implements ComposerElement {
     return room.id === this.key ? t("sendTo", { name: isolate(title(room)) }) : t("sendToThread");
   }
 
-  /** #describeRefusal says why the user cannot write here, or returns "". */
-  #describeRefusal(): string {
+  /** #describeRejection says why the user cannot write here, or returns "". */
+  #describeRejection(): string {
     const room = parentRoom(this.key);
     if (!room || maySend(this.key)) return "";
     if (!isDirect(room)) return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
     return room.peer ? t("peerBlocked", { name: nameText(room.peer) }) : t("peerDeleted");
   }
 
-  #renderNotice(refusal: string) {
+  #renderNotice(rejection: string) {
     const { text } = this.#typed;
     const count = excess(trim(text));
-    // A text hides the placeholder, which has the refusal.
-    const error = (text && refusal) || this.#error;
+    // A text hides the placeholder, which has the rejection.
+    const error = (text && rejection) || this.#error;
     if (error || !count) return error ? html`<p class="error">${error}</p>` : nothing;
     const asFile = html`<button type="button" class="link" @click=${this.#attachText}>${t("attachAsFile")}</button>`;
     const mayAttach = !this.#draft.edit && storesFiles();

@@ -6,7 +6,7 @@ import { Upload, type Uploaded } from "../media/uploads.ts";
 const prefix = "draft ";
 const saveDelayMs = 500;
 
-// The storage belongs to the page of the host program, and also holds unsent
+// The storage belongs to the application's page, and also holds unsent
 // messages. So it keeps only the newest drafts within these limits.
 const maxDrafts = 100;
 const maxCharacters = 500_000;
@@ -121,7 +121,7 @@ export class Draft implements Content {
     this.change({ uploads: [...this.uploads, new Upload(file, this.roomId, onChange)] });
   }
 
-  /** take removes the content from the draft, at once and in all tabs. */
+  /** take removes the content from the draft, immediately and in all tabs. */
   take(): Content {
     const { typed, replyTo, uploads } = this;
     this.change({ typed: empty, replyTo: 0, uploads: [] });
@@ -218,7 +218,7 @@ export function draftOf(key: string): Draft {
   return drafts.get(key)!;
 }
 
-/** watchPage may be repeated, because a listener is added only once. */
+/** watchPage is idempotent, because a listener is added only once. */
 function watchPage() {
   session.beforeClose.add(closeAll);
   addEventListener("storage", synchronize);

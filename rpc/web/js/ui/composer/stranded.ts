@@ -12,7 +12,7 @@ const seen = new WeakSet<OutgoingMessage>();
 let dialog: HTMLDialogElement | undefined;
 
 /**
- * A refused message appears in its conversation, but that may be gone.
+ * A rejected message appears in its conversation, but that may be gone.
  * showStranded shows such messages in a dialog, from which the user can copy
  * them.
  */

@@ -85,7 +85,7 @@ export class Suggestions {
     const token = findToken(text, cursor);
     const start = cursor - token.length;
     if (token === this.#token && start === this.start) return;
-    // Until the answer arrives, Enter must not select what no longer matches.
+    // Until the response arrives, Enter must not select what no longer matches.
     const matches = (s: Suggestion) => rank(s, fold(token.slice(1))) < noMatch;
     const kept = token && start === this.start ? this.items.filter(matches) : [];
     this.close();

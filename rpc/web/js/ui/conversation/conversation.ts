@@ -8,7 +8,7 @@ import { ChatElement, define, isComposing, isTouch, type Place } from "../core/e
 import { headerStyles, renderBack, renderRoomHeader, renderThreadHeader } from "./header.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
-import { noticeStyles, renderInvitation, renderNotice, renderRefusal, renderWaiting } from "../widgets/notice.ts";
+import { noticeStyles, renderInvitation, renderNotice, renderRejection, renderWaiting } from "../widgets/notice.ts";
 import "../widgets/panel.ts";
 import type { Panel } from "../widgets/panel.ts";
 import { watchPeople } from "../core/person.ts";
@@ -206,7 +206,7 @@ export class Conversation extends ChatElement {
     const { error } = this.#lookup ?? {};
     let notice: unknown = renderWaiting(session.mirror.error);
     if (!this.#roomKey) notice = renderNotice("thread", t("chooseConversation"));
-    else if (error) notice = renderRefusal(error, () => this.#lookUp(this.#roomKey));
+    else if (error) notice = renderRejection(error, () => this.#lookUp(this.#roomKey));
     else if (room?.role === MemberRole.INVITED) notice = renderInvitation(room);
     return html`<section class="pane room" part="room">
       ${this.back ? html`<header part="header">${renderBack()}</header>` : nothing}${notice}

@@ -57,8 +57,8 @@ export class ChatElement extends LitElement {
 }
 
 /**
- * PublicElement is an element that the page of the host program uses. Its
- * shadow root keeps the styles of that page out.
+ * PublicElement is an element that the application's page uses. Its shadow root
+ * keeps the styles of that page out.
  */
 export abstract class PublicElement extends ChatElement {
   constructor() {

@@ -4,7 +4,7 @@ import { locale, t, type Strings } from "./locale.ts";
 /** explain says in plain words why a call has failed. */
 export function explain(err: unknown): string {
   const message = err instanceof Error ? err.message : String(err);
-  // Details, such as a text of the host program, say more than a fixed text.
+  // Details, such as a text of the application, say more than a fixed text.
   const hasDetails = message.startsWith("not allowed: ");
   if (reason(err) in locale.strings && !hasDetails) return t(reason(err) as keyof Strings);
   if (retryable(err)) return t("unreachable");

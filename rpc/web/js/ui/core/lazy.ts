@@ -1,11 +1,11 @@
 // A page outlives the node that has served it, and the loss of its network. So
-// it fetches the small modules before the user needs them, and repeats an
+// it fetches the small modules before the user needs them, and retries an
 // import that has failed.
 
 /** The milliseconds for which a message waits for an optional module. */
 const patience = 3000;
 
-/** The number of failed repetitions for each URL. */
+/** The number of failed retries for each URL. */
 const failures: Record<string, number> = {};
 
 /**

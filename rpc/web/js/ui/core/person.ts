@@ -20,9 +20,9 @@ const profile = (user: string) => session.mirror.profile(user);
 export const isGuest = () => profile(session.user)?.kind === AccountKind.GUEST;
 
 /**
- * hasID reports whether the name of a user is an ID from the host program,
- * which the elements never show. Until the profile of the user is loaded, the
- * account of the page's own user decides.
+ * hasID reports whether the name of a user is an ID from the application, which
+ * the elements never show. Until the profile of the user is loaded, the account
+ * of the page's own user decides.
  */
 export const hasID = (user: string) =>
   !!user && ((profile(user) ?? profile(session.user))?.nameIsId ?? session.mirror.state === "loading");

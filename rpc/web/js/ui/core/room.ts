@@ -77,7 +77,7 @@ export function maySend(key: string): boolean {
  * withRoomName gives a room any title. It passes the title as the display name
  * to a call that creates or renames the room, together with a name that it
  * derives from the title. Only the nodes know which names are valid and free,
- * so it repeats the call with other names while they refuse the name.
+ * so it retries the call with other names while they reject the name.
  */
 export async function withRoomName<T>(
   title: string,

@@ -3,7 +3,7 @@ import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin,
 
 /**
  * Configuration says how the elements of a page reach the chat. With user or
- * token, the host program is in charge of the login. Without them, the elements
+ * token, the application is in charge of the login. Without them, the elements
  * use the last login of <chat-app> in this browser, or else the cookies.
  */
 export interface Configuration extends Options {}
@@ -25,7 +25,7 @@ class Session {
   /**
    * The state is "starting" until the user is known. {@link mirror} exists only
    * while the state is "open", and Mirror.state then describes the connection.
-   * The state is "loggedOut" without a user, and after a lasting refusal.
+   * The state is "loggedOut" without a user, and after a lasting rejection.
    */
   state: "starting" | "open" | "loggedOut" = "starting";
 
@@ -56,7 +56,7 @@ class Session {
   /** What a message can contain, or undefined until the settings are loaded. */
   limits?: { maxTextBytes: number; maxAttachments: number; storesFiles: boolean };
 
-  /** Whether only the host program creates rooms and adds members. */
+  /** Whether only the application creates rooms and adds members. */
   hostStartsConversations = false;
 
   #configuration: Configuration = {};
@@ -72,7 +72,10 @@ class Session {
   /** The texts of a session that has ended without a logout; see #end. */
   #rescued?: { user: string; texts: [string, string][] };
 
-  /** Whether the user has logged in with <chat-app>, and not with the host. */
+  /**
+   * Whether the user has logged in with <chat-app>, and not with the
+   * application.
+   */
   get hasOwnLogin(): boolean {
     return this.#token !== "";
   }
@@ -122,7 +125,7 @@ class Session {
     if (this.#isStarted) this.reconnect();
   }
 
-  /** reconnect starts the session again, for example after a refusal. */
+  /** reconnect starts the session again, for example after a rejection. */
   readonly reconnect = () => void this.#connect();
 
   /**
@@ -140,7 +143,7 @@ class Session {
 
   /**
    * replaceToken runs a call that replaces the token of the client. The nodes
-   * may refuse the old token in other tabs before this tab has the new one. So
+   * may reject the old token in other tabs before this tab has the new one. So
    * the stored login first tells those tabs to wait.
    */
   async replaceToken(call: () => Promise<unknown>) {
@@ -258,7 +261,7 @@ class Session {
    * The nodes do not say whether a session has expired, or whether its user has
    * ended it because the device is lost. So the drafts leave the storage in
    * both cases, but this tab keeps them in memory for the next login of the
-   * same user. The drafts of a user of the host program stay, because its login
+   * same user. The drafts of a user of the application stay, because its login
    * usually loads another page.
    */
   #end(err: unknown) {
@@ -336,8 +339,8 @@ export const configure = (configuration: Configuration) => session.configure(con
 /**
  * logout closes the chat in all tabs of the user, and removes the drafts and
  * the unsent messages from this browser. It has done that when it returns its
- * promise. Call it when a user logs out of the host program. On a page that
- * does not know the user, it applies to all users of the browser.
+ * promise. Call it when a user logs out of the application. On a page that does
+ * not know the user, it applies to all users of the browser.
  *
  * After a login with <chat-app>, it also removes the token and ends the session
  * in the cluster. The promise waits up to 30 seconds for that, and never fails.

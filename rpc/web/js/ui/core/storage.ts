@@ -49,7 +49,7 @@ export interface Login {
 
 export const loginKey = "chat session";
 
-/** If localStorage refuses the login, it lasts as long as the page. */
+/** If localStorage rejects the login, it lasts as long as the page. */
 let unstoredLogin: Login | undefined;
 
 export function readLogin(): Login | undefined {

@@ -1,9 +1,9 @@
 import { css } from "lit";
 
 /**
- * theme has the colors and the styles that all elements share. The page of the
- * host program sets the variables that begin with --chat. The other colors
- * derive from them, so that a few variables give a complete look.
+ * theme has the colors and the styles that all elements share. The
+ * application's page sets the variables that begin with --chat. The other
+ * colors derive from them, so that a few variables give a complete look.
  */
 export const theme = css`
   :host { display: block; }

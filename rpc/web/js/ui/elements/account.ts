@@ -12,8 +12,8 @@ import { showSessions } from "../account/sessions.ts";
 const hookTimeout = 3000;
 
 /**
- * openAccountMenu shows the menu of the user. The host program manages the
- * login and the account of its own users, so their menu has fewer items.
+ * openAccountMenu shows the menu of the user. The application manages the login
+ * and the account of its own users, so their menu has fewer items.
  */
 export function openAccountMenu(from: HTMLElement, app: ChatApp) {
   const { hasOwnLogin } = session;

@@ -18,7 +18,7 @@ import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { theme } from "../core/theme.ts";
 
-/** Below this width in pixels, the list and the conversation take turns. */
+/** Below this width in pixels, the list and the conversation alternate. */
 const minWideWidth = 640;
 
 /** TitleDetail is the detail of the event "chat-title". */
@@ -112,7 +112,10 @@ export class ChatApp extends PublicElement {
     document.removeEventListener("keydown", this.#handleKey);
   }
 
-  /** Ctrl+K belongs to the host's page while the focus is elsewhere in it. */
+  /**
+   * Ctrl+K belongs to the application's page while the focus is elsewhere in
+   * it.
+   */
   #handleKey = async (e: KeyboardEvent) => {
     if (isComposing(e) || e.defaultPrevented || !(e.ctrlKey || e.metaKey) || e.altKey || e.shiftKey) return;
     // A keyboard for another script has no k, but it has the key.

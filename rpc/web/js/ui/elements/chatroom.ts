@@ -3,7 +3,7 @@ import { css, html, type PropertyValues } from "lit";
 import { roomOf } from "../conversation/conversation.ts";
 import { define, PublicElement, type Place } from "../core/element.ts";
 import { t } from "../core/locale.ts";
-import { noticeStyles, renderClosed, renderNotice, renderRefusal, renderWaiting } from "../widgets/notice.ts";
+import { noticeStyles, renderClosed, renderNotice, renderRejection, renderWaiting } from "../widgets/notice.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { theme } from "../core/theme.ts";
@@ -24,7 +24,7 @@ const styles = css`
 export class ChatRoom extends PublicElement {
   static properties = { key: {}, room: {} };
 
-  /** The key that the host program has given the room, such as "order:4711". */
+  /** The key that the application has given the room, such as "order:4711". */
   declare key?: string;
 
   /**
@@ -56,7 +56,7 @@ export class ChatRoom extends PublicElement {
     if (changed.has("key") || changed.has("room") || mirror !== this.#mirror) this.#lookup = this.#place = undefined;
     this.#mirror = mirror;
     if (!mirror || !this.key || this.room) return;
-    // The host program may create the room, or add the user, at a later time.
+    // The application may create the room, or add the user, at a later time.
     const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.key);
     if (!this.#lookup || (this.#lookup.error && hasArrived())) void this.#lookUp(mirror, this.key);
   }
@@ -82,7 +82,7 @@ export class ChatRoom extends PublicElement {
     if (!mirror) return renderClosed();
     const home = this.room || this.#lookup?.id;
     if (!this.key && !home) return renderNotice("thread", t("chooseConversation"));
-    if (this.#lookup?.error) return renderRefusal(this.#lookup.error, () => this.#lookUp(mirror, this.key!));
+    if (this.#lookup?.error) return renderRejection(this.#lookup.error, () => this.#lookUp(mirror, this.key!));
     if (!home) return renderWaiting(mirror.error);
     // A search result or a member can lead to another room, with a way back.
     const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };

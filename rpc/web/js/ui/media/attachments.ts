@@ -282,7 +282,7 @@ function fit({ width, height }: Attachment): [number, number] {
 function renderLink(a: Attachment) {
   const url = URL.canParse(a.uri, location.href) && new URL(a.uri, location.href);
   if (!url || !/^https?:$/.test(url.protocol)) {
-    return html`<div class="card file" part="file">${renderFacts("file", a, t("linkRefused"))}</div>`;
+    return html`<div class="card file" part="file">${renderFacts("file", a, t("linkRejected"))}</div>`;
   }
   const host = url.host.length > 26 ? `…${url.host.slice(-25)}` : url.host; // Its end names the owner.
   return html`<a class="card file" part="file" href=${url.href} title=${url.host} target="_blank"

@@ -11,7 +11,7 @@ type Bytes = Uint8Array<ArrayBuffer>;
  * video without its tags. The orientation and the color profile stay. The first
  * bytes decide the format, and files of other formats are returned unchanged.
  *
- * Damaged files lose what follows the damage, or fail with a RangeError.
+ * Corrupt files lose what follows the corruption, or fail with a RangeError.
  */
 export async function removeMetadata(file: Blob): Promise<Blob> {
   const head = text(await read(file.slice(0, 64)), 0, 64);
@@ -49,7 +49,7 @@ function readOrientation(exif: Bytes): number {
       return orientation >= 1 && orientation <= 8 ? orientation : 1;
     }
   } catch {
-    // Browsers also show a photo with damaged EXIF data upright.
+    // Browsers also show a photo with corrupt EXIF data upright.
   }
   return 1;
 }
@@ -242,7 +242,7 @@ function eraseItems(b: Bytes, meta: Box[]) {
       at += version ? indexSize : 0;
       const start = base + next(offsetSize);
       const item = b.subarray(start, start + next(lengthSize));
-      // Some decoders refuse an image with an item that is not valid.
+      // Some decoders reject an image with an item that is not valid.
       if (type === "mime") item.fill(0x20).set(bytes(`<x:xmpmeta xmlns:x="adobe:ns:meta/"/>`).subarray(0, item.length));
       if (type !== "Exif") continue;
       const orientation = item.length < 4 ? 1 : readOrientation(item.subarray(4 + view(item).getUint32(0)));

@@ -15,7 +15,7 @@ const maxSmallPixels = 1e6;
  */
 export async function uploadFile(file: File, o: Omit<UploadOptions, "name">): Promise<Attachment> {
   const { files } = session.client;
-  const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileDamaged"))));
+  const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileCorrupt"))));
   const a = await files.upload(content, { ...o, name: file.name });
   const isLarge =
     content.size > maxSmallBytes || a.width * a.height > maxSmallPixels || /^image\/(hei|avif|gif)/.test(a.mediaType);
@@ -27,7 +27,7 @@ export async function uploadFile(file: File, o: Omit<UploadOptions, "name">): Pr
     if (a.mediaType.startsWith("video/")) drawn = await (await extras())?.drawPoster(await files.url(a.uri), o.signal);
     if (drawn) {
       Object.assign(a, { width: drawn.width, height: drawn.height });
-      // The rules of the host program may look at the name.
+      // The rules of the application may look at the name.
       const name = `thumbnail.${drawn.image.type.slice("image/".length)}`;
       a.thumbnailUri = (await files.upload(drawn.image, { name, roomId: o.roomId, signal: o.signal })).uri;
     }

@@ -38,7 +38,7 @@ export const composerOf = (from: Element) => from.closest(".pane")?.querySelecto
 export const isWithin = (m: Message, limit: Settings["editWindow"]) =>
   !limit?.seconds || Date.now() - timestampDate(m.createTime!).getTime() < Number(limit.seconds) * 1000;
 
-/** Only the host program and bots can edit a message with a type. */
+/** Only the application and bots can edit a message with a type. */
 export const mayEdit = (m: Message, key: string) =>
   m.sender === session.user && maySend(key) && !m.type && isWithin(m, session.settings?.editWindow);
 

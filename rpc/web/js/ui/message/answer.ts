@@ -1,5 +1,5 @@
-// This file shows what is special in the messages of bots and of the host
-// program: they can be written piece by piece, and they can offer choices.
+// This file shows what is special in the messages of bots and of the
+// application: they can be written piece by piece, and they can offer choices.
 import { StreamState, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { change } from "./actions.ts";

@@ -74,7 +74,7 @@ function format(m: Written): Formatted {
   return f;
 }
 
-// The alternatives exclude each other, so that a mismatch is found at once.
+// The alternatives exclude each other, so that a mismatch is found immediately.
 const emoji =
   String.raw`\p{RI}{2}|[#*\d]\ufe0f?\u20e3|` +
   String.raw`(?![\p{EMod}\p{RI}])\p{EPres}|\P{EPres}(?<=\p{ExtPict})(?=\ufe0f|\p{EMod})`;

@@ -84,7 +84,7 @@ class Details extends ChatElement {
           run: () => this.#archive(room),
         },
       block && { ...block, icon: "block" },
-      // Only the host program could bring the user back to one of its rooms.
+      // Only the application could bring the user back to one of its rooms.
       !isDirect(room) &&
         !room.key && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
       isOwner && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },
@@ -102,7 +102,7 @@ class Details extends ChatElement {
       const update = (names: object) =>
         session.client.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== room.topic && { topic }) });
       if (name === old) return update({});
-      // The name of a room of the host program is its key, which cannot change.
+      // The name of a room of the application is its key, which cannot change.
       return room.key ? update({ displayName: name }) : withRoomName(name, update);
     });
   }

@@ -85,7 +85,7 @@ export class Finder extends ChatElement {
     const isArchive = this.listing === "archived";
     const roomPage = async (pageToken?: string) => {
       if (isArchive) return rooms.listRooms({ archived: true, pageToken }, { signal });
-      const page = await rooms.searchRooms({ ...request, pageToken }, { signal }).catch(ignoreRefusal);
+      const page = await rooms.searchRooms({ ...request, pageToken }, { signal }).catch(ignoreRejection);
       // Without a public directory, only the name of a room finds it. A user
       // who sees the title "Summer party" does not see "summer-party".
       const pattern = request.pattern.replace(/\s+/g, "-");
@@ -97,7 +97,7 @@ export class Finder extends ChatElement {
         old?.nextRooms === "" ? undefined : roomPage(old?.nextRooms),
         old?.nextAccounts === "" || isArchive
           ? undefined
-          : accounts.listAccounts({ ...request, pageToken: old?.nextAccounts }, { signal }).catch(ignoreRefusal),
+          : accounts.listAccounts({ ...request, pageToken: old?.nextAccounts }, { signal }).catch(ignoreRejection),
       ]);
       if (signal.aborted || old !== this.found) return;
       this.error = undefined;
@@ -206,8 +206,8 @@ export class Finder extends ChatElement {
 }
 define("chat-finder", Finder);
 
-/** The host program may forbid the search for users, or for rooms. */
-function ignoreRefusal(err: unknown): undefined {
+/** The application may forbid the search for users, or for rooms. */
+function ignoreRejection(err: unknown): undefined {
   if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;
 }
 

@@ -26,7 +26,7 @@ export interface OpenDetail {
   /** The Room.id of a room, "ID/SEQ" for a thread, or "" for nothing. */
   room: string;
 
-  /** The Room.key of that room, if the host program has created it. */
+  /** The Room.key of that room, if the application has created it. */
   key: string;
 
   /** The sequence number of the message to show, as for a search result. */

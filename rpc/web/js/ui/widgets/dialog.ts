@@ -142,7 +142,7 @@ const renderField = (field: Field) =>
   </label>`;
 
 // The attribute maxlength would cut a pasted text without a notice. The nodes
-// refuse a long one, and the dialog then stays open.
+// reject a long one, and the dialog then stays open.
 function renderInput(field: Field) {
   const { name, type = "text", value = "", required, readOnly, autocomplete = "off", options = [] } = field;
   switch (type) {

@@ -43,10 +43,10 @@ export function renderClosed() {
 }
 
 /**
- * renderRefusal says why a room cannot be opened. The cluster does not tell a
- * stranger whether a private room exists.
+ * renderRejection says why a room cannot be opened. The cluster does not tell a
+ * non-member whether a private room exists.
  */
-export function renderRefusal(error: unknown, retry: () => void) {
+export function renderRejection(error: unknown, retry: () => void) {
   const isClosed = ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(reason(error));
   return isClosed ? renderNotice("lock", t("NO_SUCH_ROOM")) : renderNotice("thread", explain(error), retry);
 }

@@ -119,7 +119,7 @@ export class Pages<T> implements ReactiveController {
         signal.throwIfAborted();
         found.push(...items);
         token = next;
-        // A search can take long, so its first results appear at once.
+        // A search can take long, so its first results appear immediately.
         if (!isQuiet) show();
         this.#host.requestUpdate();
       } while (token && found.length < count);

@@ -2,10 +2,10 @@ import { throwIfAborted } from "./abort.ts";
 import { retryable } from "./errors.ts";
 
 /**
- * repeat makes a call until it succeeds, however long the cluster is
- * unavailable. It throws if the cluster refuses the call, or if signal aborts.
+ * retry makes a call until it succeeds, however long the cluster is
+ * unavailable. It throws if the cluster rejects the call, or if signal aborts.
  */
-export async function repeat<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+export async function retry<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();
