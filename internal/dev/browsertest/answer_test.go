@@ -89,18 +89,6 @@ func TestAnswer_NodesDie(t *testing.T) {
 	}
 }
 
-// growingCases has the beginnings of texts, and their outlines while they grow.
-// The sign ´ stands for a backtick.
-var growingCases = [][2]string{
-	{"a **b", "p(a strong(b))"}, {"a **b*", "p(a strong(b))"}, {"a **", "p(a)"}, {"**a** *b c ", "p(strong(a) em(b c))"},
-	{"**a ´b *c", "p(strong(a code(b *c)))"}, {"a ´", "p(a)"}, {"a ´b´", "p(a code(b))"}, {"~~a", "p(del(a))"},
-	{"2*3 snake_case *.js", "p(2*3 snake_case *.js)"}, {"これは**重要", "p(これはstrong(重要))"},
-	{"a\n´´", "p(a)"}, {"a\n´´´go\n", "p(a)"}, {"´´´go\nx **y\n´´", "pre[go](x **y)"}, {"´´´\nx\n´´´\n", "pre[](x)"},
-	{"see [the docs](https://a.o", "p(see the docs)"}, {"a[0", "p(a[0)"},
-	{"- a\n-", "ul(li(p(a)))"}, {"a\n\n## ", "p(a)"},
-	{"a\n\n| b | c |\n|--", "p(a)"}, {"| b | c |\n|-|-|\n| d", "table(tr(th(b)th(c))tr(td(d)td()))"},
-}
-
 // TestAnswer shows what a reader sees of the answers of a bot, and can do.
 func TestAnswer(t *testing.T) {
 	pages.enter(t)
@@ -191,12 +179,6 @@ func TestAnswer(t *testing.T) {
 	  const isExact = first.text + second.text === "ab" + "🙂".repeat(5000) + "\ufffd";
 	  return [isExact, first.streamState, first.choices.length, second.streamState, second.choices];
 	})()`, "true,0,0,0,More")
-
-	tab.run("%s", outlineScript)
-	for _, c := range growingCases {
-		text := quote(strings.ReplaceAll(c[0], "´", "`"))
-		tab.expect(fmt.Sprintf(`outline(%s, { streamState: StreamState.OPEN })`, text), c[1])
-	}
 }
 
 // TestAnswer_Delete: members can delete the answers for which they pay.

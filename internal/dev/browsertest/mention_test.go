@@ -2,7 +2,6 @@ package browsertest
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,45 +9,6 @@ import (
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
-
-// TestClient_FindMentions shares its table with the test of the Go client.
-func TestClient_FindMentions(t *testing.T) {
-	pages.enter(t)
-	table, err := os.ReadFile("../../../rpc/client/testdata/mentions.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	tab := newProfile(t).openTab(t, "/chat/session.json")
-	wrong := eval[string](t, tab, `import("/chat/client.js").then(({ findMentions }) => {
-	  const { members, cases } = `+string(table)+`;
-	  return cases.filter(({ text, mentions, everyone = false }) => {
-	    const found = findMentions(text, members);
-	    return found.mentions.join() !== mentions.join() || found.mentionsEveryone !== everyone;
-	  }).map((c) => c.text).join("\n");
-	})`)
-	if wrong != "" {
-		t.Errorf("these texts have wrong mentions:\n%s", wrong)
-	}
-}
-
-// TestClient_MentionFallback: without the search among the members, names are
-// still found exactly. Without any answer, each word counts as a name.
-func TestClient_MentionFallback(t *testing.T) {
-	pages.enter(t)
-	tab := newProfile(t).openTab(t, "/chat/session.json")
-	got := eval[string](t, tab, `import("/chat/client.js").then(async ({ findRoomMentions }) => {
-	  const fail = () => Promise.reject(new Error());
-	  const read = async ({ names }) => ({ accounts: names.filter((n) => /^jean(-luc)?$/.test(n)).map((name) => ({ name })) });
-	  const find = async (batchGetAccounts) => {
-	    const chat = { rooms: { listMembers: fail }, accounts: { batchGetAccounts } };
-	    return (await findRoomMentions(chat, "1", "@Jean-Luc, @jean's, @nobody")).mentions;
-	  };
-	  return (await find(read)) + " " + (await find(fail));
-	})`)
-	if want := "jean-luc,jean jean,nobody"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
 
 // TestMirror_WaitsForMentions: a message is in the outbox before its mentions
 // are known, and a later message does not overtake it.

@@ -1,7 +1,6 @@
 package browsertest
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -31,52 +30,17 @@ const outlineScript = `
     return describe(content.querySelector(".markdown"));
   }`
 
-// textCases has texts and their outlines. An empty outline means one paragraph
-// with the text as it was typed. The sign ´ stands for a backtick.
+// textCases has a text for each kind of element, and its outline. The sign ´
+// stands for a backtick. rpc/web/js/test/markdown.test.mjs tests the syntax.
 var textCases = [][2]string{
-	{"a\nb\n\nc", "p(a\nb)p(c)"},
-	{"**b** *i* _i_ ~~s~~ ´*c*´", "p(strong(b) em(i) em(i) del(s) code(*c*))"},
-	{"これは**「重要」**です **注意：**Go 中文*强调*中文", "p(これはstrong(「重要」)です strong(注意：)Go 中文em(强调)中文)"},
-	{"# Title\ntext\n\n---", "heading(strong(Title))p(text)hr()"},
-	{"> question\nanswer", "blockquote(p(question))p(answer)"},
-	{"- a\n  - b\nthanks", "ul(li(p(a)ul(li(p(b)))))p(thanks)"},
-	{"1. a\nnote\n2. b\n5. c", "ol(li[1](p(a)))p(note)ol(li[2](p(b))li[5](p(c)))"},
+	{"**b** *i* ~~s~~ ´*c*´\n\n<img src=x onerror=alert(1)> &amp;", "p(strong(b) em(i) del(s) code(*c*))p(<img src=x onerror=alert(1)> &amp;)"},
+	{"# Title\n> quote\n\n---", "heading(strong(Title))blockquote(p(quote))hr()"},
 	{"- [x] a\n- [ ] b", "ul(li([Done]p(a))li([Not done]p(b)))"},
-	{"a|b\n-|-\n´x|y´|2\nend", "table(tr(th(a)th(b))tr(td(code(x|y))td(2)))p(end)"},
-	{"1. run\n   ´´´go\n   if s == \"´´´\" {\n    x()\n   ´´´", "ol(li[1](p(run)pre[go](if s == \"´´´\" {\n x())))"},
-	{"see ´´´a\nb´´´ here", "p(see)pre[](a\nb)p(here)"},
-	{"> ´´´\n> a\n> ´´´", "blockquote(pre[](a))"},
-	{`\*a\* b`, "p(*a* b)"},
-	{"🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣", "large(p(🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣))"},
-
-	// No character disappears.
-	{"snake_case_name __init__ 2*3*4 x**2+y**2 (a)*(b)*(c) ~5 to ~10"}, {"*.js,*.ts src/*.js lib/*.ts /* a */ b /* c */"},
-	{`¯\_(ツ)_/¯ ¯\_(ツ)_/¯ ^_^ -_- ^_^ *_*`}, {`C:\paths\_new\*.txt \\server\a \d+\.\d`},
-	{"[1]: note\n[1] a[0](x) &amp; &#35;"}, {"<b>a</b> <!-- b -->\n<div>\n<img src=x onerror=alert(1)>"},
-	{">5 users\n-\n#\n2024. What a year\n==="}, {"a:\n    b: 1"}, {"a|b\n-|-\n1|2|3"}, {"***"}, {"´´´"}, {"123"}, {"©"},
-	{"it´s one\nline"},
-
-	// A link ends before the punctuation around it.
-	{"请看https://example.org/a，然后回复", "p(请看a[https://example.org/a](https://example.org/a)，然后回复)"},
-	{"(see https://a.org/Go_(game))", "p((see a[https://a.org/Go_(game)](https://a.org/Go_(game))))"},
-	{"open ´https://example.org/a´ now", "p(open code(https://example.org/a) now)"},
-	{"[https://a.org/a] «https://a.org/b»", "p([a[https://a.org/a](https://a.org/a)] «a[https://a.org/b](https://a.org/b)»)"},
-	{"(It is at https://a.org/b.)", "p((It is at a[https://a.org/b](https://a.org/b).))"},
-	{"**https://a.org/_b_**؟ www.a.orgです", "p(strong(a[https://a.org/_b_](https://a.org/_b_))؟ a[https://www.a.org/](www.a.org)です)"},
-	{"www.a.org,then https://a.org's renée@a.org", "p(a[https://www.a.org/](www.a.org),then a[https://a.org/](https://a.org)'s renée@a.org)"},
-	{"ann@example.org, git@example.org:a", "p(a[mailto:ann@example.org](ann@example.org), git@example.org:a)"},
-
-	// A link cannot hide where it leads, run a script or load a picture.
-	{"[the ´docs´](https://a.org) ![cat](https://a.org/c.png)", "p(a[https://a.org/](the code(docs)) a[https://a.org/c.png](cat))"},
+	{"2. a\n5. b", "ol(li[2](p(a))li[5](p(b)))"},
+	{"a|b\n-|-\n1|2", "table(tr(th(a)th(b))tr(td(1)td(2)))"},
+	{"´´´go\nx()\n´´´", "pre[go](x())"},
 	{"[bank.com](https://evil.org)", "p(a[https://evil.org/](bank.com target((evil.org))))"},
-	{"[´bank´\u200b．com](https://evil.org)", "p(a[https://evil.org/](code(bank)\u200b．com target((evil.org))))"},
-	{"[bank](https://evil.org).com", "p(a[https://evil.org/](bank target((evil.org))).com)"},
-	{"bank.[com/login](https://evil.org)", "p(bank.a[https://evil.org/](com/login target((evil.org))))"},
-	{"[bank\u200a.\u0323com](https://evil.org)", "p(a[https://evil.org/](bank\u200a.\u0323com target((evil.org))))"},
-	{"[\u202emoc.knab.ws](https://moc.knab.ws)", "p(a[https://moc.knab.ws/](\u202emoc.knab.ws target((moc.knab.ws))))"},
-	{"[a.org/good](https://a.org/bad)", "p(a[https://a.org/bad](a.org/good target((a.org/bad))))"},
-	{"https://bank.com@evil.org", "p(a[https://bank.com@evil.org/](https://bank.com@evil.org target((evil.org))))"},
-	{"[a](javascript:alert(1)) [b](data:text/html,x) <javascript:alert(1)> [c](//evil.org) file:///etc"},
+	{"🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣", "large(p(🎉 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣))"}, {"123", "p(123)"}, {"©", "p(©)"},
 }
 
 // TestText shows texts in one element, without sending them.
@@ -95,7 +59,7 @@ func TestText(t *testing.T) {
 		}
 	}
 	for _, c := range textCases {
-		check(c[0], "{}", cmp.Or(c[1], "p("+c[0]+")"))
+		check(c[0], "{}", c[1])
 	}
 
 	// Only what has notified somebody is marked.
@@ -108,10 +72,6 @@ func TestText(t *testing.T) {
 	check("@everyone @"+ben.name, "{}", "p(@everyone @"+ben.name+")")
 
 	// A text that needs too much work or too many elements is not formatted.
-	for _, unit := range []string{"*a* ", "*a _b ", "- a\n", "´a´ ", "a\n\n", "www.a.b "} {
-		text := strings.Repeat(unit, 16000/len(unit)) + "b_ a*"
-		check(text, "{}", "p("+text+")")
-	}
 	for _, text := range []string{
 		strings.Repeat("```\na\n```\n", 1000),
 		strings.Repeat("> ", 8000) + "a", strings.Repeat("- ", 8000) + "a", strings.Repeat("*", 8000) + "a" + strings.Repeat("*", 8000),

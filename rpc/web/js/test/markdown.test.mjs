@@ -1,0 +1,143 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { completeMarkdown } from "../ui/message/growing.ts";
+import { parse } from "../ui/message/syntax.ts";
+
+/**
+ * outline returns the tree of a text in a short form, with the names of HTML:
+ * p(strong(bold) a[href](label)). TestText in internal/dev/browsertest checks
+ * the elements that a page makes of such a tree.
+ */
+const outline = (text) => parse(text, []).map(describe).join("");
+
+const tags = { paragraph: "p", quote: "blockquote", rule: "hr", row: "tr" };
+
+function describe(part) {
+  if (typeof part === "string") return part;
+  const inner = part.parts.map(describe).join("");
+  switch (part.kind) {
+    case "list":
+      return `${".)".includes(part.marker) ? "ol" : "ul"}(${inner})`;
+    case "item": {
+      const checkbox = part.checked === undefined ? "" : part.checked ? "[Done]" : "[Not done]";
+      return `li${part.number === undefined ? "" : `[${part.number}]`}(${checkbox}${inner})`;
+    }
+    case "cell":
+      return `${part.isHeader ? "th" : "td"}(${inner})`;
+    case "codeblock":
+      return `pre[${part.label}](${inner})`;
+    case "link":
+      return `a[${part.href}](${inner}${part.target ? ` target((${part.target}))` : ""})`;
+    default:
+      return `${tags[part.kind] ?? part.kind}(${inner})`;
+  }
+}
+
+// A case without an outline is one paragraph with the text as it was typed.
+const texts = [
+  ["a\nb\n\nc", "p(a\nb)p(c)"],
+  ["**b** *i* _i_ ~~s~~ `*c*`", "p(strong(b) em(i) em(i) del(s) code(*c*))"],
+  [
+    "これは**「重要」**です **注意：**Go 中文*强调*中文",
+    "p(これはstrong(「重要」)です strong(注意：)Go 中文em(强调)中文)",
+  ],
+  ["# Title\ntext\n\n---", "heading(Title)p(text)hr()"],
+  ["> question\nanswer", "blockquote(p(question))p(answer)"],
+  ["- a\n  - b\nthanks", "ul(li(p(a)ul(li(p(b)))))p(thanks)"],
+  ["1. a\nnote\n2. b\n5. c", "ol(li[1](p(a)))p(note)ol(li[2](p(b))li[5](p(c)))"],
+  ["- [x] a\n- [ ] b", "ul(li([Done]p(a))li([Not done]p(b)))"],
+  ["a|b\n-|-\n`x|y`|2\nend", "table(tr(th(a)th(b))tr(td(code(x|y))td(2)))p(end)"],
+  ['1. run\n   ```go\n   if s == "```" {\n    x()\n   ```', 'ol(li[1](p(run)pre[go](if s == "```" {\n x())))'],
+  ["see ```a\nb``` here", "p(see)pre[](a\nb)p(here)"],
+  ["> ```\n> a\n> ```", "blockquote(pre[](a))"],
+  ["\\*a\\* b", "p(*a* b)"],
+
+  // No character disappears.
+  ["snake_case_name __init__ 2*3*4 x**2+y**2 (a)*(b)*(c) ~5 to ~10"],
+  ["*.js,*.ts src/*.js lib/*.ts /* a */ b /* c */"],
+  ["¯\\_(ツ)_/¯ ¯\\_(ツ)_/¯ ^_^ -_- ^_^ *_*"],
+  ["C:\\paths\\_new\\*.txt \\\\server\\a \\d+\\.\\d"],
+  ["[1]: note\n[1] a[0](x) &amp; &#35;"],
+  ["<b>a</b> <!-- b -->\n<div>\n<img src=x onerror=alert(1)>"],
+  [">5 users\n-\n#\n2024. What a year\n==="],
+  ["a:\n    b: 1"],
+  ["a|b\n-|-\n1|2|3"],
+  ["***"],
+  ["```"],
+  ["123"],
+  ["©"],
+  ["it`s one\nline"],
+
+  // A link ends before the punctuation around it.
+  ["请看https://example.org/a，然后回复", "p(请看a[https://example.org/a](https://example.org/a)，然后回复)"],
+  ["(see https://a.org/Go_(game))", "p((see a[https://a.org/Go_(game)](https://a.org/Go_(game))))"],
+  ["open `https://example.org/a` now", "p(open code(https://example.org/a) now)"],
+  [
+    "[https://a.org/a] «https://a.org/b»",
+    "p([a[https://a.org/a](https://a.org/a)] «a[https://a.org/b](https://a.org/b)»)",
+  ],
+  ["(It is at https://a.org/b.)", "p((It is at a[https://a.org/b](https://a.org/b).))"],
+  [
+    "**https://a.org/_b_**؟ www.a.orgです",
+    "p(strong(a[https://a.org/_b_](https://a.org/_b_))؟ a[https://www.a.org/](www.a.org)です)",
+  ],
+  [
+    "www.a.org,then https://a.org's renée@a.org",
+    "p(a[https://www.a.org/](www.a.org),then a[https://a.org/](https://a.org)'s renée@a.org)",
+  ],
+  ["ann@example.org, git@example.org:a", "p(a[mailto:ann@example.org](ann@example.org), git@example.org:a)"],
+
+  // A link cannot hide where it leads, run a script or load a picture.
+  [
+    "[the `docs`](https://a.org) ![cat](https://a.org/c.png)",
+    "p(a[https://a.org/](the code(docs)) a[https://a.org/c.png](cat))",
+  ],
+  ["[bank.com](https://evil.org)", "p(a[https://evil.org/](bank.com target((evil.org))))"],
+  ["[`bank`\u200b．com](https://evil.org)", "p(a[https://evil.org/](code(bank)\u200b．com target((evil.org))))"],
+  ["[bank](https://evil.org).com", "p(a[https://evil.org/](bank target((evil.org))).com)"],
+  ["bank.[com/login](https://evil.org)", "p(bank.a[https://evil.org/](com/login target((evil.org))))"],
+  ["[bank\u200a.\u0323com](https://evil.org)", "p(a[https://evil.org/](bank\u200a.\u0323com target((evil.org))))"],
+  ["[\u202emoc.knab.ws](https://moc.knab.ws)", "p(a[https://moc.knab.ws/](\u202emoc.knab.ws target((moc.knab.ws))))"],
+  ["[a.org/good](https://a.org/bad)", "p(a[https://a.org/bad](a.org/good target((a.org/bad))))"],
+  ["https://bank.com@evil.org", "p(a[https://bank.com@evil.org/](https://bank.com@evil.org target((evil.org))))"],
+  ["[a](javascript:alert(1)) [b](data:text/html,x) <javascript:alert(1)> [c](//evil.org) file:///etc"],
+];
+
+for (const [text, want = `p(${text})`] of texts) {
+  test(`Markdown: ${JSON.stringify(text)}`, () => assert.equal(outline(text), want));
+}
+
+for (const unit of ["*a* ", "*a _b ", "- a\n", "`a` ", "a\n\n", "www.a.b "]) {
+  test(`Markdown: 16 kB of ${JSON.stringify(unit)} are too much to format`, () => {
+    const text = unit.repeat(16_000 / unit.length) + "b_ a*";
+    assert.equal(outline(text), `p(${text})`);
+  });
+}
+
+// The beginnings of streamed answers, and their outlines while they grow.
+const beginnings = [
+  ["a **b", "p(a strong(b))"],
+  ["a **b*", "p(a strong(b))"],
+  ["a **", "p(a)"],
+  ["**a** *b c ", "p(strong(a) em(b c))"],
+  ["**a `b *c", "p(strong(a code(b *c)))"],
+  ["a `", "p(a)"],
+  ["a `b`", "p(a code(b))"],
+  ["~~a", "p(del(a))"],
+  ["2*3 snake_case *.js", "p(2*3 snake_case *.js)"],
+  ["これは**重要", "p(これはstrong(重要))"],
+  ["a\n``", "p(a)"],
+  ["a\n```go\n", "p(a)"],
+  ["```go\nx **y\n``", "pre[go](x **y)"],
+  ["```\nx\n```\n", "pre[](x)"],
+  ["see [the docs](https://a.o", "p(see the docs)"],
+  ["a[0", "p(a[0)"],
+  ["- a\n-", "ul(li(p(a)))"],
+  ["a\n\n## ", "p(a)"],
+  ["a\n\n| b | c |\n|--", "p(a)"],
+  ["| b | c |\n|-|-|\n| d", "table(tr(th(b)th(c))tr(td(d)td()))"],
+];
+
+for (const [text, want] of beginnings) {
+  test(`growing Markdown: ${JSON.stringify(text)}`, () => assert.equal(outline(completeMarkdown(text)), want));
+}
