@@ -3,7 +3,7 @@
 // because they call Handler or Serve of a chat.Node. Its API can change in any
 // version.
 //
-// README.md describes the routes, and DESIGN.md how they work.
+// examples/docs/reference/http.md has the routes, and DESIGN.md how they work.
 package web
 
 import (

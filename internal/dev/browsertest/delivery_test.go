@@ -84,7 +84,7 @@ func TestComponents_HostileStyles(t *testing.T) {
 }
 
 // TestComponents_OtherOrigin: a page loads the components and their chunks from
-// a node of another origin, and calls that node, under the policy of the guide.
+// a node of another origin, and calls that node, under the documented policy.
 // While chunks do not arrive it still sends, and later it asks for them again.
 func TestComponents_OtherOrigin(t *testing.T) {
 	pages.enter(t)
@@ -101,7 +101,7 @@ func TestComponents_OtherOrigin(t *testing.T) {
 		}
 		api.ServeHTTP(w, r)
 	})
-	policy := strings.TrimSpace(readExamples(t, "../../../rpc/web/ui/README.md", "text"))
+	policy := strings.TrimSpace(readExamples(t, docs+"reference/components.md", "text"))
 	policy = strings.ReplaceAll(policy, "'self'", "'self' "+h.url+" ws"+strings.TrimPrefix(h.url, "http")) + "; trusted-types lit-html"
 	script := fmt.Sprintf(`import { configure } from "%s/api/ui.js"; configure({ token: %q })`, h.url, ann.token)
 	document := fmt.Sprintf(`<!doctype html><script type="module" src=%q></script>%s`, s.serve("text/javascript", "", script), room.tag())

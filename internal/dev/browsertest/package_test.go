@@ -10,7 +10,10 @@ import (
 	"testing"
 )
 
-const packageSource = "../../../rpc/web/js"
+const (
+	packageSource = "../../../rpc/web/js"
+	docs          = "../../../examples/docs/"
+)
 
 // program sends a message to its own user, and prints the text of the event.
 // Its argument is session.json of the page.
@@ -56,8 +59,8 @@ for (const call of [host.post, host.updatePost]) {
 `
 
 // TestPackage: an empty project installs the npm package. The examples of its
-// README and a program compile, and the program runs in Node.js with and
-// without a bundler.
+// README and its reference compile. A program compiles, and runs in Node.js
+// with and without a bundler.
 func TestPackage(t *testing.T) {
 	waits.enter(t)
 	carol := eval[string](t, newProfile(t).openTab(t, "/chat/session.json"), `fetch("/chat/session.json?as=carol").then((r) => r.text())`)
@@ -67,13 +70,14 @@ func TestPackage(t *testing.T) {
 		"program.ts":   program,
 		"lost.js":      lostResponse,
 		"readme.ts":    readExamples(t, packageSource+"/README.md", "ts"),
+		"reference.ts": readExamples(t, docs+"reference/javascript.md", "ts"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	installPackage(t, dir, "typescript@7.1.2", "esbuild@0.28.2")
-	runCommand(t, dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts")
+	runCommand(t, dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts", "reference.ts")
 	runCommand(t, dir, "node_modules/.bin/esbuild", "program.ts", "--bundle", "--format=esm", "--outfile=bundle.js")
 	for _, file := range []string{"program.js", "bundle.js"} {
 		if got := runCommand(t, dir, "node", file, carol); got != "from Node.js" {
@@ -112,6 +116,9 @@ func readExamples(t *testing.T, document, language string) string {
 	var examples strings.Builder
 	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(text, -1) {
 		examples.Write(m[1])
+	}
+	if examples.Len() == 0 {
+		t.Fatalf("%s has no code in %s", document, language)
 	}
 	return examples.String()
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // TestReact: examples/react installs the npm package, and is built with Vite.
-// The examples of the guide and testdata/react compile in the same project.
+// The documents' examples and testdata/react compile in the same project.
 func TestReact(t *testing.T) {
 	waits.enter(t)
 	needBrowser(t)
@@ -28,8 +28,8 @@ func TestReact(t *testing.T) {
 		}
 	}
 	must(t, os.CopyFS(filepath.Join(dir, "features"), os.DirFS("testdata/react")))
-	for _, language := range []string{"ts", "tsx"} {
-		text := readExamples(t, "../../../rpc/web/ui/README.md", language)
+	for language, document := range map[string]string{"ts": "reference/components.md", "tsx": "howto/react.md"} {
+		text := readExamples(t, docs+document, language)
 		must(t, os.WriteFile(filepath.Join(dir, "guide-"+language+"."+language), []byte(text), 0o600))
 	}
 	installPackage(t, dir)
