@@ -39,6 +39,8 @@ func TestAdmin(t *testing.T) {
 	a.testRetention()
 	a.testGuest()
 	a.testRejections()
+	a.testRemoval()
+	a.testOtherUser()
 	a.testDeletion()
 	a.testPaging()
 	a.testEmbedded()
@@ -90,7 +92,7 @@ func (a adminTest) testAccounts() {
 	a.act("deploy", "End sessions")
 	a.olga.expect(`bot.messages.send({ target: toRoom(roomId), text: "again" }).catch(reason)`, "UNAUTHENTICATED")
 
-	// The answer to the first attempt is lost. Without an operation ID, the
+	// The response to the first attempt is lost. Without an operation ID, the
 	// second one would fail with NAME_TAKEN.
 	a.page.run(`const request = fetch;
 	  globalThis.fetch = async (url, o) => {
@@ -223,6 +225,63 @@ func (a adminTest) testRejections() {
 	ben.sees(".notice", "not logged in")
 }
 
+// embed opens a page of olga that has the element in the variable element.
+func (a adminTest) embed(section string) person {
+	host := a.openPage(a.olga, "/")
+	host.sees(".connection.live", "")
+	host.run(`globalThis.ui = await import("/chat/ui.js");
+	  globalThis.element = Object.assign(document.createElement("chat-admin"), { section: %q });
+	  $("chat-app").replaceWith(element)`, section)
+	return host
+}
+
+// testRemoval: an element that returns to the page, as with a router, has no
+// old dialog and no old data.
+func (a adminTest) testRemoval() {
+	host := a.embed("accounts")
+	host.sees(".list li", "olga")
+	host.click("button", "Create account")
+	host.sees("dialog", "Create account")
+	host.run(`element.remove()`)
+	a.olga.run(`await admin.createAccount({ name: "meanwhile" })`)
+	host.run(`document.body.append(element)`)
+	host.expect(`$$("dialog[open]").length`, "0")
+	host.sees(".list li", "meanwhile")
+}
+
+// testOtherUser: the next user of a page gets neither the selection of the
+// operator nor a late response to the operator.
+func (a adminTest) testOtherUser() {
+	host := a.embed("rooms")
+	logIn := func(u person) {
+		host.run(`ui.configure({ user: %q, token: %q })`, u.name, eval[string](a.t, u, "chat.token"))
+	}
+	host.click(".list button", "member")
+	host.sees("h2", "Members of lobby")
+	logIn(a.ben)
+	host.sees(".notice", "Only operators")
+	host.expect(`$("h2").textContent`, "Rooms")
+
+	logIn(a.olga)
+	host.click("nav button", "Accounts")
+	host.sees(".list li", "olga")
+	host.run(`const view = $("chat-admin-view"), { createAccount } = view.admin;
+	  view.admin.createAccount = async (request) => {
+	    const response = await createAccount(request);
+	    await new Promise((resolve) => (globalThis.respond = resolve));
+	    return response;
+	  }`)
+	host.click("button", "Create bot")
+	host.setValue("dialog [name=name]", "late")
+	host.click("dialog .primary", "")
+	host.waitFor(`globalThis.respond`)
+	logIn(a.ben)
+	host.sees(".notice", "Only operators")
+	// The second timer runs after the one that would open the next dialog.
+	host.run(`respond(); await new Promise((r) => setTimeout(r)); await new Promise((r) => setTimeout(r))`)
+	host.expect(`[$$("dialog").length, element.selection?.pattern]`, "0,")
+}
+
 func (a adminTest) testDeletion() {
 	a.page.click("nav button", "Accounts")
 	a.act("carl", "Delete account")
@@ -247,12 +306,9 @@ func (a adminTest) testPaging() {
 
 // testEmbedded puts the element into another page, which translates it.
 func (a adminTest) testEmbedded() {
-	host := a.openPage(a.olga, "/")
-	host.sees(".connection.live", "")
-	host.run(`const { addStrings } = await import("/chat/ui.js");
-	  addStrings("de", { adminAccounts: "Konten" });
+	host := a.embed("accounts")
+	host.run(`ui.addStrings("de", { adminAccounts: "Konten" });
 	  document.documentElement.lang = "de";
-	  $("chat-app").replaceWith(Object.assign(document.createElement("chat-admin"), { section: "accounts" }));
 	  addEventListener("chat-section", (e) => (globalThis.detail = e.detail));
 	  globalThis.address = location.href`)
 	host.sees("h2", "Konten")

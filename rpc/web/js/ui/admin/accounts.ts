@@ -6,7 +6,7 @@ import { ask, type Field, type Question } from "../widgets/dialog.ts";
 import { separator, type MenuItems } from "../widgets/menu.ts";
 import { PagedList } from "./loader.ts";
 import { button, formatTimestamp, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
-import { askToChange, changeItem, type Section, type View } from "./section.ts";
+import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
 const { PERSON, GUEST, BOT } = AccountKind;
 const nameField = (): Field => ({ name: "name", label: t("loginName"), required: true });
@@ -92,7 +92,7 @@ function createBot(view: View) {
   const title = t("adminCreateBot");
   askToChange(view, { title, text: t("adminBotText"), fields: [nameField()], action: title }, async ({ name }) => {
     const user = await createAccount(view, { name, kind: BOT });
-    setTimeout(() => createToken(view, user)); // after this dialog has closed
+    afterDialog(view, () => createToken(view, user));
   });
 }
 
@@ -108,7 +108,7 @@ function createToken(view: View, user: string) {
   const fields = [{ name: "label", label: t("adminTokenLabel"), hint: t("adminTokenLabelHint") }];
   askToChange(view, { title: t("adminActionOn", { action, name: user }), fields, action }, async ({ label }) => {
     const { token } = await view.admin.createToken({ user, label });
-    setTimeout(() => showToken(view, user, token)); // after this dialog has closed
+    afterDialog(view, () => showToken(view, user, token));
   });
 }
 

@@ -5,7 +5,7 @@ import { ask } from "../widgets/dialog.ts";
 import { PagedList } from "./loader.ts";
 import { roleTag } from "./members.ts";
 import { button, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
-import { askToChange, changeItem, type Section, type View } from "./section.ts";
+import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
 /** roomsSection lists all public and private rooms, or the rooms of a user. */
 export const roomsSection: Section = (view, { user }) => {
@@ -50,6 +50,6 @@ function deleteMessageByID(view: View) {
     const [, roomId, seq] = /^(\w+):(\d+)$/.exec(id) ?? [];
     if (!seq) throw new Error(t("adminInvalidID"));
     await view.admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
-    setTimeout(() => ask(view, { title: t("adminMessageIsDeleted", { id }) })); // after this dialog has closed
+    afterDialog(view, () => ask(view, { title: t("adminMessageIsDeleted", { id }) }));
   });
 }

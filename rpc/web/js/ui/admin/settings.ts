@@ -4,7 +4,7 @@ import { formatDuration, formatNumber, t, type Strings } from "../core/locale.ts
 import type { Field } from "../widgets/dialog.ts";
 import { Loader } from "./loader.ts";
 import { heading, list, row } from "./parts.ts";
-import { askToChange, type Section, type View } from "./section.ts";
+import { afterDialog, askToChange, type Section, type View } from "./section.ts";
 
 type Key = keyof Strings;
 
@@ -96,7 +96,7 @@ function changeSetting(view: View, setting: Setting, old: number, reload: () => 
     const loss = name === "retention" && (await describeLoss(view, value));
     if (!loss) return save();
     const warning = { title: t("rulesLossTitle"), text: loss, action: t("rulesLossAction"), danger: true };
-    setTimeout(() => askToChange(view, warning, save)); // after this dialog has closed
+    afterDialog(view, () => askToChange(view, warning, save));
   });
   const [unit, amount] = [dialog.querySelector("select")!, dialog.querySelector("input")];
   if (!amount) return;

@@ -1,8 +1,8 @@
 import { reason } from "chat-client";
 import type { AdminClient } from "chat-client/admin";
-import { html, type PropertyValues } from "lit";
+import { html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
-import { ChatElement, define, frameOf } from "../core/element.ts";
+import { ChatElement, define } from "../core/element.ts";
 import { addEnglish, t, type Strings } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 import { admin as english } from "../core/strings/admin.ts";
@@ -45,14 +45,29 @@ class AdminView extends ChatElement implements View {
 
   /** Each call has a new selection, so the current section loads again. */
   open(section: AdminSection, selection: AdminSelection = {}) {
+    if (!this.isConnected) return; // a late response to the previous user
     this.#takesFocus = true;
     this.dispatchEvent(new CustomEvent("section", { detail: { section, selection } }));
   }
 
+  connectedCallback() {
+    super.connectedCallback();
+    this.requestUpdate(); // loads the section again
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#reset();
+  }
+
   protected willUpdate(changed: PropertyValues) {
-    if (!changed.size) return;
+    if (changed.size) this.#reset();
+  }
+
+  /** #reset drops the section and its dialogs, which can show a token. */
+  #reset() {
     this.#draw = undefined;
-    frameOf(this).querySelector("dialog")?.close();
+    for (const dialog of (this.getRootNode() as ParentNode).querySelectorAll("dialog")) dialog.close();
   }
 
   protected updated(changed: PropertyValues) {
@@ -73,6 +88,7 @@ class AdminView extends ChatElement implements View {
   }
 
   #renderSection() {
+    if (!this.isConnected) return nothing;
     const { state, error } = session;
     if (state === "loggedOut")
       return !error || reason(error) === "UNAUTHENTICATED" ? notice(t("adminLogIn")) : renderClosed();

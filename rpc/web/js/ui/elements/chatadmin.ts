@@ -41,6 +41,15 @@ export class ChatAdmin extends PublicElement {
 
   #module?: "loading" | "failed" | { createAdminClient(chat: Client): AdminClient };
 
+  #user = ""; // to whom the selection belongs
+
+  /** A selection can name a private room, which the next user must not see. */
+  protected willUpdate() {
+    if (session.state !== "open") return;
+    if (this.#user && this.#user !== session.user) this.selection = undefined;
+    this.#user = session.user;
+  }
+
   async #load() {
     this.#module = "loading";
     this.#module = await Promise.all([retry(import("chat-client/admin")), retry(import("../admin/view.ts"))]).then(
