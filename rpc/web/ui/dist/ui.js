@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-447F7JLE.js";
-export * from "./ui/index-QAEA5KYJ.js";
+import "./ui/chunk-H5FSTXIQ.js";
+export * from "./ui/index-5OL3DCQC.js";
