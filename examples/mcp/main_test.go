@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"example.com/chat/rpc/chattest"
@@ -31,11 +32,11 @@ func newFixture(t *testing.T, args ...string) *fixture {
 	c, ctx := chattest.New(t, 1), t.Context()
 	f := &fixture{t: t, alice: c.Client("alice"), agent: c.Client("agent")}
 	ops, err := f.alice.CreateRoom(ctx, "ops")
-	must(t, err)
+	assert.NoError(t, err)
 	secret, err := f.alice.CreatePrivateRoom(ctx, "secret")
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = f.agent.JoinRoom(ctx, "ops")
-	must(t, err)
+	assert.NoError(t, err)
 	f.ops, f.secret = ops.ID, secret.ID
 
 	t.Setenv("CHAT_TOKEN", f.agent.Token())
@@ -50,7 +51,7 @@ func newFixture(t *testing.T, args ...string) *fixture {
 		}
 	}()
 	f.session, err = mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(ctx, clientEnd, nil)
-	must(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		f.session.Close()
 		<-done
@@ -58,17 +59,10 @@ func newFixture(t *testing.T, args ...string) *fixture {
 	return f
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (f *fixture) send(to client.Target, text string) {
 	f.t.Helper()
 	_, err := f.alice.Send(f.t.Context(), to, client.Draft{Text: text})
-	must(f.t, err)
+	assert.NoError(f.t, err)
 }
 
 // call returns the text of the result, or of the error of the tool.
@@ -101,7 +95,7 @@ func TestServer_Reads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		_, err := f.alice.UpdateAccount(t.Context(), client.AccountUpdate{DisplayName: new("Alice Smith")})
-		must(t, err)
+		assert.NoError(t, err)
 		f.send(client.ToRoom(f.ops), "the disk is full")
 		f.send(client.ToRoom(f.ops), "lunch?")
 		f.send(client.ToThread(f.ops, 1), "cleaned")

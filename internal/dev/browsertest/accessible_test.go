@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/emulation"
 
 	"example.com/chat/rpc/client"
@@ -89,8 +90,8 @@ func newRichRoom(t *testing.T) (ann, ben testUser, room testRoom) {
 	ben.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: "And a reply"})
 	ben.sendDraft(client.ToUser(ann.name), client.Draft{Text: "Are you there?"})
 	_, err := ann.React(t.Context(), room.ID, root, "👍")
-	must(t, err)
-	must(t, ben.Invite(t.Context(), room.site.newRoom(ben).ID, ann.name))
+	assert.NoError(t, err)
+	assert.NoError(t, ben.Invite(t.Context(), room.site.newRoom(ben).ID, ann.name))
 	return ann, ben, room
 }
 
@@ -200,7 +201,7 @@ func (a person) checkPart(state, selector string) {
 		if err != nil && os.Getenv("CHAT_BROWSER") != "required" {
 			t.Skip("no axe-core; install it with: make client")
 		}
-		must(t, err)
+		assert.NoError(t, err)
 		eval[any](t, a, string(script)+"; 0")
 	}
 	for _, run := range []struct{ scheme, options string }{

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // adminTest is the state of TestAdmin. olga is an operator, and ben owns the
@@ -324,9 +326,7 @@ func (a adminTest) testCluster() {
 	a.page.sees(".health", "has a leader")
 	a.page.sees(".list li", "push")
 	for _, n := range a.nodes[1:] {
-		if err := n.Process.Kill(); err != nil {
-			a.t.Fatal(err)
-		}
+		assert.NoError(a.t, n.Process.Kill())
 		_ = n.Wait() // reports the signal
 	}
 	a.page.click("nav button", "Accounts")

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -17,7 +19,7 @@ import (
 func connectBot(a person, room testRoom, token string) {
 	a.t.Helper()
 	endpoints, err := json.Marshal(room.site.endpoints)
-	must(a.t, err)
+	assert.NoError(a.t, err)
 	a.run(`globalThis.bot = new Client({ endpoints: %s, token: %s });
 	  globalThis.roomId = (await bot.rooms.joinRoom({ room: { case: "name", value: %q } })).room.id`, endpoints, token, room.Name)
 }
@@ -95,9 +97,9 @@ func TestAnswer(t *testing.T) {
 	ann, ben, room := newPair(t)
 	name, admin := "bot-"+randomName(), room.site.node.Admin()
 	_, err := admin.CreateAccount(t.Context(), &adminpb.CreateAccountRequest{Name: name, Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT})
-	must(t, err)
+	assert.NoError(t, err)
 	session, err := admin.CreateToken(t.Context(), &adminpb.CreateTokenRequest{User: name})
-	must(t, err)
+	assert.NoError(t, err)
 	question := ben.send(room, "How do I install it?")
 	tab := ann.openRoom(room)
 	connectBot(tab, room, quote(session.Token))
@@ -188,7 +190,7 @@ func TestAnswer_Delete(t *testing.T) {
 	question := ben.send(room, "Where do I live?")
 	_, err := room.site.node.Admin().PostAs(chat.OnBehalfOf(t.Context(), ben.name), ann.name, client.ToRoom(room.ID),
 		client.Draft{Text: "In Elm Road", ReplyTo: question})
-	must(t, err)
+	assert.NoError(t, err)
 	tab := ben.openRoom(room)
 	tab.openMenu("In Elm Road", "Delete for everybody")
 	tab.click("dialog button", "Delete")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/chromedp"
 
 	"example.com/chat/rpc/client"
@@ -68,7 +69,7 @@ func TestApp_Narrow(t *testing.T) {
 	tab.expect(`[last["chat-open"].room, last["chat-open"].replace]`, room.ID+",false")
 	tab.click("header .icon", "Back")
 	tab.waitFor(`$focused().matches(".entry") && $("chat-app").room === ""`)
-	must(t, ben.Delete(t.Context(), room.ID, seq))
+	assert.NoError(t, ben.Delete(t.Context(), room.ID, seq))
 	tab.sees(".preview", "Message deleted")
 
 	tab.run(`$("chat-app").room = %q`, room.ID)
@@ -89,7 +90,7 @@ func TestApp_Presence(t *testing.T) {
 	annUser, benUser := s.newUser("ann"), s.newUser("ben")
 	s.newRoom(annUser, benUser)
 	room, err := annUser.OpenDirect(t.Context(), benUser.name)
-	must(t, err)
+	assert.NoError(t, err)
 	ann := annUser.open(appTagFor(room.ID))
 	ann.sees(".topic", "last seen")
 	ben := benUser.open(appTagFor(room.ID))
@@ -129,7 +130,7 @@ func TestApp_Presence(t *testing.T) {
 	setOffline(t, ben, false)
 	ben.sees(".receipt", "Read")
 
-	must(t, chromedp.Cancel(ben)) // closes the tab
+	assert.NoError(t, chromedp.Cancel(ben)) // closes the tab
 	ann.sees(".topic", "last seen")
 	waitForLeader(t) // for the next test
 }
@@ -169,7 +170,7 @@ func TestApp_HostUsers(t *testing.T) {
 	}
 	kim.sendDraft(client.ToUser(ann.name), client.Draft{Text: "psst"})
 	_, err := otherKim.CreatePrivateRoom(t.Context(), "secret", ann.name)
-	must(t, err)
+	assert.NoError(t, err)
 
 	// The page records an ID that is shown for a single frame, too.
 	tab := ann.open(appTagFor(room.ID), pageOptions{script: recordEvents + `globalThis.shown = "";

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -38,14 +39,14 @@ func TestRoom_States(t *testing.T) {
 	set("key", later.Key)
 	tab.sees(".vacant", "does not exist, or you are not a member")
 	_, err := s.node.Admin().EnsureRoom(t.Context(), later)
-	must(t, err)
+	assert.NoError(t, err)
 	tab.sees(".beginning", "Order 2")
 
 	set("room", "nonsense")
 	tab.sees(".vacant", "does not exist, or you are not a member")
 
 	private, err := ben.CreatePrivateRoom(t.Context(), "plans", ann.name)
-	must(t, err)
+	assert.NoError(t, err)
 	set("room", private.ID)
 	tab.sees(".vacant", "invites you")
 	tab.click("button", "Join")
@@ -55,7 +56,7 @@ func TestRoom_States(t *testing.T) {
 	// Messages that are on their way outlast the room, and a reload.
 	tab.run(`const mentions = new Promise((_, reject) => (globalThis.release = reject));
 	  for (const text of ["one", "two"]) ui.session.mirror.send(%q, { text }, mentions)`, private.ID)
-	must(t, ben.Ban(t.Context(), private.ID, ann.name))
+	assert.NoError(t, ben.Ban(t.Context(), private.ID, ann.name))
 	tab.sees(".vacant", "does not exist, or you are not a member")
 	tab.run(`release()`)
 	const showsBoth = `[...($("dialog")?.querySelectorAll("textarea") ?? [])].map((e) => e.value).join() === "one,two"`
@@ -74,7 +75,7 @@ func TestRoom_States(t *testing.T) {
 	// The title of a public room cannot hide its name.
 	public, title := s.newRoom(ben, ann), "announcements"
 	_, err = ben.UpdateRoom(t.Context(), public.ID, client.RoomUpdate{DisplayName: &title})
-	must(t, err)
+	assert.NoError(t, err)
 	ben.send(public, "welcome")
 	set("room", public.ID)
 	tab.sees("header", public.Name)
@@ -84,7 +85,7 @@ func TestRoom_States(t *testing.T) {
 	tab.run(`document.body.prepend($("chat-room"))`)
 	tab.waitFor(`ui.session.mirror.get(%q).room.readSeq === %dn`, public.ID, ben.send(public, "moved"))
 
-	must(t, ann.Logout(t.Context()))
+	assert.NoError(t, ann.Logout(t.Context()))
 	tab.sees("chat-room", "Log in")
 	tab.misses(".row", "")
 }
@@ -113,7 +114,7 @@ func TestRoom_Rejected(t *testing.T) {
 		ticket := s.newRoom(ben, ann)
 		tab.waitFor(`!!ui.session.mirror.get(%q)`, ticket.ID)
 		rejections.Store(ticket.ID, rejection)
-		must(t, ben.SetRole(t.Context(), ticket.ID, ann.name, client.RoleModerator)) // the mirror reads the room again
+		assert.NoError(t, ben.SetRole(t.Context(), ticket.ID, ann.name, client.RoleModerator)) // the mirror reads the room again
 		tab.waitFor(`!ui.session.mirror.get(%q)`, ticket.ID)
 		ben.send(lobby, rejection.Error())
 		tab.hasOnce(rejection.Error())
@@ -138,12 +139,12 @@ func TestRoom_Messages(t *testing.T) {
 	tab.click(".row:hover .actions [title=Reply]", "")
 	tab.say("I like it")
 	tab.sees(".row:not(.pending) .quote", "the plan")
-	must(t, ben.MarkRead(t.Context(), room.ID, plan+1))
+	assert.NoError(t, ben.MarkRead(t.Context(), room.ID, plan+1))
 	tab.sees(".receipt", "Read by")
 	tab.expect(`$$(".announcer p").length`, "1")
 
 	_, err := ben.React(t.Context(), room.ID, plan, "❤")
-	must(t, err)
+	assert.NoError(t, err)
 	tab.click(".reactions [aria-pressed=false]", "❤️ 1")
 	tab.sees(".reactions [aria-pressed=true]", "❤️ 2")
 	tab.waitFor(`$(".reactions button").title.includes(%q)`, ben.name)
@@ -196,7 +197,7 @@ func TestRoom_Failures(t *testing.T) {
 	setSenders := func(role client.Role) {
 		t.Helper()
 		_, err := ann.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{Rules: &client.Rules{Send: role}})
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	setSenders(client.RoleOwner)
 	tab.sees("textarea:disabled", "")

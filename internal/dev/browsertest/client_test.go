@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
@@ -194,9 +195,7 @@ func TestEventSource(t *testing.T) {
 	tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 	token := eval[string](t, tab, `chat.token`)
 	node, err := url.Parse(eval[string](t, tab, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// The host program authenticates the page with a cookie.
 	var offline sync.Mutex // requests wait while it is locked
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
@@ -213,9 +212,7 @@ func TestEventSource(t *testing.T) {
 	t.Cleanup(host.Close)
 	t.Cleanup(host.CloseClientConnections) // Close waits for the stream
 
-	if err := chromedp.Do(tab, chromedp.Navigate(host.URL+"/chat/session.json")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, chromedp.Do(tab, chromedp.Navigate(host.URL+"/chat/session.json")))
 	eval[any](t, tab, fmt.Sprintf(`new Promise((resolve, reject) => {
 	  document.cookie = "session=" + %q;
 	  globalThis.texts = [];

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // cluster is a cluster of three nodes for a test that would disturb the other
@@ -29,9 +31,7 @@ func startCluster(t *testing.T) cluster {
 	dir := t.TempDir()
 	c := cluster{addrs: freeAddrs(t, 3), secretFile: filepath.Join(dir, "secret")}
 	c.url = "http://" + c.addrs[0]
-	if err := os.WriteFile(c.secretFile, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(c.secretFile, []byte(rand.Text()+rand.Text()), 0o600))
 	for i, addr := range c.addrs {
 		id := fmt.Sprint("node", i+1)
 		host, port, _ := net.SplitHostPort(addr) // it has both
@@ -53,8 +53,8 @@ func startNode(t *testing.T, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), standalone(t), args...)
 	cmd.Stderr = t.Output()
 	_, err := cmd.StdinPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context or the test has killed it
 	return cmd
 }
@@ -75,7 +75,7 @@ func (c cluster) kill(t *testing.T, id string) (restart func()) {
 	if i < 0 {
 		t.Fatalf("there is no node %q", id)
 	}
-	must(t, c.nodes[i].Process.Kill())
+	assert.NoError(t, c.nodes[i].Process.Kill())
 	_ = c.nodes[i].Wait() // reports the signal
 	return func() {
 		c.nodes[i] = startNode(t, c.nodes[i].Args[1:])
@@ -97,9 +97,7 @@ func freeAddrs(t *testing.T, n int) (addrs []string) {
 	t.Helper()
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer l.Close() // after the loop, so that the ports differ
 		addrs = append(addrs, l.Addr().String())
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/input"
 
 	"example.com/chat/rpc/client"
@@ -135,7 +136,7 @@ func TestComposer_Edit(t *testing.T) {
 
 	draft.Text = "from the phone"
 	_, err := ann.Edit(t.Context(), room.ID, seq, draft)
-	must(t, err)
+	assert.NoError(t, err)
 	tab.sees("chat-timeline", draft.Text)
 	tab.fill(composerField, "first try, @"+ben.name+" ")
 	tab.sees("chat-composer [role=alert]", "edited elsewhere")
@@ -156,7 +157,7 @@ func TestComposer_Rules(t *testing.T) {
 	tab := ben.open(room.tag())
 	tab.sees("chat-timeline", "who is there?")
 	waitUntil(t, "ben sees ann type", func() bool { // Single signals may be lost.
-		must(t, ann.SendSignal(t.Context(), to, "typing", nil))
+		assert.NoError(t, ann.SendSignal(t.Context(), to, "typing", nil))
 		return eval[bool](t, tab, "!!"+tab.find(".typing", "is typing"))
 	})
 
@@ -168,16 +169,16 @@ func TestComposer_Rules(t *testing.T) {
 	tab.fill(composerField, "me")
 	tab.typeText("and my dog")
 	tab.waitFor(`attempts.some((call) => call.endsWith("SendSignal"))`)
-	must(t, ann.SetRole(t.Context(), room.ID, ben.name, client.RoleReader))
+	assert.NoError(t, ann.SetRole(t.Context(), room.ID, ben.name, client.RoleReader))
 	tab.sees("chat-composer:has(textarea:disabled) [role=alert]", "Your role in this room")
 	tab.run(`release()`)
 	tab.click("chat-timeline .note button", "Edit")
 	tab.hasTyped("me\nand my dog")
 	tab.misses("chat-timeline .note", "")
 
-	must(t, ann.SetRole(t.Context(), room.ID, ben.name, client.RoleMember))
+	assert.NoError(t, ann.SetRole(t.Context(), room.ID, ben.name, client.RoleMember))
 	_, err := ann.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{Rules: &client.Rules{SlowMode: time.Hour}})
-	must(t, err)
+	assert.NoError(t, err)
 	tab.click("chat-composer .send", "")
 	if m := ann.receives(to, "me\nand my dog"); m.ReplyTo != question {
 		t.Errorf("the message replies to %d, want %d", m.ReplyTo, question)
@@ -187,8 +188,8 @@ func TestComposer_Rules(t *testing.T) {
 	tab.hasTyped("too early")
 
 	direct, err := ben.OpenDirect(t.Context(), ann.name)
-	must(t, err)
-	must(t, ben.Block(t.Context(), ann.name))
+	assert.NoError(t, err)
+	assert.NoError(t, ben.Block(t.Context(), ann.name))
 	tab.run(`$("chat-room").setAttribute("room", %q)`, direct.ID)
 	tab.sees(composerField+":disabled", "You have blocked")
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
 )
@@ -90,7 +92,7 @@ func TestComponents_OtherOrigin(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	s, h := ann.site, newHost()
-	t.Cleanup(func() { must(t, h.stop()) })
+	t.Cleanup(func() { assert.NoError(t, h.stop()) })
 	var isDown atomic.Bool
 	api := web.Mount("/api/", web.New(web.Options{
 		Register: s.node.RegisterClients, AllowOrigin: func(origin string) bool { return origin == s.url },

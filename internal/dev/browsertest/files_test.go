@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
 
@@ -49,7 +50,7 @@ func (u testUser) upload(name, mediaType string, content []byte) client.Attachme
 	t.Helper()
 	o := client.UploadOptions{Name: name, MediaType: mediaType, Size: int64(len(content))}
 	a, err := u.Upload(t.Context(), bytes.NewReader(content), o)
-	must(t, err)
+	assert.NoError(t, err)
 	return a
 }
 
@@ -64,10 +65,10 @@ func (u testUser) readFile(uri string) []byte {
 	t := u.site.t
 	t.Helper()
 	d, err := u.Download(t.Context(), uri)
-	must(t, err)
+	assert.NoError(t, err)
 	defer d.Close()
 	content, err := io.ReadAll(d)
-	must(t, err)
+	assert.NoError(t, err)
 	return content
 }
 
@@ -76,7 +77,7 @@ func noisePNG(t *testing.T, width, height int) []byte {
 	m := image.NewGray(image.Rect(0, 0, width, height))
 	_, _ = rand.Read(m.Pix) // never fails
 	var b bytes.Buffer
-	must(t, png.Encode(&b, m))
+	assert.NoError(t, png.Encode(&b, m))
 	return b.Bytes()
 }
 
@@ -102,7 +103,7 @@ func TestFiles_Upload(t *testing.T) {
 	}
 	for _, name := range names {
 		content, err := os.ReadFile(filepath.Join("testdata", "media", name))
-		must(t, err)
+		assert.NoError(t, err)
 		if !bytes.Contains(content, []byte("SECRET")) {
 			t.Fatalf("%s has no metadata", name)
 		}
@@ -116,7 +117,7 @@ func TestFiles_Upload(t *testing.T) {
 	tab.run(`globalThis.sent = message.attachments`)
 
 	messages, err := ben.Messages(t.Context(), room.ID, eval[uint64](t, tab, `Number(message.seq)`))
-	must(t, err)
+	assert.NoError(t, err)
 	var got []string
 	for _, a := range messages[0].Attachments {
 		if bytes.Contains(ben.readFile(a.URI), []byte("SECRET")) {
@@ -234,7 +235,7 @@ func TestFiles_Photos(t *testing.T) {
 
 	tab.sees(".photo", "Cannot be shown")
 	tab.expect(sizes, before)
-	must(t, ben.Delete(t.Context(), room.ID, seq))
+	assert.NoError(t, ben.Delete(t.Context(), room.ID, seq))
 	tab.expect(fmt.Sprintf(`fetch(%q).then((r) => r.status)`, url), "404")
 }
 
@@ -276,7 +277,7 @@ func TestFiles_PageBudget(t *testing.T) {
 	tab := ann.open(room.tag(), pageOptions{script: `Object.getPrototypeOf(chat.files).show = () => {}`})
 	const loaded = `$$("chat-attachments").filter((e) => e.isNear).length === %d && $$(".tile img").length === 4`
 	tab.waitFor(loaded, 5)
-	must(t, ben.Delete(t.Context(), room.ID, seqs[3]))
+	assert.NoError(t, ben.Delete(t.Context(), room.ID, seqs[3]))
 	tab.waitFor(loaded, 4)
 }
 

@@ -62,6 +62,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
@@ -87,7 +88,7 @@ var buildStandalone = sync.OnceValue(func() error {
 func standalone(t *testing.T) string {
 	t.Helper()
 	needBrowser(t)
-	must(t, buildStandalone())
+	assert.NoError(t, buildStandalone())
 	return filepath.Join(tempDir, "standalone")
 }
 
@@ -163,9 +164,7 @@ func newProfile(t *testing.T) profile {
 	needBrowser(t)
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, chromedp.Do(ctx))
 	return profile{ctx}
 }
 
@@ -349,13 +348,9 @@ func killLeader(t *testing.T) {
 func requestDemo(t *testing.T, method, path string) []node {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, demoURL(t)+path, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	var status struct{ Nodes []node }
 	if err := json.NewDecoder(res.Body).Decode(&status); err != nil {

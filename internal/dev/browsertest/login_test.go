@@ -3,6 +3,8 @@ package browsertest
 import (
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -100,7 +102,7 @@ func TestLogin_Sessions(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ben.send(room, "hello")
-	must(t, ann.UpdateSession(t.Context(), client.SessionUpdate{Label: new("Phone")}))
+	assert.NoError(t, ann.UpdateSession(t.Context(), client.SessionUpdate{Label: new("Phone")}))
 	tab := ann.site.open(appTag)
 	tab.submitLogin(ann.name, password)
 	tab.waitFor(`ui.session.state === "open" &&
@@ -135,7 +137,7 @@ func TestLogin_Guest(t *testing.T) {
 	s := startSite(t)
 	_, err := s.node.Admin().UpdateSettings(t.Context(),
 		&adminpb.UpdateSettingsRequest{GuestsAllowed: new(true), RegistrationClosed: new(true)})
-	must(t, err)
+	assert.NoError(t, err)
 	tab := s.open(appTag, pageOptions{phone: true, script: `setOffline(true);
 	  Object.defineProperty(globalThis, "localStorage", { get() { throw new DOMException("no", "SecurityError"); } });`})
 	tab.sees("chat-app", "cannot be reached at the moment. Still trying")

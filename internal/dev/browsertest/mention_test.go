@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -54,7 +56,7 @@ func TestComposer_Mentions(t *testing.T) {
 	tab.write(composerField, "@")
 	tab.sees(".suggestions", "@everyone")
 	_, err := late.JoinRoom(t.Context(), room.Name)
-	must(t, err)
+	assert.NoError(t, err)
 	for _, tt := range []struct{ typed, offered, want string }{
 		{"@late", "latecomer", "@latecomer "},
 		{"hi @Henr", "Henrik Dahl", "hi @u48213 "},
@@ -90,7 +92,7 @@ func TestComposer_MentionsWithIDs(t *testing.T) {
 	}
 	for batch := range slices.Chunk(append(ids, "Xk3Pb", "Xk3PB"), 100) {
 		_, err := s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Members: batch})
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	s.newUserNamed("Xk3Pb") // The first call stores the display name.
 	s.newUserNamed("Xk3PB")

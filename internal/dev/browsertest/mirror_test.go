@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // openMirror opens a page with a Mirror of alice in the variable mirror.
@@ -157,9 +159,7 @@ func TestMirror_Import(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "old.jsonl")
 	line := `{"room_id": "` + eval[string](t, ann, `roomId`) + `", ` +
 		`"sender": "ada", "time": "2016-03-01T10:00:00Z", "text": "imported"}`
-	if err := os.WriteFile(file, []byte(line), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte(line), 0o600))
 	cmd := exec.Command(standalone(t), "import", file, "--servers", c.addrs[0], "--secret-file", c.secretFile)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)

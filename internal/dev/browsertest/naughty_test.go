@@ -10,6 +10,8 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -22,9 +24,9 @@ import (
 func TestNaughtyStrings(t *testing.T) {
 	pages.enter(t)
 	data, err := os.ReadFile(cmp.Or(os.Getenv("CHAT_NAUGHTY_STRINGS"), "testdata/naughty.json"))
-	must(t, err)
+	assert.NoError(t, err)
 	var all []string
-	must(t, json.Unmarshal(data, &all))
+	assert.NoError(t, json.Unmarshal(data, &all))
 	names := map[string]string{}
 	for i, s := range all {
 		// Nodes refuse control characters, so those cannot reach a page.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
@@ -71,7 +72,7 @@ func (s testSite) openAs(u testUser, html string, options []pageOptions) person 
 		session["user"], session["token"] = u.name, u.token
 	}
 	sessionJSON, err := json.Marshal(session)
-	must(s.t, err)
+	assert.NoError(s.t, err)
 	script := fmt.Sprintf(`import * as client from "/chat/client.js";
 	  import * as ui from "/chat/ui.js";
 	  Object.assign(globalThis, client, { ui, chat: new client.Client(%s) });

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 const (
@@ -72,9 +74,7 @@ func TestPackage(t *testing.T) {
 		"readme.ts":    readExamples(t, packageSource+"/README.md", "ts"),
 		"reference.ts": readExamples(t, docs+"reference/javascript.md", "ts"),
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	installPackage(t, dir, "typescript@7.1.2", "esbuild@0.28.2")
 	runCommand(t, dir, "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom,dom.asynciterable", "program.ts", "readme.ts", "reference.ts")
@@ -103,7 +103,7 @@ func installPackage(t *testing.T, dir string, others ...string) {
 	if out, err := pack(); err != nil {
 		t.Fatalf("npm pack: %v\n%s", err, out)
 	}
-	must(t, os.Link(filepath.Join(tempDir, file), filepath.Join(dir, file)))
+	assert.NoError(t, os.Link(filepath.Join(tempDir, file), filepath.Join(dir, file)))
 	install := []string{"install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "./" + file}
 	runCommand(t, dir, "npm", append(install, others...)...)
 }
@@ -112,7 +112,7 @@ func installPackage(t *testing.T, dir string, others ...string) {
 func readExamples(t *testing.T, document, language string) string {
 	t.Helper()
 	text, err := os.ReadFile(document)
-	must(t, err)
+	assert.NoError(t, err)
 	var examples strings.Builder
 	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllSubmatch(text, -1) {
 		examples.Write(m[1])

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/input"
 
 	"example.com/chat"
@@ -80,7 +81,7 @@ func TestPanel_Members(t *testing.T) {
 	guest := room.site.newUser("cleo")
 	for range 7 {
 		_, err := room.site.newUser("extra").JoinRoom(t.Context(), room.Name)
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	ben.setDisplayName("Hélène Dahl")
 	page := ann.open(room.tag())
@@ -109,7 +110,7 @@ func TestPanel_Members(t *testing.T) {
 	page.sees("chat-members .empty", "No member")
 	page.run(`await chat.rooms.setRole({ roomId: %q, user: %q, role: MemberRole.INVITED })`, room.ID, ben.name)
 	_, err := ben.AcceptInvitation(t.Context(), room.ID)
-	must(t, err)
+	assert.NoError(t, err)
 	page.sees("chat-members h3", "9 members")
 	page.misses("chat-members li", "Invited")
 
@@ -271,9 +272,9 @@ func TestPrivacy_Profile(t *testing.T) {
 	_, err := ben.UpdateAccount(t.Context(), client.AccountUpdate{
 		DisplayName: new("@alice\u202e " + strings.Repeat("W", 200)), AvatarURI: new("avatars/../../logout.png"),
 	})
-	must(t, err)
+	assert.NoError(t, err)
 	_, err = ann.UpdateAccount(t.Context(), client.AccountUpdate{AvatarURI: new("avatars/ann.png")})
-	must(t, err)
+	assert.NoError(t, err)
 	ben.send(room, "trust me")
 	page := ann.open(room.appTag())
 	page.click("button.title", "")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/chromedp"
 )
 
@@ -70,9 +71,7 @@ func TestTabs_Presence(t *testing.T) {
 	tabs[2].setHidden(false)
 	expect(ann, "dave", "ONLINE")
 
-	if err := chromedp.Cancel(tabs[0]); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, chromedp.Cancel(tabs[0]))
 	watch(ben, "dave")
 	expect(tabs[1], ben.name, "ONLINE")
 	tabs[2].run(`states = {}; events.watchPresence([%q])`, ben.name)

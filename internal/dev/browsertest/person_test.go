@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
@@ -130,7 +131,7 @@ func (a person) click(selector, text string) {
 		if len(point) == 0 {
 			return false
 		}
-		must(a.t, chromedp.Do(a, chromedp.MouseClickXY(point[0], point[1])))
+		assert.NoError(a.t, chromedp.Do(a, chromedp.MouseClickXY(point[0], point[1])))
 		// An error means that the click loads another page.
 		missed, err := chromedp.Run(a, chromedp.Evaluate[bool](`$hasMissed()`))
 		return err != nil || !missed
@@ -150,7 +151,7 @@ func (a person) hover(selector, text string) {
 	waitUntil(a.t, "the mouse is on "+a.find(selector, text), func() bool {
 		point := a.aim(selector, text, false)
 		if len(point) > 0 {
-			must(a.t, chromedp.Do(a, chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, point[0], point[1])))
+			assert.NoError(a.t, chromedp.Do(a, chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, point[0], point[1])))
 		}
 		return len(point) > 0
 	})
@@ -250,14 +251,14 @@ func (a person) navigate(url string) {
 	a.t.Helper()
 	ctx, cancel := context.WithTimeout(a, evalLimit)
 	defer cancel()
-	must(a.t, chromedp.Do(ctx, chromedp.Navigate(url)))
+	assert.NoError(a.t, chromedp.Do(ctx, chromedp.Navigate(url)))
 }
 
 func (a person) reload() {
 	a.t.Helper()
 	ctx, cancel := context.WithTimeout(a, evalLimit)
 	defer cancel()
-	must(a.t, chromedp.Do(ctx, chromedp.Reload()))
+	assert.NoError(a.t, chromedp.Do(ctx, chromedp.Reload()))
 }
 
 // setHidden simulates a tab in the background, or its return.
@@ -298,7 +299,7 @@ func (a person) screenshot(name string) {
 	a.t.Helper()
 	if dir := os.Getenv("CHAT_SCREENSHOTS"); dir != "" {
 		picture := call(a, page.CaptureScreenshot, page.CaptureScreenshotParams{})
-		must(a.t, os.WriteFile(filepath.Join(dir, name+".png"), picture.Data, 0o600))
+		assert.NoError(a.t, os.WriteFile(filepath.Join(dir, name+".png"), picture.Data, 0o600))
 	}
 }
 
@@ -308,6 +309,6 @@ func call[P, R any](a person, method cdp.Command[P, R], params P) R {
 	ctx, cancel := context.WithTimeout(a, evalLimit)
 	defer cancel()
 	result, err := chromedp.Call(ctx, method, params)
-	must(a.t, err)
+	assert.NoError(a.t, err)
 	return result
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -18,7 +20,7 @@ func TestRoom_Phone(t *testing.T) {
 	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: long, Attachments: []client.Attachment{file}})
 	accents := ben.send(room, strings.Repeat("a"+strings.Repeat("\u0301", 40), 12))
 	_, err := ben.React(t.Context(), room.ID, accents, strings.Repeat("W", 30))
-	must(t, err)
+	assert.NoError(t, err)
 	root := ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "?", ReplyTo: 1})
 	tab := ann.openRoom(room, pageOptions{phone: true})
 	tab.setSize(320, 400)

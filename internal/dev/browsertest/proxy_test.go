@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/chromedp"
 )
 
@@ -51,9 +52,7 @@ func TestClient_Proxy(t *testing.T) {
 			tab, bob := openClient(t, p, "carol"), openClient(t, p, "bob")
 			token := eval[string](t, tab, `chat.token`)
 			node, err := url.Parse(eval[string](t, tab, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			proxy := httptest.NewServer(&httputil.ReverseProxy{
 				Rewrite: func(r *httputil.ProxyRequest) {
 					r.SetURL(&url.URL{Scheme: node.Scheme, Host: node.Host})
@@ -69,9 +68,7 @@ func TestClient_Proxy(t *testing.T) {
 			})
 			t.Cleanup(proxy.Close)
 			t.Cleanup(proxy.CloseClientConnections) // Close waits for the stream
-			if err := chromedp.Do(tab, chromedp.Navigate(proxy.URL+"/chat/session.json")); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, chromedp.Do(tab, chromedp.Navigate(proxy.URL+"/chat/session.json")))
 			eval[any](t, tab, fmt.Sprintf(`import("/chat/client.js").then((m) => {
 			  Object.assign(globalThis, m, { chat: new m.Client({ token: %q }) });
 			})`, token))
@@ -85,9 +82,7 @@ func TestClient_Proxy(t *testing.T) {
 				t.Errorf("got %v and the error %q, want %v", got, ended, want)
 			}
 			// ends the requests
-			if err := chromedp.Do(tab, chromedp.Navigate("about:blank")); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, chromedp.Do(tab, chromedp.Navigate("about:blank")))
 		})
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -21,16 +23,16 @@ func TestReact(t *testing.T) {
 	dir := t.TempDir()
 	for name := range strings.FieldsSeq(runCommand(t, example, "git", "ls-files")) {
 		text, err := os.ReadFile(filepath.Join(example, name))
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		assert.NoError(t, err)
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 		if n := strings.Count(string(text), "\n"); name == "main.tsx" && n > maxLines {
 			t.Errorf("%s has %d lines, want at most %d", name, n, maxLines)
 		}
 	}
-	must(t, os.CopyFS(filepath.Join(dir, "features"), os.DirFS("testdata/react")))
+	assert.NoError(t, os.CopyFS(filepath.Join(dir, "features"), os.DirFS("testdata/react")))
 	for language, document := range map[string]string{"ts": "reference/components.md", "tsx": "howto/react.md"} {
 		text := readExamples(t, docs+document, language)
-		must(t, os.WriteFile(filepath.Join(dir, "guide-"+language+"."+language), []byte(text), 0o600))
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, "guide-"+language+"."+language), []byte(text), 0o600))
 	}
 	installPackage(t, dir)
 	runCommand(t, dir, "node_modules/.bin/tsc", "--noEmit", "false", "--outDir", "compiled", "--rewriteRelativeImportExtensions")
@@ -72,8 +74,8 @@ func checkReactFeatures(t *testing.T, dir string) {
 	}
 	built, prefix := filepath.Join(dir, "features/dist"), "/react-"+randomName()+"/"
 	index, err := os.ReadFile(filepath.Join(built, "index.html"))
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(built, "index.html"), []byte(strings.Replace(string(index), "SERVER", html, 1)), 0o600))
+	assert.NoError(t, err)
+	assert.NoError(t, os.WriteFile(filepath.Join(built, "index.html"), []byte(strings.Replace(string(index), "SERVER", html, 1)), 0o600))
 	s.mux.Handle(prefix, http.StripPrefix(prefix, http.FileServer(http.Dir(built))))
 	query := url.Values{"token": {ann.token}, "key": {room.Key}}
 	a := openURL(t, ann.name, s.url+prefix+"?"+query.Encode(), pageOptions{})
@@ -82,7 +84,7 @@ func checkReactFeatures(t *testing.T, dir string) {
 	a.click("chat-room button", "Tea? 0 votes")
 	a.sees("[part~=message]", "a broken poll")
 	edit := func(seq uint64, data string) {
-		must(t, s.node.Admin().Edit(t.Context(), room.ID, seq, client.Draft{Text: "a poll", Data: data}))
+		assert.NoError(t, s.node.Admin().Edit(t.Context(), room.ID, seq, client.Draft{Text: "a poll", Data: data}))
 	}
 	edit(seq, `{"question": "Coffee?"}`)
 	a.sees("chat-room button", "Coffee? 1 votes")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/rpc/client"
 )
@@ -19,9 +21,9 @@ func (u testUser) newTitledRoom(name, title string) testRoom {
 	t := u.site.t
 	t.Helper()
 	room, err := u.CreateRoom(t.Context(), name)
-	must(t, err)
+	assert.NoError(t, err)
 	room, err = u.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{DisplayName: &title})
-	must(t, err)
+	assert.NoError(t, err)
 	return testRoom{room, u.site}
 }
 
@@ -98,9 +100,9 @@ func TestRoomList_BesideRoom(t *testing.T) {
 	tab.sees(".preview", "Lunch on Friday?")
 
 	secret, err := ben.CreatePrivateRoom(t.Context(), "secret")
-	must(t, err)
+	assert.NoError(t, err)
 	for _, answer := range []string{"Decline", "Join"} {
-		must(t, ben.Invite(t.Context(), secret.ID, ann.name))
+		assert.NoError(t, ben.Invite(t.Context(), secret.ID, ann.name))
 		tab.sees(".invitation", ben.name)
 		tab.click(".invitation button", answer)
 		tab.misses(".invitation", "")
@@ -136,7 +138,7 @@ func TestRoomList_Archive(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ann.send(room, "Lunch on Friday?")
-	must(t, ben.Archive(t.Context(), room.ID))
+	assert.NoError(t, ben.Archive(t.Context(), room.ID))
 	tab := ben.open(appTag)
 	tab.sees("chat-rooms", "No conversations yet")
 	tab.write("chat-rooms input", "lunch")
@@ -179,7 +181,7 @@ func TestUnread(t *testing.T) {
 	ben.send(room, "hello")
 	tab.sees("#all >>> .badge", "3 unread messages")
 	tab.expect(`[$("#order").count, $("#none").checkVisibility(), last["chat-unread"].count]`, "2,false,3")
-	must(t, ann.MarkRead(t.Context(), order.ID, 2))
+	assert.NoError(t, ann.MarkRead(t.Context(), order.ID, 2))
 	tab.misses("#order", "")
 	tab.sees("#all >>> .badge", "1 unread message")
 	tab.expect(`attempts.filter((a) => /Messages|Members|BatchGet/.test(a))`, "")

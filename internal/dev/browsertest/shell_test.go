@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 )
@@ -20,7 +21,7 @@ func (u testUser) openPage(rest string, options ...pageOptions) person {
 func openLoggedIn(t *testing.T, name, token, address string, options ...pageOptions) person {
 	t.Helper()
 	u, err := url.Parse(address)
-	must(t, err)
+	assert.NoError(t, err)
 	a := openURL(t, name, "http://"+u.Host+"/chat/ui/licenses.txt", append(options, pageOptions{})[0])
 	a.run(`localStorage.setItem("chat session", JSON.stringify({ user: %q, token: %q }))`, name, token)
 	a.navigate(address)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // buildShop builds the tests of examples/embed, of which one serves the shop on
@@ -38,11 +40,11 @@ func startShop(t *testing.T, dir string) shop {
 	cmd.Env, cmd.Stderr = append(os.Environ(), "SHOP_FOR_BROWSER="+dir), t.Output()
 	_, inErr := cmd.StdinPipe() // ends the shop if this process dies
 	out, outErr := cmd.StdoutPipe()
-	must(t, errors.Join(inErr, outErr, cmd.Start()))
+	assert.NoError(t, errors.Join(inErr, outErr, cmd.Start()))
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
 	s := shop{t: t, output: out}
 	_, err := fmt.Fscanln(out, &s.url)
-	must(t, err)
+	assert.NoError(t, err)
 	return s
 }
 

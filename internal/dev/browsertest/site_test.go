@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -62,7 +63,7 @@ func sharedSite(t *testing.T) testSite {
 	t.Helper()
 	needBrowser(t)
 	sharedHost.once.Do(func() { sharedHost.host, sharedHost.err = startHost(filepath.Join(tempDir, "site")) })
-	must(t, sharedHost.err)
+	assert.NoError(t, sharedHost.err)
 	return testSite{sharedHost.host, t}
 }
 
@@ -72,8 +73,8 @@ func startSite(t *testing.T, changes ...func(*chat.Options)) testSite {
 	t.Helper()
 	needBrowser(t)
 	h, err := startHost(t.TempDir(), changes...)
-	must(t, err)
-	t.Cleanup(func() { must(t, h.stop()) })
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, h.stop()) })
 	return testSite{h, t}
 }
 
@@ -152,11 +153,11 @@ func demoSite(t *testing.T) testSite {
 func proxySite(t *testing.T, nodes []node) testSite {
 	t.Helper()
 	h := newHost()
-	t.Cleanup(func() { must(t, h.stop()) })
+	t.Cleanup(func() { assert.NoError(t, h.stop()) })
 	h.mux.Handle("/chat/", web.Mount("/chat/", web.Frontend(nil)))
 	for _, n := range nodes {
 		target, err := url.Parse(n.URL)
-		must(t, err)
+		assert.NoError(t, err)
 		h.addrs, h.endpoints = append(h.addrs, target.Host), append(h.endpoints, "/"+n.ID+"/chat")
 		h.mux.Handle("/"+n.ID+"/", http.StripPrefix("/"+n.ID, &httputil.ReverseProxy{
 			Rewrite: func(r *httputil.ProxyRequest) {
@@ -193,17 +194,17 @@ func (s testSite) newUserNamed(name string) testUser {
 		options = append(options, client.WithToken(name))
 	}
 	c, err := client.Dial(t.Context(), s.addrs, options...)
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	if s.hasUsers {
 		account, err := c.OwnAccount(t.Context()) // creates the account
-		must(t, err)
+		assert.NoError(t, err)
 		return testUser{c, s, account.Name, name}
 	}
 	_, err = c.Register(t.Context(), name, password)
-	must(t, err)
+	assert.NoError(t, err)
 	account, err := c.Login(t.Context(), name, password)
-	must(t, err)
+	assert.NoError(t, err)
 	return testUser{c, s, account.Name, c.Token()}
 }
 
@@ -211,7 +212,7 @@ func (s testSite) newUserNamed(name string) testUser {
 func (u testUser) setDisplayName(name string) {
 	u.site.t.Helper()
 	_, err := u.UpdateAccount(u.site.t.Context(), client.AccountUpdate{DisplayName: &name})
-	must(u.site.t, err)
+	assert.NoError(u.site.t, err)
 }
 
 // send sends a text to a room, and returns its number.
@@ -224,7 +225,7 @@ func (u testUser) send(r testRoom, text string) uint64 {
 func (u testUser) sendDraft(to client.Target, d client.Draft) uint64 {
 	u.site.t.Helper()
 	receipt, err := u.Send(u.site.t.Context(), to, d)
-	must(u.site.t, err)
+	assert.NoError(u.site.t, err)
 	return receipt.Seq
 }
 
@@ -247,10 +248,10 @@ type testRoom struct {
 func (s testSite) newRoom(owner testUser, members ...testUser) testRoom {
 	s.t.Helper()
 	room, err := owner.CreateRoom(s.t.Context(), "room-"+randomName())
-	must(s.t, err)
+	assert.NoError(s.t, err)
 	for _, u := range members {
 		_, err := u.JoinRoom(s.t.Context(), room.Name)
-		must(s.t, err)
+		assert.NoError(s.t, err)
 	}
 	return testRoom{room, s}
 }
@@ -263,7 +264,7 @@ func (s testSite) newKeyRoom(title string, members ...testUser) testRoom {
 		r.Members = append(r.Members, u.name)
 	}
 	room, err := s.node.Admin().EnsureRoom(s.t.Context(), r)
-	must(s.t, err)
+	assert.NoError(s.t, err)
 	return testRoom{room, s}
 }
 
@@ -283,7 +284,7 @@ func (r testRoom) tag() string { return fmt.Sprintf(`<chat-room room=%q></chat-r
 func (r testRoom) post(d client.Draft) uint64 {
 	r.site.t.Helper()
 	receipt, err := r.site.node.Admin().Post(r.site.t.Context(), r.ID, d)
-	must(r.site.t, err)
+	assert.NoError(r.site.t, err)
 	return receipt.Seq
 }
 
@@ -314,7 +315,7 @@ func (r testRoom) importMessages(messages ...*adminpb.ImportedMessage) {
 			}
 		}
 		res, err := r.site.node.Admin().ImportMessages(t.Context(), request)
-		must(t, err)
+		assert.NoError(t, err)
 		if int(res.Added) != len(batch) {
 			t.Fatalf("imported %d of %d messages: %v", res.Added, len(batch), res.Notes)
 		}
@@ -322,10 +323,3 @@ func (r testRoom) importMessages(messages ...*adminpb.ImportedMessage) {
 }
 
 func randomName() string { return strings.ToLower(rand.Text()[:6]) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

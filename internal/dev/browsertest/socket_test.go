@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // waitForSocket calls send until a message and all other calls meanwhile have
@@ -80,9 +82,7 @@ func TestSocket_Fallback(t *testing.T) {
 	first := openClient(t, p, "carol")
 	token := eval[string](t, first, `chat.token`)
 	node, err := url.Parse(eval[string](t, first, `fetch("/chat/session.json").then((r) => r.json()).then((s) => s.endpoints[0])`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, obstacle := range []string{"no upgrade", "hanging handshake", "silent socket", "policy", "no global"} {
 		t.Run(obstacle, func(t *testing.T) {
 			t.Parallel()
@@ -196,9 +196,7 @@ func TestSocket_NodeDies(t *testing.T) {
 	waitFor(t, carol, `globalThis.hasAnswer === true`)
 	nodes := demoNodes(t)
 	i := slices.IndexFunc(nodes, func(n node) bool { return strings.HasPrefix(socket, n.URL+"/") })
-	if err := syscall.Kill(nodes[i].PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.Kill(nodes[i].PID, syscall.SIGKILL))
 	carol.run(`await done`)
 	carol.waitForSocket(send)
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -62,7 +64,7 @@ func TestRoom_Thread(t *testing.T) {
 	setRules := func(r client.Rules) {
 		t.Helper()
 		_, err := ann.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{Rules: &r})
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	setRules(client.Rules{Send: client.RoleOwner})
 	tab.sees(".pane.thread textarea:disabled", "")
@@ -71,7 +73,7 @@ func TestRoom_Thread(t *testing.T) {
 	tab.hasOnce("fine")
 	tab.sees(".follow", "Unfollow")
 
-	must(t, ann.Remove(t.Context(), room.ID, ben.name))
+	assert.NoError(t, ann.Remove(t.Context(), room.ID, ben.name))
 	tab.misses(".pane.thread", "")
 	tab.sees(".vacant", "you are not a member")
 }
@@ -86,7 +88,7 @@ func TestRoom_ThreadWithoutRoot(t *testing.T) {
 	for _, text := range []string{"pizza", "soup"} {
 		ann.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: text})
 	}
-	must(t, ben.Hide(t.Context(), room.ID, root))
+	assert.NoError(t, ben.Hide(t.Context(), room.ID, root))
 	tab := ben.open(fmt.Sprintf(`<chat-room room="%s/%d"></chat-room>`, room.ID, root))
 	for i, text := range []string{"salad", "rice"} {
 		if i > 0 {

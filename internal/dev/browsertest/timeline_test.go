@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/performance"
 
@@ -58,7 +59,7 @@ func (u testUser) waitForMarker(r testRoom, want uint64) {
 	t.Helper()
 	waitUntil(t, fmt.Sprint("the read marker is at ", want), func() bool {
 		room, err := u.Room(t.Context(), r.ID)
-		must(t, err)
+		assert.NoError(t, err)
 		return room.ReadSeq == want
 	})
 }
@@ -169,7 +170,7 @@ func TestTimeline_Position(t *testing.T) {
 		tab.sees(".newest", "1 new message")
 	})
 	tab.keepsPlace("messages above disappear", func() {
-		must(t, ann.Hide(t.Context(), room.ID, 355, 356, 357))
+		assert.NoError(t, ann.Hide(t.Context(), room.ID, 355, 356, 357))
 		tab.misses(".row", "message 356")
 	})
 

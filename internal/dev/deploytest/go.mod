@@ -3,13 +3,16 @@ module example.com/chat/internal/dev/deploytest
 go 1.26.0
 
 require (
+	github.com/alecthomas/assert/v2 v2.11.0
 	k8s.io/api v0.37.4
 	sigs.k8s.io/yaml v1.6.0
 )
 
 require (
+	github.com/alecthomas/repr v0.4.0 // indirect
 	github.com/fxamacker/cbor/v2 v2.9.1 // indirect
 	github.com/go-logr/logr v1.4.3 // indirect
+	github.com/hexops/gotextdiff v1.0.3 // indirect
 	github.com/json-iterator/go v1.1.12 // indirect
 	github.com/modern-go/concurrent v0.0.0-20180306012644-bacd9c7ef1dd // indirect
 	github.com/modern-go/reflect2 v1.0.3-0.20250322232337-35a7c28c31ee // indirect

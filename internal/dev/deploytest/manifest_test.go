@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -30,17 +31,13 @@ const deployDir = "../../../examples/standalone/deploy/"
 // the node.
 func TestManifest(t *testing.T) {
 	text, err := os.ReadFile(deployDir + "chat.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var set appsv1.StatefulSet
 	var budget policyv1.PodDisruptionBudget
 	services := map[string]*corev1.Service{}
 	for _, document := range bytes.Split(text, []byte("\n---\n")) {
 		var kind struct{ Kind string }
-		if err := yaml.Unmarshal(document, &kind); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, yaml.Unmarshal(document, &kind))
 		var object any
 		service := &corev1.Service{}
 		switch kind.Kind {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // runTool runs a program and returns its output. The test fails if the program
@@ -26,15 +28,11 @@ func runTool(t *testing.T, program string, args ...string) string {
 // its exposure at 2.0 of 10 or less.
 func TestUnit(t *testing.T) {
 	text, err := os.ReadFile(deployDir + "chat.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	unit := filepath.Join(t.TempDir(), "chat.service")
 	// verify looks for the program
 	text = bytes.Replace(text, []byte("/usr/local/bin/standalone"), []byte("/bin/true"), 1)
-	if err := os.WriteFile(unit, text, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(unit, text, 0o644))
 	if out := runTool(t, "systemd-analyze", "verify", "--recursive-errors=no", unit); out != "" {
 		t.Error(out)
 	}

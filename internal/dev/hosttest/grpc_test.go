@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	kratoslog "github.com/go-kratos/kratos/v2/log"
 	kratoslogging "github.com/go-kratos/kratos/v2/middleware/logging"
 	kratosgrpc "github.com/go-kratos/kratos/v2/transport/grpc"
@@ -98,9 +99,9 @@ func serveGRPC(t *testing.T, server *grpc.Server, node *chat.Node, l net.Listene
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
 	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	check(t, err)
-	check(t, conn.Invoke(testContext(t), "/shop.Shop/Order", newOrder(2<<20), newOrder(0)))
-	check(t, conn.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, conn.Invoke(testContext(t), "/shop.Shop/Order", newOrder(2<<20), newOrder(0)))
+	assert.NoError(t, conn.Close())
 	return l
 }
 
@@ -111,7 +112,7 @@ func TestKratos_Logging(t *testing.T) {
 	server := kratosgrpc.NewServer(kratosgrpc.Listener(l),
 		kratosgrpc.Middleware(kratoslogging.Server(&log)), kratosgrpc.StreamMiddleware(kratoslogging.Server(&log)))
 	_, err := server.Endpoint() // as its Start does
-	check(t, err)
+	assert.NoError(t, err)
 	log.check(t, checkGRPC(t, node, serveGRPC(t, server.Server, node, l)), `name:"alice"`, `name:"invoice.txt"`)
 }
 
@@ -171,7 +172,7 @@ func TestGRPCMiddleware_Auth(t *testing.T) {
 				}
 			}))
 		_, err := c.Client("alice").Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"})
-		check(t, err)
+		assert.NoError(t, err)
 	})
 }
 
@@ -212,8 +213,8 @@ func TestForcedCodec(t *testing.T) {
 	l := serveGRPC(t, grpc.NewServer(grpc.ForceServerCodec(vtcodec.Codec{}),
 		grpc.UnaryInterceptor(unary), grpc.StreamInterceptor(stream)), node, listen(t))
 	c, err := admin.Dial(testContext(t), admin.Options{Addresses: []string{l.Addr().String()}, ClusterSecret: clusterSecret})
-	check(t, err)
-	check(t, c.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, c.Close())
 	log.check(t, checkGRPC(t, node, l), "*chatpb.LoginResponse", "*chatpb.SubscribeResponse", `{"name":"invoice.txt"`)
 }
 
@@ -224,7 +225,7 @@ func TestKratos_JSONCodec(t *testing.T) {
 	l := serveGRPC(t, grpc.NewServer(), startNode(t, chat.Options{}), listen(t))
 	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.CallContentSubtype("json")))
-	check(t, err)
+	assert.NoError(t, err)
 	defer func() { _ = conn.Close() }()
 	for _, method := range []string{"v1.MessageService/Send", "v1.EventService/Subscribe", "peer.v1.TunnelService/Tunnel"} {
 		err := conn.Invoke(testContext(t), "/raftchat."+method, &emptypb.Empty{}, &emptypb.Empty{})
@@ -232,7 +233,7 @@ func TestKratos_JSONCodec(t *testing.T) {
 			t.Errorf("%s: got %v", method, err)
 		}
 	}
-	check(t, conn.Invoke(testContext(t), "/shop.Shop/Order", newOrder(1), newOrder(0)))
+	assert.NoError(t, conn.Invoke(testContext(t), "/shop.Shop/Order", newOrder(1), newOrder(0)))
 }
 
 // registerOwnSchema does what the generated code of the application would do.
@@ -248,4 +249,4 @@ var registerOwnSchema = sync.OnceValue(func() error {
 })
 
 // TestOwnSchema: the application may have a message chat.v1.Message.
-func TestOwnSchema(t *testing.T) { check(t, registerOwnSchema()) }
+func TestOwnSchema(t *testing.T) { assert.NoError(t, registerOwnSchema()) }

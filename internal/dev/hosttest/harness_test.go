@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/testknobs"
@@ -20,13 +22,6 @@ import (
 )
 
 const password = "correct horse"
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -40,9 +35,9 @@ func startNode(t *testing.T, o chat.Options) *chat.Node {
 	o.DataDir, o.Bucket = t.TempDir(), buckettest.NewMemory()
 	o.Test = &testknobs.Knobs{CheapHashes: true}
 	node, err := chat.New(o)
-	check(t, err)
-	t.Cleanup(func() { check(t, node.Close()) })
-	check(t, node.Ready(testContext(t)))
+	assert.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, node.Close()) })
+	assert.NoError(t, node.Ready(testContext(t)))
 	return node
 }
 
@@ -88,7 +83,7 @@ func newMux(handler http.Handler) *http.ServeMux {
 func listen(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	assert.NoError(t, err)
 	return l
 }
 
@@ -103,10 +98,10 @@ func serve(t *testing.T, h http.Handler) string {
 func get(t *testing.T, url string) string {
 	t.Helper()
 	res, err := http.Get(url)
-	check(t, err)
+	assert.NoError(t, err)
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(res.Body)
-	check(t, err)
+	assert.NoError(t, err)
 	return string(body)
 }
 
@@ -115,7 +110,7 @@ func get(t *testing.T, url string) string {
 func checkHTTP(t *testing.T, url string) {
 	t.Helper()
 	want, err := os.ReadFile("../../../rpc/web/ui/dist/ui.js")
-	check(t, err)
+	assert.NoError(t, err)
 	if got := get(t, url+"/chat/ui.js"); got != string(want) {
 		t.Errorf("ui.js is %.80q", got)
 	}
@@ -124,7 +119,7 @@ func checkHTTP(t *testing.T, url string) {
 	for line := range strings.Lines(string(out)) {
 		t.Logf("%.300s", line) // a stack trace contains the whole client
 	}
-	check(t, err)
+	assert.NoError(t, err)
 	// A loaded machine can cause other reconnects.
 	if strings.Contains(string(out), "buffers this stream") {
 		t.Error("the client takes the end of a poll for a lost connection")
@@ -140,37 +135,37 @@ func checkGRPC(t *testing.T, node *chat.Node, l net.Listener) (secrets []string)
 	t.Helper()
 	ctx := testContext(t)
 	c, err := client.Dial(ctx, []string{l.Addr().String()}, client.WithoutDiscovery())
-	check(t, err)
+	assert.NoError(t, err)
 	defer func() { _ = c.Close() }()
 	_, err = c.Register(ctx, "alice", password)
-	check(t, err)
+	assert.NoError(t, err)
 	_, err = c.Login(ctx, "alice", password)
-	check(t, err)
+	assert.NoError(t, err)
 	firstToken := c.Token()
-	check(t, c.ChangePassword(ctx, password, password+" battery"))
-	check(t, c.UpdateSession(ctx, client.SessionUpdate{PushToken: new("my-device")}))
+	assert.NoError(t, c.ChangePassword(ctx, password, password+" battery"))
+	assert.NoError(t, c.UpdateSession(ctx, client.SessionUpdate{PushToken: new("my-device")}))
 
 	room, err := node.Admin().EnsureRoom(ctx, admin.Room{Key: "order", Members: []string{"alice"}})
-	check(t, err)
+	assert.NoError(t, err)
 	sub, err := c.Subscribe(ctx, client.SubscribeOptions{})
-	check(t, err)
+	assert.NoError(t, err)
 	_, err = c.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hello"})
-	check(t, err)
+	assert.NoError(t, err)
 	for e := (client.Event{}); e.Kind != client.MessageSent; {
 		e, err = sub.Next(ctx)
-		check(t, err)
+		assert.NoError(t, err)
 	}
 
 	file, err := c.Upload(ctx, strings.NewReader("content"), client.UploadOptions{Name: "invoice.txt"})
-	check(t, err)
+	assert.NoError(t, err)
 	download, err := c.Download(ctx, file.URI)
-	check(t, err)
+	assert.NoError(t, err)
 	if got, err := io.ReadAll(download); err != nil || string(got) != "content" {
 		t.Errorf("the file is %q, %v", got, err)
 	}
-	check(t, download.Close())
+	assert.NoError(t, download.Close())
 	urls, err := c.FileURLs(ctx, file.URI)
-	check(t, err)
+	assert.NoError(t, err)
 	w := httptest.NewRecorder()
 	node.Handler("/").ServeHTTP(w, httptest.NewRequest("GET", "/"+urls[file.URI].URL, nil))
 	if w.Body.String() != "content" {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/gin-contrib/gzip"
 	"github.com/gin-gonic/gin"
 	"github.com/go-chi/chi/v5"
@@ -113,14 +114,14 @@ func TestChi_ProxyAndCORS(t *testing.T) {
 	for origin, want := range map[string]string{url: `"alice"`, "https://other.example": "AllowOrigin"} {
 		r, err := http.NewRequest("POST", url+"/chat/raftchat.v1.AccountService/Register",
 			strings.NewReader(fmt.Sprintf(`{"name":"alice","password":%q}`, password)))
-		check(t, err)
+		assert.NoError(t, err)
 		r.Header = http.Header{"Content-Type": {"application/json"}, "X-Forwarded-For": {"203.0.113.7"}, "Origin": {origin}}
 		res, err := http.DefaultClient.Do(r)
-		check(t, err)
+		assert.NoError(t, err)
 		if got, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("from %s: got %s, %v, want %s", origin, got, err, want)
 		}
-		check(t, res.Body.Close())
+		assert.NoError(t, res.Body.Close())
 	}
 }
 
@@ -167,15 +168,15 @@ func TestFx(t *testing.T) {
 			server := &http.Server{Handler: newMux(node.Handler("/chat/")), ReadHeaderTimeout: time.Minute}
 			life.Append(fx.StartStopHook(func() { go func() { _ = server.Serve(l) }() }, server.Shutdown))
 		}))
-	check(t, app.Start(t.Context()))
+	assert.NoError(t, app.Start(t.Context()))
 	url := "http://" + l.Addr().String()
 	checkHTTP(t, url)
 	events, err := http.Get(url + "/chat/events")
-	check(t, err)
+	assert.NoError(t, err)
 	defer func() { _ = events.Body.Close() }()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	check(t, app.Stop(ctx))
+	assert.NoError(t, app.Stop(ctx))
 	if got, err := io.ReadAll(events.Body); err != nil || !strings.Contains(string(got), "event: end") {
 		t.Errorf("the stream has ended with %q, %v", got, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	consul "github.com/hashicorp/consul/api"
 	"github.com/pocketbase/pocketbase/apis"
 	"github.com/pocketbase/pocketbase/core"
@@ -19,16 +20,16 @@ import (
 func TestPocketBase(t *testing.T) {
 	t.Parallel()
 	app := core.NewBaseApp(core.BaseAppConfig{DataDir: t.TempDir()})
-	check(t, app.Bootstrap())
+	assert.NoError(t, app.Bootstrap())
 	app.Settings().Logs.MaxDays = 0 // the request log would outlive the database
-	t.Cleanup(func() { check(t, app.ResetBootstrapState()) })
+	t.Cleanup(func() { assert.NoError(t, app.ResetBootstrapState()) })
 	router, err := apis.NewRouter(app)
-	check(t, err)
+	assert.NoError(t, err)
 	router.Bind(apis.CORS(apis.CORSConfig{}), apis.Gzip())
 	router.Any("/chat/{path...}", apis.WrapStdHandler(newHandler(t)))
 	router.GET("/shop", apis.WrapStdHandler(http.HandlerFunc(serveShop)))
 	mux, err := router.BuildMux()
-	check(t, err)
+	assert.NoError(t, err)
 	url := serve(t, mux)
 	checkTunnel(t, url, false)
 	checkHTTP(t, url)
@@ -39,9 +40,9 @@ func TestGoZero(t *testing.T) {
 	// These are the defaults, except that a busy machine sheds no load. The
 	// port is required, but not used.
 	var config rest.RestConf
-	check(t, conf.LoadFromJsonBytes([]byte(`{"Name":"shop","Port":0,"CpuThreshold":0,"Log":{"Level":"severe"}}`), &config))
+	assert.NoError(t, conf.LoadFromJsonBytes([]byte(`{"Name":"shop","Port":0,"CpuThreshold":0,"Log":{"Level":"severe"}}`), &config))
 	server, err := rest.NewServer(config)
-	check(t, err)
+	assert.NoError(t, err)
 	handler := newHandler(t)
 	for _, path := range []string{"/chat/:a", "/chat/:a/:b"} { // the router has no wildcard
 		for _, method := range []string{"GET", "POST", "PUT"} {
@@ -50,7 +51,7 @@ func TestGoZero(t *testing.T) {
 	}
 	server.AddRoute(rest.Route{Method: "GET", Path: "/shop", Handler: serveShop})
 	routes, err := rest.NewServerless(server)
-	check(t, err)
+	assert.NoError(t, err)
 	url := serve(t, http.HandlerFunc(routes.Serve))
 	checkTunnel(t, url, false)
 	checkHTTP(t, url)
@@ -61,6 +62,6 @@ func TestGoZero(t *testing.T) {
 func TestConsul(t *testing.T) {
 	t.Parallel()
 	_, err := consul.NewClient(consul.DefaultConfig())
-	check(t, err)
+	assert.NoError(t, err)
 	startNode(t, chat.Options{})
 }
