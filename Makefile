@@ -16,7 +16,7 @@ BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat baseline baseline-api client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -118,14 +118,20 @@ checkgenerate: generate
 
 # checkcompat fails when a schema or the Go API breaks that of the last release. TestNPM_Exports checks the npm package.
 # buf would compare each of our modules with the whole image of the release, so it gets an image on both sides.
-# apidiff always succeeds, and also reports the packages that only package chat uses, and the code of the schemas.
-NOT_API = (\./(rpc|rpc/web|rpc/chatpb|rpc/adminpb|fsm|membership)\.|package .*/examples/)
-checkcompat: $(BUF) $(APIDIFF)
+checkcompat: checkapi $(BUF)
 	$(BUF) build --config .buf/buf.yaml -o $(BIN)/schemas.binpb
 	$(BUF) breaking $(BIN)/schemas.binpb --config .buf/buf.yaml --exclude-imports --against .release/schemas.binpb.gz
-	gzip -dc .release/api.gz > $(BIN)/api.released
-	$(APIDIFF) -m -incompatible $(BIN)/api.released $$($(GO) list -m) > $(BIN)/api.changes 2> $(BIN)/api.log || { cat $(BIN)/api.log; exit 1; }
-	@! grep -vE '^- $(NOT_API)' $(BIN)/api.changes || { echo "the API is not compatible with the last release; see CONTRIBUTING.md"; exit 1; }
+
+# checkapi compares the Go API with that of the last commit that has changed .release/api.txt. Stored export data would add
+# 6 MB to the module. apidiff always succeeds, and also reports the packages that only package chat uses, and the code of the schemas.
+NOT_API = (\./(rpc|rpc/web|rpc/chatpb|rpc/adminpb|fsm|membership)\.|package .*/examples/)
+checkapi: $(APIDIFF)
+	@git diff --quiet HEAD -- .release/api.txt || { echo "the next commit is the new baseline of the API"; exit; }; \
+	set -e; old=$$(mktemp -d); trap 'rm -rf $$old' EXIT; module=$$($(GO) list -m); \
+	git archive $$(git log -1 --format=%H -- .release/api.txt) | tar -x -C $$old; \
+	(cd $$old && $(APIDIFF) -m -w api $$module 2> log || { cat log; exit 1; }); \
+	$(APIDIFF) -m -incompatible $$old/api $$module > $$old/changes 2> $$old/log || { cat $$old/log; exit 1; }; \
+	! grep -vE '^- $(NOT_API)' $$old/changes || { echo "the API is not compatible with the last release; see CONTRIBUTING.md"; exit 1; }
 
 # baseline records the current feature level, schemas and API in .release. It is a step of a release, and of nothing else.
 baseline: $(BUF) baseline-api
@@ -133,10 +139,8 @@ baseline: $(BUF) baseline-api
 	$(BUF) build --config .buf/buf.yaml --exclude-source-info -o .release/schemas.binpb.gz
 	$(GO) test ./internal/dev/archtest -run TestNPM_Exports -write-release
 
-# The export data contains the path of the module, so rename writes it anew.
-baseline-api: $(APIDIFF)
-	GOFLAGS="$$($(GO) env GOFLAGS) -trimpath" $(APIDIFF) -m -w $(BIN)/api.released $$($(GO) list -m)
-	gzip -9n < $(BIN)/api.released > .release/api.gz
+baseline-api:
+	echo "The last commit that has changed this file is the baseline of the API of $$($(GO) list -m): $$(date -u +%FT%TZ)" > .release/api.txt
 
 # client builds the JavaScript client and the components in rpc/web from their sources and the schema, and
 # runs their linter and unit tests. It needs npm.
@@ -179,7 +183,7 @@ rename:
 	git ls-files '*.go' | xargs gofmt -w
 	git ls-files '*go.mod' | xargs -n 1 $(GO) mod edit -fmt
 	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent format
-	$(MAKE) generate baseline-api
+	$(MAKE) generate
 	$(MAKE) client
 
 # dist builds standalone for a release. Without cgo the programs need no C library, and any machine can build all of them.

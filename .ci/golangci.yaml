@@ -21,7 +21,7 @@ linters:
   settings:
     forbidigo:
       forbid:
-        - pattern: ^(os\.(Exit|Stdout|Stderr)|signal\.\w+|fmt\.Print\w*|print|println|log\.(Fatal|Panic|Print|Set)\w*|zap\.(ReplaceGlobals|L|S|NewExample|NewProduction|NewDevelopment))$
+        - pattern: ^(os\.(Exit|Stdout|Stderr)|signal\.(Notify\w*|Ignore|Reset|Stop)|fmt\.Print\w*|print|println|log\.(Fatal|Panic|Print|Set)\w*|zap\.(ReplaceGlobals|L|S|NewExample|NewProduction|NewDevelopment))$
           msg: a library does not exit, print or handle signals
         - pattern: ^time\.(Now|Since|Until|After|Sleep|Tick|New|Local|Load|Unix|Date|Parse|Time)\w*$
           msg: the state must be the same on every node

@@ -10,6 +10,8 @@ jobs:
     timeout-minutes: 45 # .ci/run takes 25 at most, and an empty build cache adds some
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # make checkapi reads an earlier commit
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
