@@ -84,6 +84,9 @@ func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (_ l
 	s.readPassword = func(question string) (string, error) {
 		line, err := e.read(ctx, question, nil)
 		_, _ = io.WriteString(e, question+"\n")
+		if line.isEOF { // Ctrl-C or Ctrl-D
+			return "", context.Canceled
+		}
 		return line.text, err
 	}
 	return func(interrupt context.CancelFunc) (inputLine, error) {

@@ -286,3 +286,12 @@ func TestRun_EndOfInput(t *testing.T) {
 		u.press("echo", "logged out\necho▏")
 	}
 }
+
+// TestRun_InterruptedPassword checks that Ctrl-C at the password prompt only
+// ends the command. The client used to ask the user to use a terminal.
+func TestRun_InterruptedPassword(t *testing.T) {
+	u := startTerminal(t, startNode(t))
+	u.press("login alice\r", "password: ▏")
+	u.press("correct\x03", "password:\ninterrupted\n(alice) ▏")
+	u.press("\x1b[A", "(alice) login alice▏") // and not the password
+}
