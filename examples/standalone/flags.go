@@ -62,7 +62,7 @@ variable CHAT_CLUSTER_SECRET can contain the secret, at least 32 bytes.`
 // node or the demo, after it has stored their flags in f.
 func (f *flags) newCommand(serve func(*cobra.Command, []string) error) *cobra.Command {
 	root := &cobra.Command{
-		Use: "standalone", Long: rootHelp, Example: rootExamples, Args: ctl.NoCommand, PreRunE: f.resolve, RunE: serve,
+		Use: "standalone", Long: rootHelp, Example: rootExamples, Args: cli.NoCommand, PreRunE: f.resolve, RunE: serve,
 		Version: version() + " " + runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH,
 	}
 	root.SetVersionTemplate("standalone {{.Version}}\n")

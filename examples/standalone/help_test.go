@@ -13,6 +13,8 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"example.com/chat/examples/internal/cli"
 )
 
 var update = flag.Bool("update", false, "write the command reference")
@@ -58,6 +60,33 @@ func TestHelp(t *testing.T) {
 	}
 	if got, want := output(t, "client", "help", "send"), output(t, "help", "client", "send"); got != want {
 		t.Errorf("client help send: got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// TestHelp_UnknownTopic checks that a mistyped command after "help", and a
+// mistyped shell, are usage errors. They used to print another help text with
+// exit code 0, which "source <(standalone completion bsh)" then executed.
+func TestHelp_UnknownTopic(t *testing.T) {
+	for line, want := range map[string]string{
+		"help bakup":            "did you mean backup?",
+		"help admin frobnicate": `"frobnicate" for "standalone admin"`,
+		"help client regster":   "did you mean register?",
+		"client help regster":   "did you mean register?",
+		"completion bsh":        "did you mean bash",
+	} {
+		var out, errs strings.Builder
+		code := cli.ExitCode(t.Context(), "standalone", run(t.Context(), strings.Fields(line), nil, &out, &errs), &errs)
+		if code != cli.ExitUsage || out.Len() > 0 || !strings.Contains(errs.String(), want) {
+			t.Errorf("%s: exit code %d, %d bytes of output, %q, want %q", line, code, out.Len(), errs.String(), want)
+		}
+	}
+}
+
+// TestHelp_Completion checks that Tab completes the commands after the help
+// command of the client, which is not that of cobra.
+func TestHelp_Completion(t *testing.T) {
+	if got := output(t, cobra.ShellCompNoDescRequestCmd, "client", "help", "regi"); !strings.Contains(got, "register\n") {
+		t.Errorf("got %q, want register", got)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -127,6 +128,9 @@ func (c command) subcommand(root *cobra.Command) *cobra.Command {
 	}
 	if c.name == "help" {
 		// Only the root of a program gets the help command of cobra.
+		cmd.Args, cmd.ValidArgsFunction = checkTopic, cobra.FixedCompletions(
+			slices.DeleteFunc(commandNames(), func(name string) bool { return name == "exit" }),
+			cobra.ShellCompDirectiveNoFileComp)
 		cmd.RunE = func(_ *cobra.Command, args []string) error {
 			topic, _, err := root.Find(args)
 			topic.InitDefaultHelpFlag()

@@ -45,6 +45,7 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, out, errOu
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages", "FlagUsagesWrapped 80"))
 	root.SetFlagErrorFunc(suggestFlag)
 	root.SilenceErrors, root.SilenceUsage = true, true
+	checkDefaultCommands(root)
 	parsed := false
 	root.PersistentPreRun = func(*cobra.Command, []string) { parsed = true }
 	cmd, err := root.ExecuteContextC(ctx)
@@ -53,6 +54,39 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, out, errOu
 	}
 	if errors.As(err, new(config.UsageError)) {
 		return fmt.Errorf("%w\nRun '%s --help' for usage", err, cmd.CommandPath())
+	}
+	return err
+}
+
+// checkDefaultCommands makes the commands help and completion reject unknown
+// arguments, for which cobra would print some help text and succeed.
+func checkDefaultCommands(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for _, cmd := range root.Commands() {
+		switch cmd.Name() {
+		case "help":
+			cmd.Args = checkTopic
+		case "completion":
+			cmd.Args, cmd.RunE = NoCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+		}
+	}
+}
+
+// checkTopic checks that the arguments of a help command name a command.
+func checkTopic(help *cobra.Command, args []string) error {
+	topic, rest, err := help.Parent().Find(args)
+	return cmp.Or(err, NoCommand(topic, rest))
+}
+
+// NoCommand is [cobra.NoArgs] with suggestions, which cobra makes only for the
+// first word of a command line.
+func NoCommand(cmd *cobra.Command, args []string) error {
+	err := cobra.NoArgs(cmd, args)
+	if cmd.SuggestionsMinimumDistance = 2; err != nil {
+		if names := cmd.SuggestionsFor(args[0]); len(names) > 0 {
+			return fmt.Errorf("%w (did you mean %s?)", err, strings.Join(names, " or "))
+		}
 	}
 	return err
 }

@@ -80,7 +80,7 @@ func (c *call) newAdminCommand(all, connection *pflag.FlagSet) *cobra.Command {
 	parent := &cobra.Command{
 		Use: "admin", Short: "Manage accounts, rooms, reports and settings", Long: adminHelp, GroupID: "online",
 		Example: "  # Make the first operator.\n  standalone admin update-account alice --operator --servers localhost:8001",
-		Args:    NoCommand,
+		Args:    cli.NoCommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	parent.Flags().SetInterspersed(false) // an unknown command matters more than its flags
@@ -94,18 +94,6 @@ func (c *call) newAdminCommand(all, connection *pflag.FlagSet) *cobra.Command {
 		}
 	}
 	return parent
-}
-
-// NoCommand is [cobra.NoArgs] with suggestions, which cobra makes only for the
-// first word of a command line.
-func NoCommand(cmd *cobra.Command, args []string) error {
-	err := cobra.NoArgs(cmd, args)
-	if cmd.SuggestionsMinimumDistance = 2; err != nil {
-		if names := cmd.SuggestionsFor(args[0]); len(names) > 0 {
-			return fmt.Errorf("%w (did you mean %s?)", err, strings.Join(names, " or "))
-		}
-	}
-	return err
 }
 
 // adminFlags contains the flags of the commands of admin. A pointer is nil if
