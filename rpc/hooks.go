@@ -13,13 +13,20 @@ import (
 
 // Package chat converts the application's hooks to these types.
 type (
-	Policy   = handler.Policy
+	// Policy has the hooks and limits that the handlers apply to each call.
+	Policy = handler.Policy
+	// Identity is a user whom the application has authenticated.
 	Identity = handler.Identity
-	Action   = handler.Action
-	Sink     = sink.Sink
-	Bot      = bot.Bot
+	// Action is a call that the application may reject.
+	Action = handler.Action
+	// Sink receives all committed events.
+	Sink = sink.Sink
+	// Bot answers the messages of users.
+	Bot = bot.Bot
+	// Question is a message for a Bot.
 	Question = bot.Question
-	Answer   = bot.Answer
+	// Answer is the message that a Bot is writing.
+	Answer = bot.Answer
 )
 
 const (

@@ -191,6 +191,8 @@ func describeProcess(t testing.TB) string {
 // captureOutput redirects standard output, standard error and the standard
 // logger to a file. The returned function ends the redirection and returns the
 // captured text. If the test does not call that function, its cleanup does.
+//
+//nolint:forbidigo // it checks that the library prints nothing
 func captureOutput(t testing.TB) func() string {
 	t.Helper()
 	file, err := os.CreateTemp(t.TempDir(), "printed")

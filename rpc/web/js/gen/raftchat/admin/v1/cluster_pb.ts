@@ -272,8 +272,8 @@ export const ServerSchema: GenMessage<Server> = /*@__PURE__*/
  */
 export type Finding = Message<"raftchat.admin.v1.Finding"> & {
   /**
-   * The kind of the problem, such as DEAD_SERVER. The operators' guide,
-   * examples/standalone/OPERATIONS.md, explains each code.
+   * The kind of the problem, such as DEAD_SERVER. The page
+   * examples/docs/reference/findings.md explains each code.
    *
    * @generated from field: string code = 1;
    */
