@@ -20,6 +20,9 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
+// password is that of alice.
+const password = "correct-horse"
+
 // notRun are the commands that this test leaves to others.
 var notRun = map[string]string{
 	"go run ./examples/standalone":   "TestDemo",
@@ -66,6 +69,8 @@ func TestCommands(t *testing.T) {
 				starting = append(starting, s.startNode(line))
 			case strings.Contains(line, "standalone client --servers") && servers == "":
 				servers = line // for the block of text that comes next
+			case strings.HasSuffix(line, " login alice"):
+				s.runWith(password, line)
 			default:
 				s.run(line)
 			}
@@ -271,7 +276,6 @@ func (s *shell) runWith(typed, line string) {
 func (s *shell) chat(servers, text string) {
 	s.t.Helper()
 	s.runWith("battery-staple", servers+" register bob")
-	const password = "correct-horse"
 	var typed strings.Builder
 	for line := range strings.Lines(text) {
 		_, command, _ := strings.Cut(line, ") ")
@@ -288,5 +292,4 @@ func (s *shell) chat(servers, text string) {
 			s.t.Errorf("%q: %v, want %q\n%s", typed.String(), err, w, out)
 		}
 	}
-	s.runWith(password, servers+" login alice") // for the command that follows
 }
