@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -31,14 +33,19 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 		m.log.Info("cannot find out which servers are removed", zap.Error(err))
 		return
 	}
-	next, waitsFor, ok := planChange(m.serverStates(servers, leaving), m.options.Self.ServerID, m.maxVoters())
+	states := m.serverStates(servers, leaving)
+	next, waitsFor, ok := planChange(states, m.options.Self.ServerID, m.maxVoters())
 	m.mu.Lock()
 	m.waitsFor = waitsFor
 	m.mu.Unlock()
 	if !ok {
 		return
 	}
-	if err := m.makeChange(next, version); err != nil {
+	after, _ := next.apply(states, m.options.Self.ServerID)
+	if err = m.confirmQuorum(after); err == nil {
+		err = m.makeChange(next, version)
+	}
+	if err != nil {
 		m.log.Info("cannot change the servers of the cluster",
 			zap.Stringer("change", next), zap.String("id", next.server.ID), zap.Error(err))
 		return
@@ -96,6 +103,36 @@ func (m *Membership) maxVoters() int {
 		highest = max(highest, c.info.MaxVoters)
 	}
 	return highest
+}
+
+// confirmQuorum returns as soon as a quorum of the voters among the servers has
+// responded. Raft uses a configuration from the moment at which it is appended,
+// so a new one needs its quorum now. The contacts cannot show that: they are
+// seconds old if one call or a linearizable read has had to wait.
+func (m *Membership) confirmQuorum(servers []serverState) error {
+	voters := slices.DeleteFunc(slices.Clone(servers), func(s serverState) bool { return !s.Voter })
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	ctx, cancel := context.WithCancel(m.ctx)
+	defer cancel()
+	responses := make(chan bool, len(voters))
+	for _, s := range voters {
+		calls.Go(func() {
+			s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
+			info, err := m.probeServer(ctx, s.Server)
+			responses <- err == nil && info.ServerID == s.ServerID
+		})
+	}
+	responding := 0
+	for range voters {
+		if <-responses {
+			responding++
+		}
+		if responding > len(voters)/2 {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: only %d of the %d future voters respond", chaterr.ErrQuorumAtRisk, responding, len(voters))
 }
 
 // makeChange carries out a change that was planned from this version of raft's
