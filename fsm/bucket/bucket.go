@@ -34,14 +34,21 @@ type Bucket interface {
 	// close.
 	Open(ctx context.Context, key string) (io.ReadSeekCloser, error)
 
-	// List returns the keys that begin with prefix and are greater than after,
-	// in the order of their bytes. Both arguments can be empty, and need not be
-	// keys. An error ends the sequence. The caller may put and delete objects
-	// meanwhile, and the sequence may or may not have their keys.
-	List(ctx context.Context, prefix, after string) iter.Seq2[string, error]
+	// List returns the objects whose keys begin with prefix and are greater
+	// than after, in the order of the bytes of the keys. Both arguments can be
+	// empty, and need not be keys. An error ends the sequence. The caller may
+	// put and delete objects meanwhile, and the sequence may or may not have
+	// them.
+	List(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
 
 	// Delete removes an object durably. It succeeds if there is none.
 	Delete(ctx context.Context, key string) error
+}
+
+// Object describes an object in the result of [Bucket.List].
+type Object struct {
+	Key  string
+	Size int64 // in bytes
 }
 
 // These limits in bytes fit S3 and the usual file systems.

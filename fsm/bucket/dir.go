@@ -187,27 +187,36 @@ func (d *Dir) Delete(ctx context.Context, key string) error {
 // file system does not sort names, so List reads a whole directory before it
 // returns a key of that directory. Use one long sequence rather than many short
 // ones. A directory of more than 65,536 names needs a temporary file.
-func (d *Dir) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) { d.list(ctx, "", prefix, after, yield) }
+func (d *Dir) List(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) { d.list(ctx, "", prefix, after, yield) }
 }
 
 // list is List for the keys that begin with dir, which is empty or ends with a
 // slash. It returns false if the sequence has ended.
-func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(string, error) bool) bool {
+func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(Object, error) bool) bool {
 	for key, err := range sorted(d.readDir(ctx, dir, prefix, after), maxKeysInMemory) {
 		if err == nil {
 			err = ctx.Err()
 		}
 		switch {
 		case err != nil:
-			yield("", err)
+			yield(Object{}, err)
 			return false
 		case strings.HasSuffix(key, "/"):
 			if !d.list(ctx, key, prefix, after, yield) {
 				return false
 			}
-		case !yield(key, nil):
-			return false
+		default:
+			info, err := os.Stat(filepath.Join(d.path, key))
+			if errors.Is(err, fs.ErrNotExist) {
+				continue // deleted meanwhile
+			} else if err != nil {
+				yield(Object{}, err)
+				return false
+			}
+			if !yield(Object{key, info.Size()}, nil) {
+				return false
+			}
 		}
 	}
 	return true

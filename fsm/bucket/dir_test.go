@@ -57,8 +57,8 @@ func TestDir_UnsafeKeys(t *testing.T) {
 		t.Errorf("got %v, %v, want no files", entries, err)
 	}
 	put(t, openDir(t, parent), "secret")
-	for key, err := range d.List(t.Context(), "../", "") {
-		t.Errorf("List has left the directory: %q, %v", key, err)
+	for o, err := range d.List(t.Context(), "../", "") {
+		t.Errorf("List has left the directory: %v, %v", o, err)
 	}
 }
 
@@ -86,8 +86,8 @@ func TestDir_Leftovers(t *testing.T) {
 	leftover, old := filepath.Join(path, ".unfinished", "CRASHED"), time.Now().Add(-2*time.Hour)
 	assert.NoError(t, errors.Join(err, os.WriteFile(leftover, nil, 0o600), os.Chtimes(leftover, old, old)))
 	second := openDir(t, path)
-	for key, err := range second.List(t.Context(), "", "") {
-		t.Errorf("List returns %q, %v", key, err)
+	for o, err := range second.List(t.Context(), "", "") {
+		t.Errorf("List returns %v, %v", o, err)
 	}
 	put(t, second, "other")
 	if _, err := os.Stat(leftover); !errors.Is(err, fs.ErrNotExist) {

@@ -127,12 +127,12 @@ type racingBucket struct {
 	omitted string
 }
 
-func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		for key, err := range b.Bucket.List(ctx, prefix, after) {
-			if key == b.omitted {
+func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) {
+		for o, err := range b.Bucket.List(ctx, prefix, after) {
+			if o.Key == b.omitted {
 				b.omitted = "none"
-			} else if !yield(key, err) {
+			} else if !yield(o, err) {
 				return
 			}
 		}

@@ -173,13 +173,13 @@ func (c *historyCheck) checkFiles(ctx context.Context, f *store.FSM) (err error)
 	report := c.progress.step("checking the files", "files", 0)
 	var named []string
 	var listErr error
-	missing, listed, more := 0, "", true
+	missing, listed, more := 0, bucket.Object{}, true
 	err = view.StoredFiles(func(id string) bool {
 		key := state.FileKeyPrefix + id
-		for more && listErr == nil && listed < key {
+		for more && listErr == nil && listed.Key < key {
 			listed, listErr, more = next()
 		}
-		if listed != key {
+		if listed.Key != key {
 			if missing++; missing <= maxNamedFiles {
 				named = append(named, key)
 			}

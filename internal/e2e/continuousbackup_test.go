@@ -105,9 +105,9 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 		b.Heal()
 		untilBackedUp(c)
 		var bases []string
-		for key, err := range b.List(t.Context(), "backup/"+c.Leader().Status().ClusterID+"/base/", "") {
+		for o, err := range b.List(t.Context(), "backup/"+c.Leader().Status().ClusterID+"/base/", "") {
 			must.Do(err)
-			bases = append(bases, path.Dir(key))
+			bases = append(bases, path.Dir(o.Key))
 		}
 		if bases = slices.Compact(bases); len(bases) != 1 {
 			t.Errorf("got the bases %v, want only the first", bases)

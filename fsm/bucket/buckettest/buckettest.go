@@ -130,9 +130,10 @@ func (s suite) checkList() {
 			})...)
 		}
 	}
-	for _, err := range s.bucket.List(s.t.Context(), s.prefix, "") {
-		if err != nil {
-			s.t.Errorf("List: %v", err)
+	s.put("A", "three")
+	for o, err := range s.bucket.List(s.t.Context(), s.prefix, "") {
+		if err != nil || o.Size != 5 {
+			s.t.Errorf("List: got %+v and error %v, want the size 5", o, err)
 		}
 		break // the sequence must end without a panic
 	}
@@ -147,11 +148,11 @@ func (s suite) checkDelete() {
 	s.delete("d/1")
 	s.wantMissing("a/1")
 	s.wantKeys("", "", "a/2", "b/1", "c")
-	for key, err := range s.bucket.List(s.t.Context(), s.prefix, "") {
+	for o, err := range s.bucket.List(s.t.Context(), s.prefix, "") {
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		s.delete(strings.TrimPrefix(key, s.prefix))
+		s.delete(strings.TrimPrefix(o.Key, s.prefix))
 	}
 	s.wantKeys("", "")
 }
@@ -227,12 +228,12 @@ func (s suite) list(prefix, after string) (keys []string) {
 	if after != "" {
 		after = s.prefix + after
 	}
-	for key, err := range s.bucket.List(s.t.Context(), s.prefix+prefix, after) {
+	for o, err := range s.bucket.List(s.t.Context(), s.prefix+prefix, after) {
 		if err != nil {
 			s.t.Errorf("List: %v", err)
 			break
 		}
-		keys = append(keys, strings.TrimPrefix(key, s.prefix))
+		keys = append(keys, strings.TrimPrefix(o.Key, s.prefix))
 	}
 	return keys
 }

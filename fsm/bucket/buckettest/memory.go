@@ -138,14 +138,15 @@ func (m *Memory) Open(ctx context.Context, key string) (io.ReadSeekCloser, error
 }
 
 // List implements [bucket.Bucket].
-func (m *Memory) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+func (m *Memory) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) {
 		if err := m.begin(ctx, Call{"List", prefix}); err != nil {
-			yield("", err)
+			yield(bucket.Object{}, err)
 			return
 		}
-		for _, key := range slices.Sorted(maps.Keys(m.Objects(prefix))) {
-			if key > after && !yield(key, nil) {
+		objects := m.Objects(prefix)
+		for _, key := range slices.Sorted(maps.Keys(objects)) {
+			if key > after && !yield(bucket.Object{Key: key, Size: int64(len(objects[key]))}, nil) {
 				return
 			}
 		}

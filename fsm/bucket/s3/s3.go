@@ -171,25 +171,25 @@ func (b *Bucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error
 
 // List implements [bucket.Bucket]. It omits objects with invalid keys. The
 // directory buckets of S3 Express do not sort their keys, and cannot be used.
-func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) {
 		o := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, FetchOwner: new(false)}
 		if start := safeStart(prefix, after); start != "" {
 			o.StartAfter = b.prefix + start
 		}
 		for info := range b.client.ListObjectsIter(ctx, b.name, o) {
 			if info.Err != nil {
-				yield("", b.describe(ctx, "list", prefix, info.Err))
+				yield(bucket.Object{}, b.describe(ctx, "list", prefix, info.Err))
 				return
 			}
 			key := strings.TrimPrefix(info.Key, b.prefix)
 			needed := strings.HasPrefix(info.Key, o.Prefix) && key > after && bucket.CheckKey(key) == nil
-			if needed && !yield(key, nil) {
+			if needed && !yield(bucket.Object{Key: key, Size: info.Size}, nil) {
 				return
 			}
 		}
 		if ctx.Err() != nil { // minio-go then ends the sequence without an error
-			yield("", b.describe(ctx, "list", prefix, ctx.Err()))
+			yield(bucket.Object{}, b.describe(ctx, "list", prefix, ctx.Err()))
 		}
 	}
 }

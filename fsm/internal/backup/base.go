@@ -169,9 +169,9 @@ func parseBaseKey(clusterID, key string) (s Base, ok bool) {
 // DeleteBase deletes all objects of a base. The first deletion makes the base
 // incomplete, so an interrupted call leaves no base that only seems complete.
 func DeleteBase(ctx context.Context, b bucket.Bucket, s Base) error {
-	for key, err := range b.List(ctx, s.Prefix(), "") {
+	for o, err := range b.List(ctx, s.Prefix(), "") {
 		if err == nil {
-			err = b.Delete(ctx, key)
+			err = b.Delete(ctx, o.Key)
 		}
 		if err != nil {
 			return err

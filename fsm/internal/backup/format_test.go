@@ -61,8 +61,8 @@ func TestGolden(t *testing.T) {
 		b, text := buckettest.NewMemory(), ""
 		must.Get(WriteLog(ctx, b, "golden", 0, entries))
 		must.Get(WriteBase(ctx, b, "golden", time.UnixMilli(formatStartMS), baseOf([]byte("records"), nil)))
-		for _, key := range collect(b.List(ctx, "", "")) {
-			text += fmt.Sprintf("%s %x\n", key, must.Get(download(ctx, b, key)))
+		for _, o := range collect(b.List(ctx, "", "")) {
+			text += fmt.Sprintf("%s %x\n", o.Key, must.Get(download(ctx, b, o.Key)))
 		}
 		must.Get(0, os.WriteFile(golden.Path(state.CurrentLevel, "objects.txt"), []byte(text), 0o644))
 	}
@@ -143,10 +143,10 @@ type listCounter struct {
 	keys int
 }
 
-func (c *listCounter) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		for key, err := range c.Bucket.List(ctx, prefix, after) {
-			if c.keys++; !yield(key, err) {
+func (c *listCounter) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) {
+		for o, err := range c.Bucket.List(ctx, prefix, after) {
+			if c.keys++; !yield(o, err) {
 				return
 			}
 		}
@@ -207,6 +207,6 @@ func TestWriteBase(t *testing.T) {
 	}
 	must.Get(0, errors.Join(DeleteBase(ctx, b, failed), DeleteBase(ctx, b, done)))
 	if keys := collect(b.List(ctx, "", "")); len(keys) > 0 {
-		t.Errorf("the bucket still has %q", keys)
+		t.Errorf("the bucket still has %v", keys)
 	}
 }

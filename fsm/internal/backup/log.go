@@ -124,12 +124,12 @@ func decodeEntries(data []byte, first uint64) (entries []*raft.Log, ok bool) {
 func ListLog(ctx context.Context, b bucket.Bucket, clusterID string, after uint64) iter.Seq2[LogObject, error] {
 	return func(yield func(LogObject, error) bool) {
 		prefix := logPrefix(clusterID)
-		for key, err := range b.List(ctx, prefix, fmt.Sprintf("%s%016x", prefix, after+1)) {
+		for listed, err := range b.List(ctx, prefix, fmt.Sprintf("%s%016x", prefix, after+1)) {
 			if err != nil {
 				yield(LogObject{}, err)
 				return
 			}
-			if o, ok := parseLogKey(clusterID, key); ok && !yield(o, nil) {
+			if o, ok := parseLogKey(clusterID, listed.Key); ok && !yield(o, nil) {
 				return
 			}
 		}

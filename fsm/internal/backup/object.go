@@ -62,14 +62,14 @@ func firstKeys(ctx context.Context, b bucket.Bucket, prefix string) iter.Seq2[st
 	return func(yield func(string, error) bool) {
 		for after, found := "", true; found; {
 			found = false
-			for key, err := range b.List(ctx, prefix, after) {
+			for o, err := range b.List(ctx, prefix, after) {
 				if err != nil {
 					yield("", err)
 					return
 				}
 				var dir string
-				if dir, _, found = strings.Cut(strings.TrimPrefix(key, prefix), "/"); found {
-					if !yield(key, nil) {
+				if dir, _, found = strings.Cut(strings.TrimPrefix(o.Key, prefix), "/"); found {
+					if !yield(o.Key, nil) {
 						return
 					}
 					after = prefix + dir + "0" // "0" is the character after "/"

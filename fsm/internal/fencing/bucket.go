@@ -143,14 +143,14 @@ func (b *Bucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error
 }
 
 // List implements [bucket.Bucket], also for the bucket of another cluster.
-func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) {
 		err := b.checkComplete(ctx)
 		if err == nil {
-			err = b.list(ctx, prefix, after, func(key string) bool { return yield(key, nil) })
+			err = b.list(ctx, prefix, after, func(o bucket.Object) bool { return yield(o, nil) })
 		}
 		if err != nil {
-			yield("", err)
+			yield(bucket.Object{}, err)
 		}
 	}
 }

@@ -183,18 +183,18 @@ func (b *Bucket) put(ctx context.Context, key string, r io.Reader, size int64) e
 	return b.convert(ctx, err)
 }
 
-// list passes keys to yield until it returns false.
-func (b *Bucket) list(ctx context.Context, prefix, after string, yield func(string) bool) error {
+// list passes objects to yield until it returns false.
+func (b *Bucket) list(ctx context.Context, prefix, after string, yield func(bucket.Object) bool) error {
 	ctx, cancel := b.withClose(ctx)
 	defer cancel(nil)
-	keys := make(chan string)
+	objects := make(chan bucket.Object)
 	t := b.start(func() error {
-		for key, err := range b.options.Bucket.List(ctx, prefix, after) {
+		for o, err := range b.options.Bucket.List(ctx, prefix, after) {
 			if err != nil {
 				return err
 			}
 			select {
-			case keys <- key:
+			case objects <- o:
 			case <-ctx.Done():
 				return ctx.Err()
 			}
@@ -206,8 +206,8 @@ func (b *Bucket) list(ctx context.Context, prefix, after string, yield func(stri
 	defer stall.Stop()
 	for {
 		select {
-		case key := <-keys:
-			if stall.Stop(); !yield(key) {
+		case o := <-objects:
+			if stall.Stop(); !yield(o) {
 				return nil
 			}
 			stall.Reset(listTimeout)

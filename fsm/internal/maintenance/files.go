@@ -56,7 +56,7 @@ type Files struct {
 
 	// A directory reads all its names for each call of List. So one listing
 	// stays open from pass to pass. Both functions are nil while none is open.
-	nextKey     func() (string, error, bool)
+	nextObject  func() (bucket.Object, error, bool)
 	stopListing func()
 
 	lastListed  string // key after which an interrupted listing continues
@@ -179,12 +179,12 @@ func (f *Files) listObjects(ctx context.Context) error {
 	if time.Now().Before(f.nextListing) {
 		return nil
 	}
-	if f.nextKey == nil {
-		f.nextKey, f.stopListing = iter.Pull2(f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed))
+	if f.nextObject == nil {
+		f.nextObject, f.stopListing = iter.Pull2(f.bucket.List(ctx, state.FileKeyPrefix, f.lastListed))
 	}
 	var ids []string
 	for len(ids) < maxListedObjects {
-		key, err, ok := f.nextKey()
+		o, err, ok := f.nextObject()
 		if err != nil {
 			f.closeListing()
 			return err
@@ -194,16 +194,16 @@ func (f *Files) listObjects(ctx context.Context) error {
 			f.lastListed, f.nextListing = "", time.Now().Add(listingPause)
 			return f.queueOrphans(ctx, ids)
 		}
-		ids = append(ids, strings.TrimPrefix(key, state.FileKeyPrefix))
+		ids = append(ids, strings.TrimPrefix(o.Key, state.FileKeyPrefix))
 	}
 	f.lastListed = state.FileKeyPrefix + ids[len(ids)-1]
 	return f.queueOrphans(ctx, ids)
 }
 
 func (f *Files) closeListing() {
-	if f.nextKey != nil {
+	if f.nextObject != nil {
 		f.stopListing()
-		f.nextKey, f.stopListing = nil, nil
+		f.nextObject, f.stopListing = nil, nil
 	}
 }
 

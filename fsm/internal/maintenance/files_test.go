@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/store"
@@ -40,7 +41,7 @@ func newFileTest(t *testing.T, backupWindow time.Duration) *fileTest {
 
 func (f *fileTest) Check(context.Context) error { return f.checkErr }
 
-func (f *fileTest) List(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
+func (f *fileTest) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
 	f.listings++
 	return f.Memory.List(ctx, prefix, after)
 }
