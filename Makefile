@@ -83,6 +83,7 @@ long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 1h ./...
+	$(GO) test ./fsm/internal/fencing -run TestLease_Random -seeds 1000 -timeout 1h
 	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
 	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
 

@@ -140,7 +140,7 @@ type Machine struct {
 	State   *store.FSM            // applies the log
 	Events  *fanout.Hub           // publishes what State has applied
 	Replica *replica.Replica      // runs raft: proposals and linearizable reads
-	Bucket  *fencing.Bucket       // the bucket, while this cluster owns it
+	Bucket  *fencing.Bucket       // the bucket, while this cluster holds its lease
 	Backup  *backup.Uploader      // the continuous backup
 	Jobs    *maintenance.Services // retention, erasure and consistency checks
 
@@ -167,7 +167,8 @@ func NewMachine(o Options) *Machine {
 	raft.OnLogWrite(o.Metrics.ObserveLogWrite)
 
 	fenced := fencing.New(fencing.Options{
-		Bucket: o.Bucket, NodeID: o.NodeID, Replica: raft, Logger: o.Logger.Named("bucket"),
+		Bucket: o.Bucket, NodeID: o.NodeID, ServerID: dir.ServerID(), Place: dir.Place(), Replica: raft,
+		Logger: o.Logger.Named("bucket"),
 	})
 	jobs := maintenance.New(maintenance.Options{
 		Replica: raft, Peers: o.Peers.Calls, Dir: dir, FSM: state, Logger: o.Logger,
@@ -180,6 +181,7 @@ func NewMachine(o Options) *Machine {
 		BeforeBase: jobs.Cleanup.PrepareBackup, LowDisk: jobs.Disk.Low,
 	})
 	raft.RetainLog(uploader.Hold)
+	fenced.ReportBackup(uploader.Progress)
 
 	return &Machine{
 		Dir: dir, State: state, Events: o.Storage.events, Replica: raft, Bucket: fenced, Backup: uploader, Jobs: jobs,
@@ -190,10 +192,10 @@ func NewMachine(o Options) *Machine {
 // NewMembership returns the Membership that makes this machine a server of its
 // cluster. It fills in the options that describe the machine.
 func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
-	o.Self.ServerID, o.Self.Level = m.Dir.ServerID(), m.State.MaxLevel()
+	o.Self.ServerID, o.Self.Place, o.Self.Level = m.Dir.ServerID(), m.Dir.Place(), m.State.MaxLevel()
 	o.Raft, o.Store = m.Replica, m.Dir
 	o.CheckNoCluster, o.LowDisk = m.Bucket.CheckNoOwner, m.Jobs.Disk.UsageLimit
-	o.Backup, o.LeaderBackup = m.Backup.Progress, m.Backup.Follow
+	o.Backup, o.LeaderBackup, o.Places = m.Backup.Progress, m.Backup.Follow, m.Bucket.SetPlaces
 	return membership.New(o)
 }
 
@@ -212,6 +214,7 @@ func (m *Machine) Start(check func(servers int) error) error {
 	if err := check(len(servers)); err != nil {
 		return err
 	}
+	m.Bucket.Visit()
 	m.Jobs.Start()
 	var ctx context.Context
 	ctx, m.stopBackup = context.WithCancel(context.Background())

@@ -72,13 +72,20 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 		calls.Go(func() { results[i] = m.contactServer(s, c) })
 	}
 	calls.Wait()
-	contacts := map[string]contact{}
+	contacts, places := map[string]contact{}, map[string]string{}
 	for i, s := range servers {
-		contacts[s.ServerID] = results[i]
+		contacts[s.ServerID], places[s.ServerID] = results[i], results[i].info.Place
 	}
+	m.reportPlaces(places)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.contacts = contacts
+}
+
+func (m *Membership) reportPlaces(places map[string]string) {
+	if m.options.Places != nil {
+		m.options.Places(places)
+	}
 }
 
 // contactServer calls a server and returns the new state of the contact.
@@ -171,6 +178,7 @@ func (m *Membership) currentContacts() map[string]contact {
 
 // forgetContacts discards what this node has learned as the leader.
 func (m *Membership) forgetContacts() {
+	m.reportPlaces(nil)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.contacts, m.waitsFor = nil, nil

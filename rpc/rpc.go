@@ -152,7 +152,8 @@ func NewServer(o Options) *Server {
 func (s *Server) Start() {
 	s.presence.Start()
 	s.sinks.Start()
-	s.goroutines.Go(s.watchBucket)
+	s.goroutines.Go(func() { _ = s.waitReady(s.ctx, 100*time.Millisecond) }) // Status has the error
+	s.goroutines.Go(func() { s.options.Machine.Bucket.Run(s.ctx) })
 	s.goroutines.Go(s.updateLoop)
 }
 
@@ -269,13 +270,6 @@ func (s *Server) catchUp(ctx context.Context) error {
 		return err
 	}
 	return s.bots.Register(ctx)
-}
-
-// watchBucket makes the node ready, and then checks the bucket until Close.
-func (s *Server) watchBucket() {
-	if s.waitReady(s.ctx, 100*time.Millisecond) == nil { // Status has the error
-		s.options.Machine.Bucket.Run(s.ctx)
-	}
 }
 
 // updateLoop passes changes of the node's state on to the health servers, the

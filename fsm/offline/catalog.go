@@ -47,9 +47,11 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 	if err != nil {
 		return nil, err
 	}
-	if c.owner, err = fencing.Owner(ctx, b); err != nil {
+	lease, err := fencing.ReadLease(ctx, b)
+	if err != nil {
 		return nil, err
 	}
+	c.owner = lease.Cluster
 	for _, id := range ids {
 		h := &history{bucket: b, clusterID: id, progress: progress, startMS: never}
 		if err := h.list(ctx); err != nil {

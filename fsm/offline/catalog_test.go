@@ -15,7 +15,6 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
-	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
@@ -58,7 +57,7 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 			must.Get(backup.WriteLog(ctx, b, cluster, end, entries))
 		default:
 			if cluster = word[:1]; suffix == '!' {
-				must.Get(0, fencing.Take(ctx, b, cluster))
+				setOwner(b, cluster)
 			}
 		}
 	}

@@ -50,6 +50,10 @@ var (
 	// backup. Choose one of the times that the text of the error names.
 	ErrTimeNotInBackup = chaterr.ErrTimeNotInBackup
 
+	// ErrBucketInUse means that a restore has not taken the bucket, because its
+	// owner still runs. Stop that cluster, or leave the bucket to it.
+	ErrBucketInUse = chaterr.ErrBucketInUse
+
 	// ErrQuorumAlive means that [Recover] has changed nothing, because another
 	// server accepts connections. Restart the voters that are down. If most
 	// voters are lost permanently, stop all other nodes and call Recover again.

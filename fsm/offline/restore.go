@@ -32,9 +32,12 @@ type RestoreOptions struct {
 	ResetTime bool
 
 	// TakeBucket makes the new cluster the owner of the bucket, as the last
-	// step. Set it if the new cluster replaces the old one, which then stores
-	// no more files and no backup. Without it, the bucket does not change, and
-	// the new cluster can only read its files: this is right for a test.
+	// step. Set it if the new cluster replaces the old one. Without it, the bucket
+	// does not change, and the new cluster can only read its files: this is right
+	// for a drill.
+	//
+	// The restore fails with [ErrBucketInUse] while the old cluster runs. After a
+	// crash of that cluster, it first waits 45 seconds for the end of its lease.
 	//
 	// If only this step fails, the data directory stays. Start the node, and
 	// call [TakeBucket].
@@ -49,7 +52,7 @@ type RestoreOptions struct {
 }
 
 // takeTimeout limits how long a restore tries to take the bucket.
-const takeTimeout = time.Minute
+const takeTimeout = 2 * time.Minute
 
 // validate returns one error that describes all invalid options.
 func (o RestoreOptions) validate() (err error) {
@@ -93,7 +96,11 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 	if err != nil {
 		return err
 	}
-	_, err = o.restore(ctx, dir, func(f *store.FSM) error {
+	lease, err := o.awaitLease(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = o.restore(ctx, dir, lease, func(f *store.FSM) error {
 		err := importState(f, progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
 		return cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	})
@@ -138,9 +145,31 @@ func (o RestoreOptions) emptyDir() (string, error) {
 	return dir, nil
 }
 
+// awaitLease waits for the end of the lease, if the restore takes the bucket.
+// The backup does not grow afterwards.
+func (o RestoreOptions) awaitLease(ctx context.Context) (fencing.Lease, error) {
+	if !o.TakeBucket {
+		return fencing.Lease{}, nil
+	}
+	total := int64(fencing.LeaseTime / time.Second)
+	var report func(int64)
+	lease, err := fencing.AwaitEnd(ctx, retryingBucket{o.Bucket}, func(left time.Duration) {
+		if report == nil {
+			report = progressFunc(o.Progress).step("waiting for the end of the owner's lease", "seconds", total)
+		}
+		report(total - int64(left/time.Second))
+	})
+	if errors.Is(err, ErrBucketInUse) {
+		err = fmt.Errorf("%w; stop all of its nodes first or, for a drill, do not take the bucket", err)
+	}
+	return lease, err
+}
+
 // restore creates a new cluster in dir, with the state that fill has loaded,
-// and returns its ID.
-func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*store.FSM) error) (id string, err error) {
+// and returns its ID. ended is the result of awaitLease.
+func (o RestoreOptions) restore(
+	ctx context.Context, dir string, ended fencing.Lease, fill func(*store.FSM) error,
+) (id string, err error) {
 	c := &newCluster{
 		nodeID: o.NodeID, addr: nodeinfo.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
 		fillState: func(f *store.FSM) (term uint64, err error) { return 0, fill(f) },
@@ -163,7 +192,9 @@ func (o RestoreOptions) restore(ctx context.Context, dir string, fill func(*stor
 	// The directory is complete, so it is too late for a cancellation.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
 	defer cancel()
-	if err := fencing.Take(ctx, o.Bucket, c.id); err != nil {
+	if err := fencing.Take(ctx, o.Bucket, c.id, ended); errors.Is(err, ErrBucketInUse) {
+		return c.id, fmt.Errorf("%w; %s may lack its newest changes, so use it only as a drill", err, dir)
+	} else if err != nil {
 		return c.id, fmt.Errorf("%w; %s is complete: start its node, and then take the bucket", err, dir)
 	}
 	return c.id, nil

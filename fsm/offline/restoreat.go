@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
 )
 
@@ -78,12 +79,16 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if err != nil {
 		return Restored{}, err
 	}
+	lease, err := o.awaitLease(ctx)
+	if err != nil {
+		return Restored{}, err
+	}
 	c, err := readCatalog(ctx, o.Bucket, o.Progress)
 	if err != nil {
 		return Restored{}, err
 	}
 	for {
-		r, err := o.restoreFrom(ctx, c, timeMS, dir)
+		r, err := o.restoreFrom(ctx, c, timeMS, dir, lease)
 		if !errors.Is(err, errUnusableBase) {
 			return r, err
 		}
@@ -93,12 +98,14 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 var errNoBucket = errors.New("the bucket is nil: want the bucket of the cluster")
 
 // restoreFrom makes one attempt, with the best base that is left.
-func (o RestoreOptions) restoreFrom(ctx context.Context, c *catalog, timeMS int64, dir string) (r Restored, err error) {
+func (o RestoreOptions) restoreFrom(
+	ctx context.Context, c *catalog, timeMS int64, dir string, ended fencing.Lease,
+) (r Restored, err error) {
 	h, s, err := c.find(timeMS)
 	if err != nil {
 		return r, err
 	}
-	r.NewClusterID, err = o.restore(ctx, dir, func(f *store.FSM) error {
+	r.NewClusterID, err = o.restore(ctx, dir, ended, func(f *store.FSM) error {
 		if err := h.load(ctx, f, s, math.MaxUint64, timeMS, func() {}); err != nil {
 			return err
 		}

@@ -1,7 +1,9 @@
 package offline
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -47,7 +49,14 @@ func newFakeCluster(t *testing.T) (*fakeCluster, backup.Base) {
 	c := &fakeCluster{t: t, bucket: buckettest.NewMemory(), state: must.Get(openState(t.TempDir())), hashes: map[uint64]uint64{}}
 	t.Cleanup(func() { must.Get(0, c.state.Close()) })
 	c.commit(0, &state.FormCluster{ClusterId: "old"})
+	setOwner(c.bucket, "old")
 	return c, c.writeBase(1)
+}
+
+// setOwner stores the lease of a cluster that has shut down.
+func setOwner(b *buckettest.Memory, clusterID string) {
+	data := must.Get(json.Marshal(fencing.Lease{Version: clusterID, Cluster: clusterID, Released: true}))
+	must.Do(b.Put(context.Background(), "owner", bytes.NewReader(data), int64(len(data))))
 }
 
 // commit applies an entry with one command, and returns its index.
@@ -132,7 +141,7 @@ func (c *fakeCluster) expectFailure(ctx context.Context, at time.Time, want erro
 	o.TakeBucket = true
 	_, err := RestoreAt(ctx, at, o)
 	expectError(c.t, err, want, texts...)
-	if left := must.Get(os.ReadDir(filepath.Dir(o.DataDir))); len(left) > 0 || len(c.bucket.Objects("owner")) > 0 {
+	if left := must.Get(os.ReadDir(filepath.Dir(o.DataDir))); len(left) > 0 || must.Get(fencing.ReadLease(c.t.Context(), c.bucket)).Cluster != "old" {
 		c.t.Errorf("the call has left the files %v, or has taken the bucket", left)
 	}
 }
@@ -187,7 +196,7 @@ func TestRestoreAt_Warnings(t *testing.T) {
 	c.upload()
 	last := c.change(4)
 	c.upload()
-	must.Get(0, TakeBucket(t.Context(), c.bucket, "new"))
+	setOwner(c.bucket, "new")
 	expect := func(at time.Time, entry uint64, want string) {
 		t.Helper()
 		got := c.expectRestore(at, entry).Warnings
@@ -209,7 +218,7 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 	c.change(2, 3)
 	c.upload()
 	r := must.Get(RestoreAt(t.Context(), time.Time{}, o))
-	if owner := must.Get(fencing.Owner(t.Context(), c.bucket)); owner != r.NewClusterID || owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
+	if owner := must.Get(fencing.ReadLease(t.Context(), c.bucket)).Cluster; owner != r.NewClusterID || owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("got the owner %q, want %q", owner, r.NewClusterID)
 	}
 	if !slices.Contains(steps, "loading the state: 0 of 0 MiB (100 %)") || !slices.Contains(steps, "applying the log: 2 of 2 entries (100 %)") {
@@ -225,13 +234,14 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 		t.Error("Restore accepts TakeBucket without a bucket")
 	}
 	o.Bucket = c.bucket
+	setOwner(c.bucket, r.NewClusterID)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := Restore(ended, strings.NewReader(file.String()), o); !errors.Is(err, context.Canceled) || errors.Is(err, ErrCorrupt) {
 		t.Errorf("with a context that has ended: got %v, want its error and no damage", err)
 	}
 	must.Get(0, Restore(t.Context(), strings.NewReader(file.String()), o))
-	if owner := must.Get(fencing.Owner(t.Context(), c.bucket)); owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
+	if owner := must.Get(fencing.ReadLease(t.Context(), c.bucket)).Cluster; owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("after Restore: got the owner %q", owner)
 	}
 }

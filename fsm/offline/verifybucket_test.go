@@ -59,6 +59,6 @@ func TestVerifyBucket(t *testing.T) {
 	})
 	expect("old 8 now", nil)
 
-	must.Get(0, TakeBucket(ctx, c.bucket, "new"))
+	setOwner(c.bucket, "new")
 	expect("old 8 now", ErrTimeNotInBackup, "cluster new owns the bucket, but has no backup")
 }

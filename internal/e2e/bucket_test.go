@@ -22,7 +22,7 @@ import (
 )
 
 // bucketCheckTime is enough for each node to check its bucket.
-const bucketCheckTime = 11 * time.Second
+const bucketCheckTime = 16 * time.Second
 
 // expectBucketFindings waits for the next check, and expects that exactly the
 // given nodes report a finding with the code.
@@ -83,36 +83,36 @@ func TestBucket_OwnDirectories(t *testing.T) {
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = buckettest.NewMemory() }))
 		time.Sleep(time.Second)
 		losers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *chattest.Node) bool {
-			return len(n.Options.Bucket.(*buckettest.Memory).Objects("marks/")) > 0
+			return len(n.Options.Bucket.(*buckettest.Memory).Objects("owner")) > 0
 		})
 		if len(losers) != 2 {
-			t.Errorf("%d buckets have no mark, want 2", len(losers))
+			t.Errorf("%d buckets have no lease, want 2", len(losers))
 		}
 		expectBucketFindings(t, c, cluster.BucketDiffers, losers...)
 	})
 }
 
-// TestBucket_Copy moves a cluster to a copy of its bucket. The first node with
-// the copy moves the cluster, and the original is rejected from then on, until
-// the cluster takes it again.
+// TestBucket_Copy moves a cluster to a copy of its bucket, by restarting its
+// nodes in any order. The original is rejected from then on, until the cluster
+// takes it again.
 func TestBucket_Copy(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		expectBucketFindings(t, c, cluster.BucketDiffers)
 		copied := copyBucket(t, c.Bucket)
-		for i, n := range c.Nodes {
+		for _, n := range c.Nodes {
 			restartWithBucket(c, n, copied)
-			expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[i+1:]...)
 		}
-		if got := copied.Objects("marks/"); len(got) != 1 {
-			t.Errorf("got the marks %q, want one", slices.Collect(maps.Keys(got)))
-		}
-		restartWithBucket(c, c.Nodes[0], c.Bucket)
-		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[0])
-		must.Do(offline.TakeBucket(t.Context(), c.Bucket, c.Nodes[0].Status().ClusterID))
+		expectBucketFindings(t, c, cluster.BucketDiffers)
+		must.Get(uploadText(t, c.Client("alice"), "text"))
+		odd := c.Leader()
+		restartWithBucket(c, odd, c.Bucket)
+		must.Do(odd.Admin().TransferLeadership(t.Context(), odd.Name))
+		expectBucketFindings(t, c, cluster.BucketDiffers, odd)
+		must.Do(offline.TakeBucket(t.Context(), c.Bucket, odd.Status().ClusterID))
 		time.Sleep(bucketCheckTime)
-		expectBucketFindings(t, c, cluster.BucketDiffers, c.Nodes[1:]...)
+		expectBucketFindings(t, c, cluster.BucketDiffers, c.Others(odd)...)
 	})
 }
 
@@ -199,6 +199,7 @@ func TestBucket_Recover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.DataDir, o.Bucket = dir, b }))
 		alice := c.Client("alice")
+		time.Sleep(10 * time.Second) // for the end of the lease
 		must.Get(uploadText(t, alice, "new"))
 		download := must.Get(alice.Download(t.Context(), old.URI))
 		if got := must.Get(io.ReadAll(download)); string(got) != "old" {
@@ -209,7 +210,8 @@ func TestBucket_Recover(t *testing.T) {
 }
 
 // TestBucket_StopDuringTransfers: uploads and downloads that wait for the
-// bucket delay a shutdown only by the five seconds that each transfer gets.
+// bucket delay a shutdown only by the five seconds that each transfer gets,
+// and the two for the lease.
 func TestBucket_StopDuringTransfers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1)
@@ -220,7 +222,7 @@ func TestBucket_StopDuringTransfers(t *testing.T) {
 		go func() { _, _ = alice.Download(t.Context(), file.URI) }()
 		time.Sleep(time.Second)
 		start := time.Now()
-		if c.Nodes[0].Stop(); time.Since(start) > 6*time.Second {
+		if c.Nodes[0].Stop(); time.Since(start) > 8*time.Second {
 			t.Errorf("the stop took %v of simulated time", time.Since(start))
 		}
 	})

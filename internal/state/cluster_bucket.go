@@ -2,7 +2,7 @@ package state
 
 import "example.com/chat/internal/state/fsmpb"
 
-// BucketMark returns the name of the object that identifies the bucket, and the
+// BucketMark returns the random name that identifies the bucket, and the
 // ID of the cluster that has made this mark. Both are empty if there is none.
 func (v *View) BucketMark() (name, clusterID string, err error) {
 	var mark fsmpb.BucketMark

@@ -157,9 +157,12 @@ const (
 	// uses, but another one, an old copy, or an empty directory. The node
 	// changes nothing there.
 	BucketDiffers Code = "BUCKET_DIFFERS"
-	// BucketOfOtherCluster means that another cluster owns the bucket. This
-	// cluster only reads it.
+	// BucketOfOtherCluster means that another cluster, or a copy of this one,
+	// holds the lease of the bucket. This cluster only reads it.
 	BucketOfOtherCluster Code = "BUCKET_OF_OTHER_CLUSTER"
+	// ClusterReplaced means that a restore or a recovery of this cluster has
+	// taken its bucket. The node rejects clients, and keeps its data.
+	ClusterReplaced Code = "CLUSTER_REPLACED"
 	// BackupBehind means that changes have waited for the continuous backup for
 	// more than a minute. The loss of all nodes would lose these changes. It
 	// also means that deleted text cannot leave the backup.

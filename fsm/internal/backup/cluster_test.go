@@ -217,6 +217,7 @@ func (n *fakeNode) Linearizable(context.Context) error            { return nil }
 func (n *fakeNode) ExpiryTime(context.Context) (time.Time, error) { return time.Now(), nil }
 func (n *fakeNode) ClusterID() string                             { return n.cluster.id }
 func (n *fakeNode) SnapshotSpace() (total, replaced uint64)       { return 1 << 20, 0 }
+func (n *fakeNode) MayDelete() bool                               { return true }
 func (n *fakeNode) Exists() error                                 { return nil }
 
 func (n *fakeNode) Committed() uint64 {

@@ -18,8 +18,11 @@ import (
 const parallelDeletes = 16
 
 // expire deletes the objects that no time in the window needs, also those of
-// earlier clusters.
+// earlier clusters. A new leader leaves them for a later pass.
 func (k *keeper) expire(ctx context.Context) error {
+	if !k.Bucket.MayDelete() {
+		return nil
+	}
 	ids, all, err := listAllBases(ctx, k.Bucket)
 	if err != nil {
 		return err

@@ -18,11 +18,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/internal/base/chaterr"
 )
 
 // Prefix begins the keys of all objects of backups.
-const Prefix = "backup/"
+const Prefix = fencing.BackupPrefix
 
 // Each object consists of
 //

@@ -62,6 +62,7 @@ type OwnedBucket interface {
 	bucket.Bucket
 	Exists() error
 	Check(context.Context) error
+	MayDelete() bool
 }
 
 // Options configure an [Uploader]. All fields are required.

@@ -46,7 +46,8 @@ type Dir struct {
 	fs   *diskfs.Watched // for all files except raft.db
 	log  *raftlog.Log
 
-	onDisk bool // path is on the disk of the machine
+	onDisk bool   // path is on the disk of the machine
+	place  string // see Place
 
 	closing sync.Mutex // held while the log is saved; guards closed
 	closed  bool
@@ -159,6 +160,7 @@ func OpenAt(at raftlog.Location, nodeID string) (*Dir, error) {
 	if err := errors.Join(d.initialize(exists, nodeID), d.ensureFreeSpace()); err != nil {
 		return nil, errors.Join(err, d.log.Close())
 	}
+	d.place = findPlace(at, d.ServerID())
 	return d, nil
 }
 

@@ -1,6 +1,6 @@
 // Package fencing is the only way from a node to the application's bucket. It
-// keeps a node from changing a bucket that is not that of its cluster, and from
-// waiting for a bucket that hangs. DESIGN.md has the rules.
+// keeps a node from changing a bucket whose lease its cluster does not hold, and
+// from waiting for a bucket that hangs. DESIGN.md has the rules.
 package fencing
 
 import (
@@ -12,6 +12,7 @@ import (
 	"iter"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 	"golang.org/x/time/rate"
@@ -29,7 +30,10 @@ type Options struct {
 	// Bucket is the application's bucket, or nil if there is none.
 	Bucket bucket.Bucket
 	// NodeID is the ID of this node, for findings.
-	NodeID  string
+	NodeID string
+	// ServerID and Place are those of the node's data directory.
+	ServerID, Place string
+
 	Replica Replica
 	Logger  *zap.Logger
 }
@@ -38,6 +42,9 @@ type Options struct {
 type Replica interface {
 	View() (*state.View, error)
 	Servers() (servers []nodeinfo.Server, version uint64, err error)
+	Leading() bool
+	Term() uint64
+	Clock() (wall, now time.Time)
 	Linearizable(ctx context.Context) error
 	ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error)
 }
@@ -66,26 +73,41 @@ type Bucket struct {
 	hangs     atomic.Bool    // the last check by Run has received no response
 	logRate   rate.Sometimes // for failed calls
 
-	// marking has an element while a goroutine is in claim.
-	marking chan struct{}
-	// newMark is the mark that claim is about to propose. marking guards it.
-	newMark string
-	// claimed is true if the mark is younger than this Bucket.
-	claimed atomic.Bool
+	// These subscribers are set before the first call of another method.
+	onReplacement func()
+	backup        func() nodeinfo.Backup
 
-	mu       sync.Mutex       // guards the fields below
-	failure  error            // the last failure of the bucket, until Run finds that it works
-	mismatch *cluster.Finding // why the last check has rejected the bucket, or nil
+	released atomic.Bool // see Release
+
+	// busy has an element while a goroutine reads or writes the lease.
+	busy   chan struct{}
+	holder holder
+
+	mu          sync.Mutex        // guards the fields below
+	failure     error             // the last failure of the bucket, until Run finds that it works
+	mismatch    *cluster.Finding  // why the last check has rejected the bucket, or nil
+	replacement *cluster.Finding  // see Replaced
+	acceptedAt  time.Time         // the start of the last check, if it has succeeded
+	tenure      tenure            // zero unless this node renews the lease
+	reported    map[string]string // see SetPlaces
+	named       map[string]string // Lease.Servers, as this node has last written it
 }
 
 var _ bucket.Bucket = (*Bucket)(nil)
 
 // New returns the bucket of a node. It calls nothing.
 func New(o Options) *Bucket {
-	b := &Bucket{options: o, marking: make(chan struct{}, 1), logRate: rate.Sometimes{Interval: logInterval}}
+	b := &Bucket{
+		options: o, busy: make(chan struct{}, 1), logRate: rate.Sometimes{Interval: logInterval},
+		onReplacement: func() {}, backup: func() nodeinfo.Backup { return nodeinfo.Backup{} },
+	}
 	b.ctx, b.cancel = context.WithCancelCause(context.Background())
 	return b
 }
+
+// ReportBackup makes the lease say how far the continuous backup reaches.
+// progress must not block. Subscribe before the first call of another method.
+func (b *Bucket) ReportBackup(progress func() nodeinfo.Backup) { b.backup = progress }
 
 // Close ends all calls and [Bucket.Run]. It does not block.
 func (b *Bucket) Close() { b.cancel(chaterr.ErrClosed) }
@@ -119,10 +141,14 @@ func (b *Bucket) Put(ctx context.Context, key string, r io.Reader, size int64) e
 	return b.put(ctx, key, r, size)
 }
 
-// Delete implements [bucket.Bucket], if [Bucket.Check] succeeds.
+// Delete implements [bucket.Bucket], if [Bucket.Check] succeeds and
+// [Bucket.MayDelete] is true.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
 	if err := b.Check(ctx); err != nil {
 		return err
+	}
+	if !b.MayDelete() {
+		return errNoLease
 	}
 	return b.delete(ctx, key)
 }
@@ -157,9 +183,9 @@ func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[bucke
 
 // checkComplete fails if the absence of an object means nothing, because the
 // node sees the wrong bucket. A restored cluster may read the bucket of its
-// predecessor.
+// predecessor, and an heir that of the last owner.
 func (b *Bucket) checkComplete(ctx context.Context) error {
-	if err := b.check(ctx, false); !errors.Is(err, errOtherCluster) {
+	if err := b.check(ctx, forRead); !errors.Is(err, errOtherCluster) && !errors.Is(err, errNoLease) {
 		return err
 	}
 	return nil

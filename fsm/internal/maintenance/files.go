@@ -40,6 +40,8 @@ type Bucket interface {
 	bucket.Bucket
 	// Check returns nil if the cluster may change the bucket.
 	Check(context.Context) error
+	// MayDelete reports whether the cluster has held the lease long enough.
+	MayDelete() bool
 }
 
 // Files deletes the bytes of the files that the state has queued, and finds
@@ -96,6 +98,9 @@ func (f *Files) readUsage() {
 }
 
 func (f *Files) runPass(ctx context.Context) error {
+	if !f.bucket.MayDelete() {
+		return nil
+	}
 	return errors.Join(f.deleteQueued(ctx), f.listObjects(ctx))
 }
 

@@ -172,3 +172,5 @@ func TestFiles_OtherCluster(t *testing.T) {
 	f.expectObjects(0, 1, f.checkErr)
 	f.expectObjects(2*state.RestoreGrace, 1, nil)
 }
+
+func (f *fileTest) MayDelete() bool { return true }

@@ -254,6 +254,10 @@ var (
 	// other servers. Make sure that none of these servers runs, and name them.
 	ErrServersNotNamed = errors.New("not all other servers are named")
 
+	// ErrBucketInUse means that another cluster renews the lease of a bucket.
+	// Stop that cluster first.
+	ErrBucketInUse = errors.New("the bucket is in use")
+
 	// ErrTimeNotInBackup means that the continuous backup cannot restore a
 	// time. Choose one of the times that the error names.
 	ErrTimeNotInBackup = errors.New("the backup does not have that time")

@@ -81,7 +81,7 @@ func TestMappings_Complete(t *testing.T) {
 	// Calls do not return these errors.
 	localOnly := map[string]bool{
 		"ErrDataDirInUse": true, "ErrOtherNode": true, "ErrCorrupt": true, "ErrServersNotNamed": true,
-		"ErrTimeNotInBackup": true,
+		"ErrTimeNotInBackup": true, "ErrBucketInUse": true,
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), "../chaterr/chaterr.go", nil, 0)
 	assert.NoError(t, err)

@@ -81,6 +81,10 @@ type Info struct {
 
 	// Backup is what the node knows about the continuous backup.
 	Backup Backup `json:"-"`
+
+	// Place tells the node's data directory from its copies, for the lease of
+	// the bucket.
+	Place string `json:"-"`
 }
 
 // Backup is what followers learn from the leader about the continuous backup,

@@ -1169,7 +1169,10 @@ type Node struct {
 	// With low_disk, only accounts that store fewer bytes may add data.
 	UsageLimit int64 `protobuf:"varint,16,opt,name=usage_limit,json=usageLimit,proto3" json:"usage_limit,omitempty"`
 	// Unset if the node has no continuous backup.
-	Backup        *BackupProgress `protobuf:"bytes,17,opt,name=backup,proto3" json:"backup,omitempty"`
+	Backup *BackupProgress `protobuf:"bytes,17,opt,name=backup,proto3" json:"backup,omitempty"`
+	// Tells the node's data directory from its copies, for the lease of the
+	// bucket.
+	Place         string `protobuf:"bytes,18,opt,name=place,proto3" json:"place,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1321,6 +1324,13 @@ func (x *Node) GetBackup() *BackupProgress {
 		return x.Backup
 	}
 	return nil
+}
+
+func (x *Node) GetPlace() string {
+	if x != nil {
+		return x.Place
+	}
+	return ""
 }
 
 // BackupProgress is what a node knows about the continuous backup. Most fields
@@ -1673,7 +1683,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
 	"\rProbeResponse\x12*\n" +
-	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x8b\x04\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\xa1\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1695,7 +1705,8 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\aservers\x18\x0f \x01(\rR\aservers\x12\x1f\n" +
 	"\vusage_limit\x18\x10 \x01(\x03R\n" +
 	"usageLimit\x128\n" +
-	"\x06backup\x18\x11 \x01(\v2 .raftchat.peer.v1.BackupProgressR\x06backup\"\xf9\x01\n" +
+	"\x06backup\x18\x11 \x01(\v2 .raftchat.peer.v1.BackupProgressR\x06backup\x12\x14\n" +
+	"\x05place\x18\x12 \x01(\tR\x05place\"\xf9\x01\n" +
 	"\x0eBackupProgress\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +

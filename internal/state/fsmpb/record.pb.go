@@ -3702,8 +3702,8 @@ func (x *RemovedServer) GetTimeMs() int64 {
 	return 0
 }
 
-// BucketMark names an object that only the bucket of the cluster has. By this
-// object, a node tells that bucket from other buckets and from old copies.
+// BucketMark is a random name that the lease in the bucket also has. By this
+// name, a node tells that bucket from other buckets and from old copies.
 type BucketMark struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`

@@ -204,8 +204,9 @@ func (d *Drainer) stepDownLoop() {
 // Abort makes Close skip all its steps, so that tests can simulate a crash.
 func (d *Drainer) Abort() { d.cancel() }
 
-// Close drains the node if necessary, rejects all calls, and flushes the
-// continuous backup. It waits for nothing if the node has failed. Call it once.
+// Close drains the node if necessary, rejects all calls, flushes the continuous
+// backup, and releases the bucket. It waits for nothing if the node has failed.
+// Call it once.
 func (d *Drainer) Close() {
 	o := d.options
 	if wait.IsClosed(o.Machine.Replica.Done()) {
@@ -223,6 +224,7 @@ func (d *Drainer) Close() {
 	step(callTimeout, o.Service.Drain)
 	if d.ctx.Err() == nil {
 		o.Machine.Backup.Drain(d.ctx)
+		o.Machine.Bucket.Release(d.ctx)
 	}
 	d.cancel()
 	<-d.done

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -38,13 +39,14 @@ func (r *Reporter) recordOtherCluster(other otherCluster) {
 }
 
 // updateRejection makes the node reject clients while their messages would
-// reach the wrong place: while the node is removed from its cluster, or belongs
-// to the wrong one of two clusters. When the reason ends, so does the
-// rejection.
+// reach the wrong place: while the node is removed from its cluster, belongs to
+// a cluster that was replaced, or to the wrong one of two clusters. When the
+// reason ends, so does the rejection.
 func (r *Reporter) updateRejection() {
 	r.rejectionMu.Lock()
 	defer r.rejectionMu.Unlock()
-	o, err := r.options, r.splitBrain.Rejection()
+	o := r.options
+	err := cmp.Or(o.Machine.Bucket.Replaced(), r.splitBrain.Rejection())
 	o.Machine.Replica.SetRejection(err)
 	switch {
 	case err != nil:

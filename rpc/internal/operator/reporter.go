@@ -82,6 +82,7 @@ func NewReporter(o Options) *Reporter {
 	o.Peers.Tunnels.OnOtherCluster(r.handleOtherCluster)
 	o.Membership.OnOtherCluster(r.probeOtherCluster)
 	o.Membership.OnRemovalChange(r.updateRejection)
+	m.Bucket.OnReplacement(r.updateRejection)
 	return r
 }
 

@@ -29,5 +29,5 @@ func takeBucket(ctx context.Context, c *call) error {
 	if err := offline.TakeBucket(ctx, b, s.ClusterID); err != nil {
 		return err
 	}
-	return c.print(object, "cluster %s owns %s; nodes with this --bucket use it within ten seconds", s.ClusterID, b)
+	return c.print(object, "cluster %s owns %s; nodes with this --bucket use it within 15 seconds", s.ClusterID, b)
 }

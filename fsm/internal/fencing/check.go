@@ -1,0 +1,366 @@
+package fencing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/membership/cluster"
+)
+
+const (
+	// probeKey is the object with which Run tests a bucket after a failure.
+	probeKey = "probe"
+
+	// checkTime is how long a read of the lease permits changes. So a busy
+	// cluster notices within this time that it was replaced.
+	checkTime = 2 * time.Second
+	// leaderTime is how long a change waits for the leader to name this node in
+	// the lease, or to renew it after an outage.
+	leaderTime = 5 * time.Second
+	// pollInterval is how often a node looks whether a renewal is due.
+	pollInterval = 250 * time.Millisecond
+	// retryInterval is the backoff of Run after a failure, and while the node
+	// waits for a lease.
+	retryInterval = 3 * time.Second
+	// visitTime limits how long the lease delays a start or a shutdown.
+	visitTime = 2 * time.Second
+)
+
+var (
+	errOtherCluster = fmt.Errorf("%w: the bucket belongs to another cluster; ask an operator", chaterr.ErrNoBucket)
+	errOtherBucket  = fmt.Errorf("%w: this node does not see the bucket of its cluster", chaterr.ErrBucketUnavailable)
+	errNoLease      = fmt.Errorf("%w: the cluster waits for the lease of its bucket; retry in a minute",
+		chaterr.ErrBucketUnavailable)
+)
+
+// Check returns nil if the node may put objects: its cluster holds the lease,
+// and this is the bucket that the other nodes use. Check reads the lease at most
+// every two seconds while it succeeds. Put and Delete call it themselves.
+func (b *Bucket) Check(ctx context.Context) error {
+	for end := time.Now().Add(leaderTime); ; {
+		err := b.check(ctx, forChange)
+		if !errors.Is(err, errNoLease) || time.Now().After(end) || !wait.Sleep(ctx, pollInterval) {
+			return err
+		}
+	}
+}
+
+// check runs update, unless a recent one has succeeded.
+func (b *Bucket) check(ctx context.Context, p purpose) error {
+	if err := b.Exists(); err != nil {
+		return err
+	}
+	isRecent := func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return p == forChange && elapsed(b.acceptedAt) < checkTime
+	}
+	if isRecent() {
+		return nil
+	}
+	return b.exclusively(ctx, func(ctx context.Context) error {
+		if isRecent() {
+			return nil
+		}
+		return b.update(ctx, p)
+	})
+}
+
+// exclusively runs f while it holds b.busy.
+func (b *Bucket) exclusively(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := b.withClose(ctx)
+	defer cancel(nil)
+	select {
+	case b.busy <- struct{}{}:
+		defer func() { <-b.busy }()
+		return f(ctx)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(stallTimeout):
+		return privateError{chaterr.ErrBucketUnavailable, errStalled}
+	}
+}
+
+// MayDelete reports whether this node has led and renewed the lease without
+// interruption for [LeaseTime]. Nobody else can then still believe to own the
+// bucket. Until then, Delete fails. MayDelete does not block.
+func (b *Bucket) MayDelete() bool {
+	term := b.leadingTerm()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	t := b.tenure
+	return term > 0 && t.term == term && elapsed(t.last) < deleteTime && time.Since(t.since) >= LeaseTime &&
+		!b.released.Load()
+}
+
+func (b *Bucket) setTenure(t tenure) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.tenure = t
+}
+
+// SetPlaces tells a leader the places of the servers that have responded to it,
+// by server ID. It does not block.
+func (b *Bucket) SetPlaces(places map[string]string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.reported = places
+}
+
+// CheckNoOwner returns nil if the node has no bucket, or if no cluster has used
+// it. Nodes that have all lost their disks look like new ones, and only the
+// bucket still knows of their cluster. The error is for operators.
+func (b *Bucket) CheckNoOwner(ctx context.Context) error {
+	if b.Exists() != nil {
+		return nil
+	}
+	var l Lease
+	var found bool
+	if err := b.call(ctx, func(ctx context.Context) (err error) {
+		if l, err = ReadLease(ctx, b.options.Bucket); err == nil && !l.exists() {
+			found, err = hasData(ctx, b.options.Bucket)
+		}
+		return err
+	}); err != nil {
+		return fmt.Errorf("cannot read whether the bucket belongs to a cluster: %.500w", Cause(err))
+	}
+	owner := "has the files or the backup of a cluster"
+	if l.exists() {
+		owner = fmt.Sprintf("belongs to cluster %q", l.Cluster)
+	} else if !found {
+		return nil
+	}
+	return fmt.Errorf("the bucket %s; join that cluster, or restore its backup "+
+		"if all of its nodes are lost; a new cluster needs an empty bucket", owner)
+}
+
+// Visit reads the lease once, so that a node of a replaced cluster rejects its
+// first client. A bucket that does not respond delays it by two seconds.
+func (b *Bucket) Visit() {
+	if b.Exists() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, visitTime)
+	defer cancel()
+	_ = b.exclusively(ctx, func(ctx context.Context) error { // Run retries, and reports the errors
+		_, err := b.look(ctx)
+		return err
+	})
+}
+
+// Release ends the renewals of this node. Unless another leader has continued
+// them, it also releases the lease, so that a restore or a moved node need not
+// wait. Call it after the last upload. It gives up after two seconds.
+func (b *Bucket) Release(ctx context.Context) {
+	if b.released.Swap(true) || b.Exists() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, visitTime)
+	defer cancel()
+	_ = b.exclusively(ctx, func(ctx context.Context) error { // otherwise the lease ends by itself
+		h := &b.holder
+		if h.lastWritten == "" {
+			return nil
+		}
+		l, err := b.readLease(ctx)
+		if err != nil || l.Version != h.lastWritten {
+			return err
+		}
+		if l.Mark == h.mark {
+			l.OldMark = nil
+		}
+		// Other nodes may have acknowledged changes that this one lacks.
+		_, now := b.options.Replica.Clock()
+		return b.write(ctx, l, now, b.isAlone())
+	})
+}
+
+// Run renews the lease while this node leads, and otherwise reads it for
+// [Bucket.Findings], until ctx ends or the Bucket is closed.
+func (b *Bucket) Run(ctx context.Context) {
+	if b.Exists() != nil {
+		return
+	}
+	ctx, cancel := b.withClose(ctx)
+	defer cancel(nil)
+	var next time.Time
+	var ledIn uint64 // the term of the last check, if this node led
+	var err error
+	for ok := true; ok; ok = wait.Sleep(ctx, pollInterval) {
+		term := b.leadingTerm()
+		if term != ledIn || !time.Now().Before(next) || term > 0 && err == nil && b.hasNewPlace() {
+			err = b.probe(ctx)
+			ledIn, next = term, time.Now().Add(b.pause(err, term > 0))
+		}
+	}
+}
+
+// hasNewPlace reports whether a server waits to be named in the lease.
+func (b *Bucket) hasNewPlace() bool {
+	b.mu.Lock()
+	named, isDue := b.named, time.Since(b.tenure.last) >= time.Second // some services reject faster writes
+	b.mu.Unlock()
+	return isDue && !b.released.Load() && !maps.Equal(b.places(named), named)
+}
+
+// pause returns the time until the next check, given the result of the last
+// one. A new tenure begins with short pauses, so that a conflict with another
+// writer ends soon.
+func (b *Bucket) pause(err error, leading bool) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case errors.Is(err, errOtherCluster), errors.Is(err, errOtherBucket), err == nil && !leading:
+		return RenewInterval
+	case err != nil:
+		return retryInterval
+	}
+	return min(max(time.Since(b.tenure.since), time.Second), RenewInterval)
+}
+
+// probe renews or reads the lease, and forgets the last failure if the bucket
+// works again. A bucket may reject only changes, so probe then tries those, too.
+func (b *Bucket) probe(ctx context.Context) error {
+	b.mu.Lock()
+	failed := b.failure != nil
+	b.mu.Unlock()
+	err := b.check(ctx, forRenewal)
+	if err == nil && failed {
+		if err = b.put(ctx, probeKey, strings.NewReader("probe"), 5); err == nil {
+			err = b.delete(ctx, probeKey)
+		}
+	}
+	b.hangs.Store(errors.Is(Cause(err), errStalled))
+	isRejected := errors.Is(err, errOtherCluster) || errors.Is(err, errOtherBucket) || errors.Is(err, errNoLease)
+	if failed && (err == nil || isRejected) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.failure = nil
+	}
+	return err
+}
+
+// Findings returns the problems that this node has with its bucket. It does not
+// block.
+func (b *Bucket) Findings() []cluster.Finding {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	id := b.options.NodeID
+	switch {
+	case b.replacement != nil:
+		return []cluster.Finding{*b.replacement}
+	case b.failure != nil:
+		return []cluster.Finding{cluster.Critical(cluster.BucketFails, id,
+			fmt.Sprintf("%s cannot use its bucket: %.500v", id, b.failure),
+			"check the address of the bucket, the credentials, their permissions and the free space")}
+	case b.mismatch != nil:
+		return []cluster.Finding{*b.mismatch}
+	}
+	return nil
+}
+
+// OnReplacement makes the Bucket call f when [Bucket.Replaced] changes.
+// Subscribe before the first call of another method.
+func (b *Bucket) OnReplacement(f func()) { b.onReplacement = f }
+
+// Replaced returns an error that wraps [chaterr.ErrOtherCluster] if a restore or
+// a recovery of this cluster has taken the bucket. The node must then reject
+// clients, because their messages would be lost with this cluster. Replaced does
+// not block.
+func (b *Bucket) Replaced() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f := b.replacement; f != nil {
+		return fmt.Errorf("%w: %s; %s", chaterr.ErrOtherCluster, f.Text, f.Fix)
+	}
+	return nil
+}
+
+func (b *Bucket) setReplacement(s sight) {
+	var finding *cluster.Finding
+	if s.lease.replaces(s.clusterID) {
+		finding = new(cluster.Critical(cluster.ClusterReplaced, b.options.NodeID,
+			fmt.Sprintf("cluster %q has replaced this cluster and taken its bucket, so %s rejects clients",
+				s.lease.Cluster, b.options.NodeID),
+			"stop the nodes of this cluster, and keep their data directories, which may have newer messages; "+
+				"to continue with this cluster instead, let it take the bucket back"))
+	}
+	b.mu.Lock()
+	changed := (finding == nil) != (b.replacement == nil)
+	b.replacement = finding
+	b.mu.Unlock()
+	if changed {
+		b.onReplacement()
+	}
+}
+
+// accept records that the node may put objects.
+func (b *Bucket) accept(s sight) {
+	permits := !b.needsNewMark(forChange)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.mismatch = nil; permits {
+		b.acceptedAt = s.readAt
+	}
+}
+
+// reject records why the node must not change the bucket, and returns the error
+// for that.
+func (b *Bucket) reject(s sight) error {
+	finding, err := b.explain(s)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.mismatch, b.acceptedAt = finding, (time.Time{}); finding == nil {
+		return err
+	}
+	return privateError{err, errors.New(finding.Text)}
+}
+
+// explain returns the error for users why the node must not change the bucket,
+// and the finding, which is nil if the reason is about to end.
+func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
+	id, l, h := b.options.NodeID, s.lease, &b.holder
+	differs := func(reason string) *cluster.Finding {
+		return new(cluster.Critical(cluster.BucketDiffers, id,
+			fmt.Sprintf("the bucket of %s is not the bucket that its cluster uses: %s", id, reason),
+			"give all nodes the same S3 URL or the same shared directory; "+
+				"if the former bucket is lost, let the cluster take this one"))
+	}
+	owned := func(owner string) *cluster.Finding {
+		severity := cluster.Critical
+		if s.isNew() { // as in a drill
+			severity = cluster.Warning
+		}
+		return new(severity(cluster.BucketOfOtherCluster, id,
+			fmt.Sprintf("the bucket of %s %s, so this cluster stores no files and no backup", id, owner),
+			"give this cluster a bucket of its own or, if it replaces the other cluster, let it take the bucket"))
+	}
+	isOwn := l.Cluster == s.clusterID
+	switch waits := s.isEmpty || b.holds(s) || s.isHeir() || isOwn && l.isGranted(); {
+	case waits && l.exists() && time.Since(h.seenAt) >= 2*LeaseTime:
+		return differs("the leader does not renew the lease in this one, or cannot write to it"), errNoLease
+	case waits && s.isHeir() && b.options.Replica.Leading():
+		return new(cluster.Warning(cluster.BucketOfOtherCluster, id,
+			fmt.Sprintf("%s cannot tell whether the last owner of the bucket still runs, "+
+				"so files and the backup wait for the end of its lease", id),
+			fmt.Sprintf("wait for %v", LeaseTime))), errNoLease
+	case waits:
+		return nil, errNoLease
+	case !l.exists() && s.isNew() && s.mark == "":
+		return owned("has the files or the backup of another cluster"), errOtherCluster
+	case !l.exists():
+		return differs("it has no lease, so it is new, emptied or not mounted"), errOtherBucket
+	case !isOwn:
+		return owned(fmt.Sprintf("belongs to cluster %q", l.Cluster)), errOtherCluster
+	case h.isLive && !b.isNamed(l):
+		return owned("belongs to nodes that run with other copies of the same data directories"), errOtherCluster
+	}
+	return differs("the bucket or the data directories are old copies, or another node uses a different bucket"),
+		errOtherBucket
+}

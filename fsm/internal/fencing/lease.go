@@ -1,0 +1,254 @@
+package fencing
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"time"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+)
+
+const (
+	// leaseKey is the object that has the lease, as JSON.
+	leaseKey = "owner"
+	// BackupPrefix begins the keys of all objects of backups.
+	BackupPrefix = "backup/"
+
+	// RenewInterval is the time between two renewals of a lease, and between
+	// two reads by a follower.
+	RenewInterval = 15 * time.Second
+	// LeaseTime is how long a lease must be seen unchanged before it has ended.
+	LeaseTime = 3 * RenewInterval
+	// releaseTime replaces LeaseTime for a lease that one of several servers has
+	// released. If the others still run, their new leader renews it meanwhile.
+	releaseTime = 5 * time.Second
+	// settleTime is how long a taker waits before it reads whether its write was
+	// the last one. Its own read and write must not take longer.
+	settleTime = 2 * time.Second
+	// watchInterval is the time between two reads while a lease is awaited.
+	watchInterval = time.Second
+
+	maxLeaseSize = 1 << 20 // in bytes
+	maxReplaced  = 16      // see Lease.Replaced
+	maxAttempts  = 5       // of Take and Seize
+)
+
+// Lease says which cluster may change a bucket. The leader of that cluster
+// rewrites it every [RenewInterval]. DESIGN.md has the rules.
+type Lease struct {
+	// Version is random, and changes with each write.
+	Version string `json:"version"`
+	// Cluster is the ID of the owner.
+	Cluster string `json:"cluster"`
+	// Replaced has the earlier owners that have the same origin as Cluster. They
+	// must not serve clients any more.
+	Replaced []string `json:"replaced,omitempty"`
+
+	// Mark is random, and also in the state of the owner. Old copies of the
+	// bucket and of the state have other marks.
+	Mark string `json:"mark"`
+	// OldMark is set until the state has Mark, and is the mark that the state
+	// has until then.
+	OldMark *string `json:"old_mark,omitempty"`
+	// TakenFrom is the mark of the lease that the owner has taken over.
+	TakenFrom string `json:"taken_from,omitempty"`
+
+	// Servers has the place of each data directory of the owner, by server ID;
+	// see datadir.Dir.Place. It is empty until the owner's first renewal.
+	Servers map[string]string `json:"servers,omitempty"`
+
+	// Time is the time of the write, by the clock of the writer. It never decides
+	// whether the lease has ended.
+	Time time.Time `json:"time"`
+	// Entry is the last log entry that the owner has uploaded, or 0.
+	Entry uint64 `json:"entry,omitempty"`
+	// Complete is a time before which the backup has every change. It is zero
+	// without a backup. The newest object of the log can be later.
+	Complete time.Time `json:"complete,omitzero"`
+	// Released is true if the last writer has shut down cleanly.
+	Released bool `json:"released,omitempty"`
+}
+
+func (l Lease) exists() bool { return l.Version != "" }
+
+// duration returns how long the lease must be seen unchanged before it has
+// ended.
+func (l Lease) duration() time.Duration {
+	switch {
+	case !l.Released:
+		return LeaseTime
+	case len(l.Servers) > 1:
+		return releaseTime
+	}
+	return 0
+}
+
+// isGranted reports whether the lease comes from [Take] or [Seize], and waits
+// for the first renewal.
+func (l Lease) isGranted() bool { return l.exists() && len(l.Servers) == 0 }
+
+// replaces reports whether the owner continues the history of a cluster that
+// has owned the bucket before.
+func (l Lease) replaces(clusterID string) bool {
+	return l.Cluster != clusterID && (slices.Contains(l.Replaced, clusterID) || descends(l.Cluster, clusterID))
+}
+
+func descends(id, oldID string) bool {
+	return nodeinfo.IsRestoredFrom(id, oldID) || nodeinfo.IsRecoveredFrom(id, oldID)
+}
+
+// successor returns the lease with which a cluster takes over from l.
+func (l Lease) successor(clusterID string) Lease {
+	next := Lease{Cluster: clusterID, Mark: rand.Text(), TakenFrom: l.Mark}
+	owners := append(slices.Clone(l.Replaced), l.Cluster)
+	if slices.ContainsFunc(owners, func(id string) bool { return id == clusterID || descends(clusterID, id) }) {
+		owners = slices.DeleteFunc(owners, func(id string) bool { return id == clusterID })
+		next.Replaced = owners[max(len(owners)-maxReplaced, 0):]
+	}
+	if l.Cluster == clusterID {
+		next.Entry, next.Complete = l.Entry, l.Complete
+	}
+	return next
+}
+
+// ReadLease returns the lease of a bucket. It returns the zero value if the
+// lease is missing or corrupt, because the owner repairs both in the same way.
+func ReadLease(ctx context.Context, b bucket.Bucket) (l Lease, err error) {
+	r, err := b.Open(ctx, leaseKey)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Lease{}, nil
+	} else if err != nil {
+		return Lease{}, err
+	}
+	data, err := io.ReadAll(io.LimitReader(r, maxLeaseSize))
+	if err = errors.Join(err, r.Close()); err != nil {
+		return Lease{}, err
+	}
+	if json.Unmarshal(data, &l) != nil || !l.exists() || l.Cluster == "" || len(l.Cluster) > nodeinfo.MaxClusterID {
+		return Lease{}, nil //nolint:nilerr // see the comment of the function
+	}
+	return l, nil
+}
+
+func writeLease(ctx context.Context, b bucket.Bucket, l Lease) error {
+	data, err := json.MarshalIndent(l, "", "\t")
+	if err != nil {
+		return err
+	}
+	return b.Put(ctx, leaseKey, bytes.NewReader(data), int64(len(data)))
+}
+
+// hasData reports whether a bucket has a file or an object of a backup.
+func hasData(ctx context.Context, b bucket.Bucket) (bool, error) {
+	if found, err := hasPrefix(ctx, b, BackupPrefix); found || err != nil {
+		return found, err
+	}
+	return hasPrefix(ctx, b, state.FileKeyPrefix)
+}
+
+func hasPrefix(ctx context.Context, b bucket.Bucket, prefix string) (bool, error) {
+	for _, err := range b.List(ctx, prefix, "") {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+// AwaitEnd waits until the lease of a bucket has ended, and returns it for
+// [Take]. That takes up to five seconds after a clean shutdown of the owner, no
+// time for an empty bucket, and otherwise [LeaseTime]. AwaitEnd fails with
+// [chaterr.ErrBucketInUse] as soon as it sees a renewal. It changes nothing.
+//
+// waiting receives the time that is left, once a second. It may be nil.
+func AwaitEnd(ctx context.Context, b bucket.Bucket, waiting func(left time.Duration)) (Lease, error) {
+	last, err := ReadLease(ctx, b)
+	if err != nil {
+		return Lease{}, err
+	}
+	if !last.exists() { // a lifecycle rule may have deleted the lease of a live owner
+		if found, err := hasData(ctx, b); !found {
+			return Lease{}, err
+		}
+	}
+	for seenAt, readAt := time.Now(), time.Now(); readAt.Sub(seenAt) < last.duration(); {
+		if waiting != nil {
+			waiting(last.duration() - readAt.Sub(seenAt))
+		}
+		if !wait.Sleep(ctx, watchInterval) {
+			return Lease{}, context.Cause(ctx)
+		}
+		readAt = time.Now()
+		switch l, err := ReadLease(ctx, b); {
+		case err != nil:
+			return Lease{}, err
+		case !l.exists(), l.Version == last.Version:
+		case !l.Released:
+			return Lease{}, errInUse(l)
+		default:
+			last, seenAt, readAt = l, time.Now(), time.Now()
+		}
+	}
+	return last, nil
+}
+
+func errInUse(l Lease) error {
+	return fmt.Errorf("%w: cluster %q renews its lease", chaterr.ErrBucketInUse, l.Cluster)
+}
+
+// Take gives a bucket to a cluster, which may be running or may start later.
+// ended is the result of [AwaitEnd]. Take fails with [chaterr.ErrBucketInUse] if
+// the owner has returned meanwhile, or if another taker wins. It takes two
+// seconds, and longer for a slow bucket.
+//
+// This is the mutual exclusion of Fischer (Lamport, "A Fast Mutual Exclusion
+// Algorithm", 1987), because a bucket has no compare-and-swap.
+func Take(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease) error {
+	return grant(ctx, b, clusterID, func(l Lease) bool { return !l.exists() || l.Version == ended.Version })
+}
+
+// Seize is [Take] without regard for the owner, which notices within
+// [RenewInterval].
+func Seize(ctx context.Context, b bucket.Bucket, clusterID string) error {
+	return grant(ctx, b, clusterID, func(Lease) bool { return true })
+}
+
+// grant replaces a lease that isFree accepts, until its own lease has stayed.
+func grant(ctx context.Context, b bucket.Bucket, clusterID string, isFree func(Lease) bool) error {
+	var own Lease
+	for attempt := 0; ; attempt++ {
+		start := time.Now()
+		l, err := ReadLease(ctx, b)
+		switch {
+		case err != nil:
+			return fmt.Errorf("take the bucket: %w", err)
+		case own.exists() && l.Cluster == clusterID && l.TakenFrom == own.TakenFrom: // perhaps renewed already
+			return nil
+		case !isFree(l) || attempt == maxAttempts:
+			return fmt.Errorf("take the bucket: %w", errInUse(l))
+		}
+		own = l.successor(clusterID)
+		own.Version, own.Time = rand.Text(), time.Now().UTC()
+		if err := writeLease(ctx, b, own); err != nil {
+			return fmt.Errorf("take the bucket: %w", err)
+		}
+		// A slow write may have replaced the lease of a taker who has finished.
+		// That cluster gets the time to notice, and to put its lease back.
+		pause := settleTime
+		if time.Since(start) >= settleTime {
+			pause = LeaseTime
+		}
+		if !wait.Sleep(ctx, pause) {
+			return context.Cause(ctx)
+		}
+	}
+}

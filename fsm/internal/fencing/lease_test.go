@@ -1,0 +1,276 @@
+package fencing
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io/fs"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/membership/cluster"
+)
+
+const baseKey = BackupPrefix + "a/base/1"
+
+// withOwner runs a test in fake time, with a cluster "a" of three nodes that has
+// a backup and may delete.
+func withOwner(t *testing.T, test func(t *testing.T, host *buckettest.Memory, a *fakeCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		host := buckettest.NewMemory()
+		a := newCluster(t, "a", host, 3)
+		a.backup = nodeinfo.Backup{Window: time.Hour, Position: 7}
+		want(t, put(t.Context(), a.start().node(1), baseKey), nil)
+		time.Sleep(LeaseTime + time.Second)
+		test(t, host, a)
+	})
+}
+
+// wantOwner expects that all nodes of a cluster can put objects immediately.
+func wantOwner(t *testing.T, c *fakeCluster) {
+	t.Helper()
+	for _, b := range c.nodes {
+		want(t, put(t.Context(), b, "file"), nil)
+		wantFinding(t, b, "")
+	}
+}
+
+// wantReader expects that a cluster reads the bucket, and changes nothing.
+func wantReader(t *testing.T, c *fakeCluster, code cluster.Code) {
+	t.Helper()
+	for _, b := range c.nodes {
+		want(t, put(t.Context(), b, "other"), chaterr.ErrNoBucket)
+		want(t, b.Delete(t.Context(), baseKey), chaterr.ErrNoBucket)
+		wantFinding(t, b, code)
+		want(t, must.Get(b.Open(t.Context(), baseKey)).Close(), nil)
+		_, err := b.Open(t.Context(), "other")
+		want(t, err, fs.ErrNotExist)
+	}
+}
+
+func TestLease_Restarts(t *testing.T) {
+	for name, tt := range map[string]struct {
+		restart func(*fakeCluster)
+		wait    time.Duration
+	}{
+		"an election":             {func(a *fakeCluster) { a.elect(2) }, 0},
+		"a crash of all nodes":    {func(a *fakeCluster) { a.kill(); time.Sleep(time.Hour); a.elect(1) }, 0},
+		"a move after a shutdown": {func(a *fakeCluster) { a.stop(); a.reboot() }, releaseTime},
+		"a power loss":            {func(a *fakeCluster) { a.kill(); a.reboot() }, LeaseTime},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOwner(t, func(t *testing.T, _ *buckettest.Memory, a *fakeCluster) {
+				tt.restart(a)
+				a.start()
+				time.Sleep(tt.wait + time.Second)
+				wantOwner(t, a)
+				leader := a.node(a.leader)
+				want(t, leader.Delete(t.Context(), "file"), errNoLease)
+				time.Sleep(LeaseTime + time.Second)
+				want(t, leader.Delete(t.Context(), "file"), nil)
+			})
+		})
+	}
+}
+
+// TestLease_Copies: a copy that has once run beside the owner never takes the
+// bucket, not even after the owner has shut down.
+func TestLease_Copies(t *testing.T) {
+	for _, id := range []string{"a", nodeinfo.NewRecoveredID("a"), nodeinfo.NewRestoredID("a")} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			copied := a.copyAs(id, host).start()
+			assert.Error(t, put(t.Context(), copied.node(0), "other"))
+			time.Sleep(LeaseTime)
+			wantReader(t, copied, cluster.BucketOfOtherCluster)
+			wantOwner(t, a)
+			a.stop()
+			copied.kill()
+			copied.start()
+			time.Sleep(time.Hour)
+			assert.Error(t, put(t.Context(), copied.node(0), "other"))
+			wantOwner(t, a.start())
+		})
+	}
+}
+
+// TestLease_Replaced: a restore and a recovery take a lease that has ended. The
+// former owner then rejects clients, until it takes the bucket back.
+func TestLease_Replaced(t *testing.T) {
+	for _, id := range []string{nodeinfo.NewRecoveredID("a"), nodeinfo.NewRestoredID("a")} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			ctx := t.Context()
+			_, err := AwaitEnd(ctx, host, nil)
+			want(t, err, chaterr.ErrBucketInUse)
+			a.elect(-1)
+			successor := a.copyAs(id, host).start()
+			if nodeinfo.IsRestoredFrom(id, "a") {
+				want(t, Take(ctx, host, id, must.Get(AwaitEnd(ctx, host, nil))), nil)
+			}
+			time.Sleep(LeaseTime + RenewInterval)
+			wantOwner(t, successor)
+			a.elect(0)
+			wantReader(t, a, cluster.ClusterReplaced)
+			want(t, a.node(1).Replaced(), chaterr.ErrOtherCluster)
+
+			want(t, Seize(ctx, host, "a"), nil)
+			time.Sleep(checkTime)
+			wantOwner(t, a)
+			want(t, a.node(1).Replaced(), nil)
+			wantReader(t, successor, cluster.ClusterReplaced)
+
+			want(t, Seize(ctx, host, "unrelated"), nil)
+			time.Sleep(checkTime)
+			wantReader(t, a, cluster.BucketOfOtherCluster)
+		})
+	}
+}
+
+func TestTake_OwnerReturns(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		a.stop()
+		start := time.Now()
+		ended := must.Get(AwaitEnd(t.Context(), host, nil))
+		assert.Equal(t, releaseTime, time.Since(start))
+		assert.True(t, ended.Entry == 7 && !ended.Complete.IsZero(), "got %+v, want the end of the backup", ended)
+		wantOwner(t, a.start())
+		want(t, Take(t.Context(), host, "b", ended), chaterr.ErrBucketInUse)
+	})
+}
+
+func TestTake_Concurrently(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		a.stop()
+		ended := must.Get(AwaitEnd(t.Context(), host, nil))
+		host.Intercept(func(context.Context, buckettest.Call) error { time.Sleep(100 * time.Millisecond); return nil })
+		var takers sync.WaitGroup
+		var winners atomic.Int32
+		for _, id := range []string{"b", "c", "d"} {
+			takers.Go(func() {
+				if Take(t.Context(), host, id, ended) == nil {
+					winners.Add(1)
+				}
+			})
+		}
+		takers.Wait()
+		assert.Equal(t, 1, winners.Load())
+	})
+}
+
+// TestLease_Lost: the owner repairs a lease that was deleted or is corrupt, also
+// after a restart, and nobody else takes the bucket meanwhile.
+func TestLease_Lost(t *testing.T) {
+	for _, content := range []string{"", "{"} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			ctx := t.Context()
+			lose := func() {
+				if must.Do(host.Delete(ctx, leaseKey)); content != "" {
+					must.Do(host.Put(ctx, leaseKey, strings.NewReader(content), 1))
+				}
+			}
+			lose()
+			drill := a.copyAs(nodeinfo.NewRestoredID("a"), host).start()
+			assert.Error(t, put(ctx, drill.node(0), "other"))
+			assert.Error(t, newNode(t, host).CheckNoOwner(ctx))
+			wantOwner(t, a)
+			_, err := AwaitEnd(ctx, host, nil)
+			want(t, err, chaterr.ErrBucketInUse)
+
+			a.kill()
+			lose()
+			a.start()
+			time.Sleep(LeaseTime + 2*retryInterval)
+			wantOwner(t, a)
+		})
+	}
+}
+
+// TestLease_Emptied: an unmounted directory gets no object, and the absence of
+// objects there is no result.
+func TestLease_Emptied(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		ctx := t.Context()
+		for key := range host.Objects("") {
+			must.Do(host.Delete(ctx, key))
+		}
+		for range 2 {
+			time.Sleep(2 * LeaseTime)
+			for method, err := range callAll(ctx, a.node(0)) {
+				assert.True(t, method == "Delete" || errors.Is(err, chaterr.ErrBucketUnavailable), "%s: got %v", method, err)
+			}
+			wantFinding(t, a.node(1), cluster.BucketDiffers)
+			assert.Zero(t, host.Objects(""))
+			a.kill()
+			a.start()
+		}
+		want(t, Seize(ctx, host, "a"), nil)
+		wantOwner(t, a)
+	})
+}
+
+// TestLease_OldBucket: a copy of the bucket from before the last start is
+// rejected.
+func TestLease_OldBucket(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		old := host.Objects(leaseKey)[leaseKey]
+		a.stop()
+		wantOwner(t, a.start())
+		a.stop()
+		must.Do(host.Put(t.Context(), leaseKey, bytes.NewReader(old), int64(len(old))))
+		want(t, put(t.Context(), a.start().node(0), "file"), errOtherBucket)
+	})
+}
+
+// TestLease_Outage: a bucket that fails for longer than the lease costs nothing
+// but time, and the lease says where the backup ends.
+func TestLease_Outage(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		start := time.Now()
+		host.Fail(errors.New("down"))
+		a.change(func() { a.backup.Age = time.Second })
+		time.Sleep(time.Hour)
+		wantFinding(t, a.node(0), cluster.BucketFails)
+		assert.False(t, a.node(0).MayDelete())
+		host.Heal()
+		time.Sleep(2 * retryInterval)
+		wantOwner(t, a)
+		l := must.Get(ReadLease(t.Context(), host))
+		assert.True(t, l.Time.After(start) && !l.Complete.After(start) && !l.Complete.IsZero(), "got %+v", l)
+	})
+}
+
+// TestLease_Requests counts the requests of an idle cluster.
+func TestLease_Requests(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
+		var puts, opens atomic.Int32
+		host.Intercept(func(_ context.Context, c buckettest.Call) error {
+			if counter := map[string]*atomic.Int32{"Put": &puts, "Open": &opens, "List": &puts}[c.Method]; counter != nil {
+				counter.Add(1)
+			}
+			return nil
+		})
+		time.Sleep(100 * RenewInterval)
+		assert.True(t, puts.Load() <= 100 && opens.Load() <= 300, "%d writes and %d reads", puts.Load(), opens.Load())
+	})
+}
+
+// TestReleasedFormat pins the object that says who owns a bucket.
+func TestReleasedFormat(t *testing.T) {
+	const text = `{"version": "v", "cluster": "c", "replaced": ["b"], "mark": "m", "old_mark": "", "taken_from": "f",
+		"servers": {"n1/1": "p"}, "time": "2026-01-01T00:00:00Z", "entry": 7, "complete": "2026-01-01T00:00:00Z", "released": true}`
+	b, at := buckettest.NewMemory(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	must.Do(b.Put(t.Context(), "owner", strings.NewReader(text), int64(len(text))))
+	assert.Equal(t, Lease{
+		Version: "v", Cluster: "c", Replaced: []string{"b"}, Mark: "m", OldMark: new(""), TakenFrom: "f",
+		Servers: map[string]string{"n1/1": "p"}, Time: at, Entry: 7, Complete: at, Released: true,
+	}, must.Get(ReadLease(t.Context(), b)))
+}

@@ -1,0 +1,323 @@
+package fencing
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/peer/nodeinfo"
+)
+
+var seeds = flag.Int("seeds", 12, "the number of schedules of TestLease_Random")
+
+// TestLease_Random runs several clusters on one bucket: an owner, and clones,
+// recoveries and restores of any of them. Each puts objects, and deletes as if it
+// were alone, whenever its Bucket allows that. The clusters crash, reboot, pause,
+// lose the bucket and have wrong clocks, and their writes arrive minutes late.
+//
+// DESIGN.md lists the invariants. In every fourth schedule, the first cluster
+// only has elections and quick restarts.
+func TestLease_Random(t *testing.T) {
+	for seed := range *seeds {
+		t.Run(fmt.Sprint("seed_", seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{t: t, host: buckettest.NewMemory(), rng: rand.New(rand.NewPCG(uint64(seed), 0)), start: time.Now()}
+				w.ctx, w.cancel = context.WithCancel(t.Context())
+				w.run(seed%4 == 0)
+			})
+		})
+	}
+}
+
+// world is one schedule.
+type world struct {
+	t          *testing.T
+	host       *buckettest.Memory
+	start      time.Time
+	ctx        context.Context
+	cancel     func()
+	goroutines sync.WaitGroup
+
+	mu      sync.Mutex // guards the fields below, and those of each site
+	rng     *rand.Rand
+	sites   []*site
+	changes []change
+	trace   []string
+
+	lateWrites int // see hadLateWrite
+}
+
+// site is a cluster, and its faulty way to the bucket.
+type site struct {
+	*buckettest.Memory
+	world   *world
+	name    string
+	cluster *fakeCluster
+
+	pausedUntil, cutUntil time.Time
+	delay                 time.Duration // of the next write of the lease
+	faults                [][2]time.Time
+}
+
+// change is a Put or Delete that a Bucket has allowed.
+type change struct {
+	site *site
+	time time.Time
+	key  string
+	kind string // "put" or "delete"
+}
+
+func (w *world) intN(n int) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.rng.IntN(n)
+}
+
+// duration returns up to limit, with as many short durations as long ones.
+func (w *world) duration(limit time.Duration) time.Duration {
+	return time.Duration(w.intN(int(limit/time.Millisecond)>>w.intN(4))) * time.Millisecond
+}
+
+func (w *world) logf(format string, args ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.trace = append(w.trace, fmt.Sprintf("%8.2fs  ", time.Since(w.start).Seconds())+fmt.Sprintf(format, args...))
+}
+
+func (w *world) run(isDrill bool) {
+	first := w.addSite("a", nil, false)
+	must.Do(put(w.ctx, first.cluster.node(0), baseKey))
+	for range 30 {
+		time.Sleep(w.duration(LeaseTime))
+		s := w.sites[w.intN(len(w.sites))]
+		switch id := s.cluster.id(); {
+		case len(w.sites) < 4 && w.intN(4) == 0:
+			for range 1 + w.intN(2) { // two of them race
+				id := []string{id, nodeinfo.NewRecoveredID(id), nodeinfo.NewRestoredID(id)}[w.intN(3)]
+				w.addSite(id, s, nodeinfo.IsRestoredFrom(id, s.cluster.id()))
+			}
+		case w.intN(10) == 0:
+			w.logf("a lifecycle rule deletes the lease")
+			must.Do(w.host.Delete(w.ctx, leaseKey))
+			if isDrill {
+				time.Sleep(RenewInterval) // or the owner would have to wait after a restart
+			}
+		case s == first && isDrill:
+			w.logf("%s restarts or elects", s.name)
+			if s.cluster.elect(w.intN(3)); w.intN(2) == 0 {
+				s.cluster.kill()
+			}
+			s.cluster.start()
+		default:
+			w.disturb(s)
+		}
+	}
+	w.logf("no more faults")
+	time.Sleep(10 * LeaseTime)
+	if l := must.Get(ReadLease(w.ctx, w.host)); !w.isUsed() && w.hadLateWrite() {
+		w.logf("an operator takes the bucket")
+		must.Do(Seize(w.ctx, w.host, l.Cluster))
+	}
+	time.Sleep(3 * LeaseTime)
+	w.cancel()
+	w.goroutines.Wait()
+	w.check(isDrill)
+	for _, s := range w.sites {
+		s.cluster.kill()
+	}
+	time.Sleep(5 * LeaseTime) // for the calls on their way
+	if w.t.Failed() {
+		w.t.Log("\n" + strings.Join(w.trace, "\n"))
+	}
+}
+
+// addSite starts a cluster, which is a copy of another one unless from is nil.
+// A restore first waits until it can take the bucket.
+func (w *world) addSite(id string, from *site, isRestore bool) *site {
+	s := &site{Memory: w.host, world: w, name: fmt.Sprint("site", len(w.sites))}
+	if from == nil {
+		s.cluster = newCluster(w.t, id, s, 3)
+		s.cluster.backup.Window = time.Hour
+	} else {
+		s.cluster = from.cluster.copyAs(id, s)
+		s.cluster.skew = w.duration(2*time.Hour) - 15*time.Minute
+		w.logf("%s starts as %.20s, from %s", s.name, id, from.name)
+	}
+	w.sites = append(w.sites, s)
+	s.cluster.start()
+	w.goroutines.Go(func() {
+		for isRestore && wait.Sleep(w.ctx, time.Second) {
+			ended, err := AwaitEnd(w.ctx, s, nil)
+			isRestore = err != nil || Take(w.ctx, s, id, ended) != nil
+		}
+	})
+	for i := range 3 {
+		w.goroutines.Go(func() {
+			for wait.Sleep(w.ctx, w.duration(10*time.Second)+time.Second) {
+				if b := s.cluster.node(i); b != nil && put(w.ctx, b, BackupPrefix+id+"/base/2") == nil && b.MayDelete() {
+					_ = b.Delete(w.ctx, "file")
+				}
+			}
+		})
+	}
+	return s
+}
+
+// disturb begins a fault that ends by itself.
+func (w *world) disturb(s *site) {
+	c, d := s.cluster, w.duration(4*LeaseTime)
+	after := func(f func()) { w.goroutines.Go(func() { time.Sleep(d); f() }) }
+	set := func(f func()) { w.mu.Lock(); defer w.mu.Unlock(); f() }
+	restart := func() { c.start().elect(w.intN(3)) }
+	faults := []struct {
+		name  string
+		begin func()
+	}{
+		{"crashes", func() { c.kill(); after(restart) }},
+		{"loses power", func() { c.kill(); c.reboot(); after(restart) }},
+		{"shuts down", func() { c.stop(); after(restart) }},
+		{"has no leader", func() { c.elect(-1); after(restart) }},
+		{"is paused", func() { set(func() { s.pausedUntil = time.Now().Add(d) }) }},
+		{"loses the bucket", func() { set(func() { s.cutUntil = time.Now().Add(d) }) }},
+		{"has a late write", func() { set(func() { s.delay = d }) }},
+	}
+	fault := faults[w.intN(len(faults))]
+	w.logf("%s %s for %v", s.name, fault.name, d)
+	set(func() { s.faults = append(s.faults, [2]time.Time{time.Now(), time.Now().Add(d + LeaseTime)}) })
+	fault.begin()
+}
+
+// pass delays or fails a request or a response. It ignores the context, as a
+// paused process and a packet on its way do.
+func (s *site) pass() error {
+	time.Sleep(s.world.duration(200 * time.Millisecond))
+	s.world.mu.Lock()
+	pause, isCut := time.Until(s.pausedUntil), time.Now().Before(s.cutUntil)
+	s.world.mu.Unlock()
+	if time.Sleep(pause); isCut {
+		return errors.New("no route to host")
+	}
+	return nil
+}
+
+func (s *site) record(kind, key string) (delay time.Duration) {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	if s.world.changes = append(s.world.changes, change{s, time.Now(), key, kind}); key == leaseKey {
+		delay, s.delay = s.delay, 0
+		if delay > 0 {
+			s.faults = append(s.faults, [2]time.Time{time.Now(), time.Now().Add(delay)})
+		}
+	}
+	return delay
+}
+
+func (s *site) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+	if err := s.pass(); err != nil {
+		return nil, err
+	}
+	r, err := s.Memory.Open(ctx, key)
+	if err := s.pass(); err != nil {
+		return nil, err
+	}
+	return r, err
+}
+
+func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	delay := s.record("put", key)
+	data, err := io.ReadAll(r)
+	if time.Sleep(delay); errors.Join(err, s.pass()) != nil {
+		return errors.New("not sent")
+	}
+	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
+	if key == leaseKey {
+		s.world.mu.Lock()
+		if ctx.Err() != nil {
+			s.world.lateWrites++
+		}
+		s.world.mu.Unlock()
+		l := must.Get(ReadLease(context.Background(), s.Memory))
+		s.world.logf("    %s writes the mark %.4s, taken from %.4s, for %d servers", s.name, l.Mark, l.TakenFrom, len(l.Servers))
+	}
+	return s.pass()
+}
+
+func (s *site) Delete(_ context.Context, key string) error {
+	s.record("delete", key)
+	return s.pass()
+}
+
+func (w *world) isUsed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Since(w.changes[len(w.changes)-1].time) < LeaseTime
+}
+
+// hadLateWrite reports whether a write of the lease has arrived after the node
+// had given it up.
+func (w *world) hadLateWrite() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.lateWrites > 0
+}
+
+// isLive reports whether a site has used the bucket shortly before a time, has
+// had no fault in the minute before it, and uses the bucket again later.
+func (w *world) isLive(s *site, at time.Time) bool {
+	isUse := func(from, to time.Time) func(change) bool {
+		return func(c change) bool {
+			return c.site == s && strings.HasPrefix(c.key, BackupPrefix) && c.time.After(from) && c.time.Before(to)
+		}
+	}
+	isNear := func(f [2]time.Time) bool { return f[0].Before(at) && f[1].After(at.Add(-time.Minute)) }
+	return slices.ContainsFunc(w.changes, isUse(at.Add(-2*LeaseTime), at)) &&
+		!slices.ContainsFunc(s.faults, isNear) &&
+		slices.ContainsFunc(w.changes, isUse(at, time.Now()))
+}
+
+func (w *world) check(isDrill bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var deletion change
+	atEnd := map[*site]bool{}
+	for _, c := range w.changes {
+		at := c.time.Sub(w.start)
+		if isDrill && c.site != w.sites[0] {
+			w.t.Errorf("%v: %s changes %s while the owner lives", at, c.site.name, c.key)
+			return
+		}
+		if time.Since(c.time) < LeaseTime {
+			atEnd[c.site] = true
+		}
+		if c.kind != "delete" || c.key == probeKey {
+			continue
+		}
+		if c.site != deletion.site && c.time.Sub(deletion.time) < LeaseTime-checkTime {
+			w.t.Errorf("%v: both %s and %s delete", at, deletion.site.name, c.site.name)
+			return
+		}
+		deletion = c
+		for _, s := range w.sites {
+			if s != c.site && w.isLive(s, c.time) {
+				w.t.Errorf("%v: %s deletes what %s needs", at, c.site.name, s.name)
+				return
+			}
+		}
+	}
+	if len(atEnd) != 1 || time.Since(deletion.time) > LeaseTime {
+		w.t.Errorf("in the end, %d clusters use the bucket, and the last deletion was at %v", len(atEnd), deletion.time.Sub(w.start))
+	}
+}
