@@ -5,11 +5,14 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
@@ -194,6 +197,9 @@ func TestBucket_Recover(t *testing.T) {
 			}
 		}))
 		old, dir = must.Get(uploadText(t, c.Client("alice"), "old")), c.Nodes[0].Options.DataDir
+		for _, n := range c.Nodes {
+			n.Stop()
+		}
 	})
 	must.Get(offline.Recover(t.Context(), dir, "n2"))
 	synctest.Test(t, func(t *testing.T) {
@@ -206,6 +212,75 @@ func TestBucket_Recover(t *testing.T) {
 			t.Errorf("got %q, want the old file", got)
 		}
 		must.Do(download.Close())
+	})
+}
+
+// TestBucket_Clone: a copy of the data directory beside its original deletes no
+// file, and the original loses no time through a crash.
+func TestBucket_Clone(t *testing.T) {
+	heavy.Only(t)
+	b, parent := buckettest.NewMemory(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		start := func(dir string) *chattest.Cluster {
+			return chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.DataDir, o.Bucket = parent+dir, b }))
+		}
+		ctx, original := t.Context(), start("/original")
+		alice := original.Client("alice")
+		draft := client.Draft{Attachments: []client.Attachment{must.Get(uploadText(t, alice, "photo"))}}
+		sent := must.Get(alice.Send(ctx, client.ToUser("alice"), draft))
+		original.Nodes[0].Kill()
+		must.Do(os.CopyFS(parent+"/clone", os.DirFS(parent+"/original")))
+		must.Do(os.Chmod(parent+"/clone", 0o700))
+		original.Nodes[0].Restart()
+		must.Get(uploadText(t, alice, "after the crash"))
+
+		clone := start("/clone")
+		must.Do(clone.Client("alice").Delete(ctx, sent.RoomID, sent.Seq))
+		time.Sleep(5 * time.Minute)
+		expectBucketFindings(t, clone, cluster.BucketOfOtherCluster, clone.Nodes...)
+		original.Nodes[0].Stop()
+		time.Sleep(5 * time.Minute)
+		assert.Equal(t, 2, len(b.Objects("files/")))
+		original.Nodes[0].Restart()
+		must.Get(uploadText(t, alice, "after the restart"))
+	})
+}
+
+// TestBucket_Replaced: a restore does not take the bucket from a cluster that
+// runs. A cluster that returns after its restore accepts no message, until it
+// takes the bucket back.
+func TestBucket_Replaced(t *testing.T) {
+	heavy.Only(t)
+	dir := t.TempDir() + "/new"
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = time.Hour }))
+		alice, id := c.Client("alice"), c.Nodes[0].Status().ClusterID
+		send := func() error {
+			_, err := alice.Send(within(t, 10*time.Second), client.ToUser("alice"), client.Draft{Text: "hello"})
+			return err
+		}
+		must.Do(send())
+		untilBackedUp(c)
+		o := offline.RestoreOptions{NodeID: "new", Advertise: "new:1", DataDir: dir, Bucket: c.Bucket, TakeBucket: true}
+		_, err := offline.RestoreAt(ctx, time.Time{}, o)
+		assert.IsError(t, err, offline.ErrBucketInUse)
+
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		must.Get(offline.RestoreAt(ctx, time.Time{}, o))
+		for _, n := range c.Nodes {
+			n.Restart()
+			assert.IsError(t, n.Err(), chat.ErrOtherCluster)
+		}
+		assert.Error(t, send())
+		expectBucketFindings(t, c, cluster.ClusterReplaced, c.Nodes...)
+
+		must.Do(offline.TakeBucket(ctx, c.Bucket, id))
+		expectBucketFindings(t, c, cluster.ClusterReplaced)
+		must.Do(send())
+		untilBackedUp(c)
 	})
 }
 
