@@ -172,12 +172,12 @@ func NewMachine(o Options) *Machine {
 	})
 	jobs := maintenance.New(maintenance.Options{
 		Replica: raft, Peers: o.Peers.Calls, Dir: dir, FSM: state, Logger: o.Logger,
-		ServerID: dir.ServerID(), MinFreeDisk: o.MinFreeDisk, Bucket: fenced, BackupWindow: o.BackupWindow,
+		ServerID: dir.ServerID(), MinFreeDisk: o.MinFreeDisk, Bucket: fenced, FirstBackupWindow: o.BackupWindow,
 	})
 	raft.OnBackup(jobs.Cleanup.PrepareBackup)
 
 	uploader := backup.NewUploader(backup.Options{
-		Window: o.BackupWindow, Bucket: fenced, Replica: raft, State: state, Logger: o.Logger.Named("backup"),
+		FirstWindow: o.BackupWindow, Bucket: fenced, Replica: raft, State: state, Logger: o.Logger.Named("backup"),
 		BeforeBase: jobs.Cleanup.PrepareBackup, LowDisk: jobs.Disk.Low,
 	})
 	raft.RetainLog(uploader.Hold)

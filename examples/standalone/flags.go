@@ -114,7 +114,8 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 	s.StringVar(&f.bucket, "bucket", "", "store files at this `URL`, such as s3://BUCKET/PREFIX, or in a directory "+
 		"that all nodes share (default for a single node: cluster.bucket in the parent of --data-dir)")
 	s.Func("backup-window", "back up to the bucket each second, for point-in-time recovery within this "+
-		"`time`, such as 7d; deleted messages stay there up to twice as long", func(text string) (err error) {
+		"`time`, such as 7d; deleted messages stay there up to twice as long; only the first value, "+
+		"which admin update-settings changes", func(text string) (err error) {
 		f.backupWindow, err = config.ParseDuration(text)
 		return err
 	})

@@ -11,6 +11,9 @@ import (
 // adminUpdateSettings changes settings of the cluster.
 func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 	s := t.settings()
+	if reason := t.setBackupWindow(s, c); reason != 0 {
+		return newRejection(reason)
+	}
 	proto.Merge(s, c.Settings)
 	for _, ms := range []int64{s.GetEditWindowMs(), s.GetDeleteWindowMs(), s.GetRetentionMs()} {
 		if ms != 0 && ms < MinRetention.Milliseconds() {
@@ -21,9 +24,13 @@ func (t *tx) adminUpdateSettings(c *AdminUpdateSettings) *Result {
 		s.GetMaxFileBytes() < 1 || s.GetMaxFileBytes() > MaxFileBytes {
 		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
-	t.put(key(keySettings), s)
-	t.batch.quota = nil
+	t.putSettings(s)
 	return &Result{}
+}
+
+func (t *tx) putSettings(s *Settings) {
+	t.put(key(keySettings), s)
+	t.batch.quota, t.batch.settingsChanged = nil, true
 }
 
 func (r *reader) settings() *Settings {

@@ -38,6 +38,7 @@ type Batch struct {
 	nextEventNumber uint32 // number of the next event in the entry
 	hasSinks        bool   // at the start of the entry
 	quota           *int64 // of the cluster, or nil if it was not read yet
+	settingsChanged bool
 }
 
 // NewBatch starts a batch.
@@ -123,6 +124,11 @@ func (b *Batch) Commit() ([]Event, error) {
 	b.state.cache.markCommitted()
 	b.state.importFilter.expire(b.meta.TimeMs)
 	b.state.meta, b.state.batchPending = b.meta, false
+	if b.settingsChanged {
+		if err := b.state.readBackupWindow(); err != nil {
+			return nil, err
+		}
+	}
 	if b.state.deletedRanges >= maxDeletedRanges {
 		b.state.deletedRanges = 0
 		if _, err := b.state.db.AsyncFlush(); err != nil {

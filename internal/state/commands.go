@@ -82,6 +82,8 @@ type (
 	InterruptMessages = fsmpb.InterruptMessages
 	ReplaceBucketMark = fsmpb.ReplaceBucketMark
 
+	ExtendBackupWindow = fsmpb.ExtendBackupWindow
+
 	AdminUpdateAccount  = fsmpb.AdminUpdateAccount
 	AdminCreateToken    = fsmpb.AdminCreateToken
 	AdminDeleteAccount  = fsmpb.AdminDeleteAccount
@@ -209,6 +211,7 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).removeServers, commandKind{noSession: true}),
 	newKind((*tx).keepServers, commandKind{noSession: true}),
 	newKind((*tx).replaceBucketMark, commandKind{noSession: true}),
+	newKind((*tx).extendBackupWindow, commandKind{noSession: true}),
 	newKind((*tx).updateMessage, commandKind{notifies: true, addsData: true}),
 	newKind((*tx).deleteMessages, commandKind{}),
 	newKind((*tx).react, commandKind{notifies: true, addsData: true}),

@@ -29,6 +29,7 @@ type model struct {
 	saved       map[string]bool      // by account, room and number of the message
 	nowMS       int64
 	bucketMark  string
+	window      modelWindow
 	removed     []string // ID of each removed server and its operator, in the order of the marks
 	index       uint64   // of the current entry
 	sinks       map[string]*modelSink
@@ -212,6 +213,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 			m.bucketMark = p.Name
 		}
 		return 0
+	case *ExtendBackupWindow:
+		return m.window.extend(p, m.nowMS)
 	case *KeepServers:
 		return m.markServers(p.ServerIds, func(string) {})
 	case *CreateRoom:

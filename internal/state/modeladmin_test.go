@@ -29,10 +29,40 @@ func (m *model) createGuest(p *CreateGuest, r *Result) fsmpb.Reason {
 	return m.createSession(&CreateSession{Account: r.Account, PasswordVersion: 1}, r)
 }
 
+// modelWindow is the backup window. Options count until openUntilMS.
+type modelWindow struct {
+	ms, openUntilMS int64
+	changes         uint64
+}
+
+func (w *modelWindow) extend(p *ExtendBackupWindow, nowMS int64) fsmpb.Reason {
+	if p.WindowMs == 0 {
+		return fsmpb.Reason_REASON_INVALID
+	}
+	if w.changes == 0 {
+		w.openUntilMS = nowMS + 60_000
+	}
+	if p.WindowMs > w.ms && (!p.First || nowMS <= w.openUntilMS) {
+		if w.ms, w.changes = p.WindowMs, w.changes+1; !p.First {
+			w.openUntilMS = 0
+		}
+	}
+	return 0
+}
+
 // applyAdmin applies a command of an operator.
 func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.Reason {
 	switch p := payload.(type) {
 	case *AdminUpdateSettings:
+		switch ms := p.BackupWindowMs; {
+		case ms == nil:
+		case actor != Actor{}:
+			return fsmpb.Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED
+		case *ms < m.window.ms && !p.ConfirmBackupDeletion:
+			return fsmpb.Reason_REASON_BACKUP_DELETION_UNCONFIRMED
+		default:
+			m.window = modelWindow{ms: *ms, changes: m.window.changes + 1}
+		}
 		m.settings = p.Settings // the generator always sets the same fields
 	case *AdminReleaseName:
 		if m.isDeletedUser(p.Skeleton) {

@@ -18,6 +18,9 @@ func (m *model) checkViews(h *harness) {
 	if got := removedServers(h); !slices.Equal(got, m.removed) {
 		h.t.Fatalf("the removed servers are %q, want %q", got, m.removed)
 	}
+	if got := h.state.BackupWindow(); got.Duration.Milliseconds() != m.window.ms || got.Revision != m.window.changes {
+		h.t.Fatalf("the backup window is %+v, want %+v", got, m.window)
+	}
 	if got, _, err := v.BucketMark(); got != m.bucketMark || err != nil {
 		h.t.Fatalf("the mark of the bucket is %q, %v, want %q", got, err, m.bucketMark)
 	}

@@ -62,6 +62,12 @@ var reasonErrors = map[fsmpb.Reason]error{
 		chaterr.ErrInvalid, MaxText),
 	fsmpb.Reason_REASON_TOO_MANY_STREAMS: fmt.Errorf(
 		"%w: the sender has %d open messages here; finish one of them first", chaterr.ErrLimit, MaxOpenStreams),
+	fsmpb.Reason_REASON_BACKUP_DELETION_UNCONFIRMED: fmt.Errorf(
+		"%w: a shorter backup window permanently deletes the backup of all times before it, and 0 deletes the "+
+			"whole backup; nothing was changed; set confirm_backup_deletion if you want that", chaterr.ErrInvalid),
+	fsmpb.Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED: fmt.Errorf(
+		"%w: an account cannot change the backup window; use Node.Admin or the credentials of the nodes",
+		chaterr.ErrNotAllowed),
 }
 
 // Err returns the error for a result. It returns nil if the command was carried

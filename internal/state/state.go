@@ -33,6 +33,8 @@ type State struct {
 	db   *pebble.DB
 	meta *fsmpb.Meta // as of the last committed batch
 
+	backupWindow BackupWindow // the same
+
 	maxLevel uint32 // highest feature level that this node supports
 
 	cache            *cache            // includes the writes of the current batch
@@ -73,11 +75,12 @@ func Open(db *pebble.DB, maxLevel uint32) (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the newest operation: %w", err)
 	}
-	return &State{
+	s := &State{
 		db: db, meta: meta, maxLevel: maxLevel, cache: newCache(cacheGenerationBytes), recentOperations: recent,
 		shared:       newSharedReads(),
 		importFilter: importFilter{size: importFilterWords},
-	}, nil
+	}
+	return s, s.readBackupWindow()
 }
 
 func readMeta(r pebble.Reader) (*fsmpb.Meta, error) {

@@ -1880,7 +1880,10 @@ func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
 type GetSettingsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All settings, including the defaults.
-	Settings      *chatpb.Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	Settings *chatpb.Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	// How far a restore from the continuous backup can go back, or 0 without such
+	// a backup. Other users cannot read this setting.
+	BackupWindow  *durationpb.Duration `protobuf:"bytes,2,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1922,6 +1925,13 @@ func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
 	return nil
 }
 
+func (x *GetSettingsResponse) GetBackupWindow() *durationpb.Duration {
+	if x != nil {
+		return x.BackupWindow
+	}
+	return nil
+}
+
 // UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
 // A field that is not set does not change. Each duration is 0 or at least a
 // minute.
@@ -1951,8 +1961,13 @@ type UpdateSettingsRequest struct {
 	FileQuotaBytes *int64 `protobuf:"varint,10,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
 	// The same for a guest.
 	GuestFileQuotaBytes *int64 `protobuf:"varint,11,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3,oneof" json:"guest_file_quota_bytes,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// See GetSettingsResponse.backup_window. A shorter window deletes the older
+	// part of the backup, and 0 deletes the whole backup.
+	BackupWindow *durationpb.Duration `protobuf:"bytes,12,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
+	// Confirms that a shorter backup_window deletes data permanently.
+	ConfirmBackupDeletion bool `protobuf:"varint,13,opt,name=confirm_backup_deletion,json=confirmBackupDeletion,proto3" json:"confirm_backup_deletion,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *UpdateSettingsRequest) Reset() {
@@ -2062,10 +2077,26 @@ func (x *UpdateSettingsRequest) GetGuestFileQuotaBytes() int64 {
 	return 0
 }
 
+func (x *UpdateSettingsRequest) GetBackupWindow() *durationpb.Duration {
+	if x != nil {
+		return x.BackupWindow
+	}
+	return nil
+}
+
+func (x *UpdateSettingsRequest) GetConfirmBackupDeletion() bool {
+	if x != nil {
+		return x.ConfirmBackupDeletion
+	}
+	return false
+}
+
 type UpdateSettingsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All settings after the call.
-	Settings      *chatpb.Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	Settings *chatpb.Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	// See GetSettingsResponse.backup_window.
+	BackupWindow  *durationpb.Duration `protobuf:"bytes,2,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2103,6 +2134,13 @@ func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
 	if x != nil {
 		return x.Settings
+	}
+	return nil
+}
+
+func (x *UpdateSettingsResponse) GetBackupWindow() *durationpb.Duration {
+	if x != nil {
+		return x.BackupWindow
 	}
 	return nil
 }
@@ -2320,9 +2358,10 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"resolution\x18\x03 \x01(\tR\n" +
 	"resolution\"\x17\n" +
 	"\x15ResolveReportResponse\"\x14\n" +
-	"\x12GetSettingsRequest\"H\n" +
+	"\x12GetSettingsRequest\"\x88\x01\n" +
 	"\x13GetSettingsResponse\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\"\xe5\x05\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\x12>\n" +
+	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\xdd\x06\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
@@ -2337,16 +2376,19 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x0emax_file_bytes\x18\t \x01(\x03H\x04R\fmaxFileBytes\x88\x01\x01\x12-\n" +
 	"\x10file_quota_bytes\x18\n" +
 	" \x01(\x03H\x05R\x0efileQuotaBytes\x88\x01\x01\x128\n" +
-	"\x16guest_file_quota_bytes\x18\v \x01(\x03H\x06R\x13guestFileQuotaBytes\x88\x01\x01B\x11\n" +
+	"\x16guest_file_quota_bytes\x18\v \x01(\x03H\x06R\x13guestFileQuotaBytes\x88\x01\x01\x12>\n" +
+	"\rbackup_window\x18\f \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\x126\n" +
+	"\x17confirm_backup_deletion\x18\r \x01(\bR\x15confirmBackupDeletionB\x11\n" +
 	"\x0f_guests_allowedB\x16\n" +
 	"\x14_registration_closedB\x1b\n" +
 	"\x19_longer_retention_allowedB\x0e\n" +
 	"\f_quota_bytesB\x11\n" +
 	"\x0f_max_file_bytesB\x13\n" +
 	"\x11_file_quota_bytesB\x19\n" +
-	"\x17_guest_file_quota_bytes\"K\n" +
+	"\x17_guest_file_quota_bytes\"\x8b\x01\n" +
 	"\x16UpdateSettingsResponse\x121\n" +
-	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\"\x12\n" +
+	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\x12>\n" +
+	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
 	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xf6\f\n" +
@@ -2451,50 +2493,53 @@ var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
 	43, // 16: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
 	1,  // 17: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
 	45, // 18: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	41, // 19: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	41, // 20: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	41, // 21: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	45, // 22: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	2,  // 23: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
-	3,  // 24: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
-	5,  // 25: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
-	7,  // 26: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
-	9,  // 27: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
-	11, // 28: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
-	13, // 29: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
-	15, // 30: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
-	17, // 31: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
-	19, // 32: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
-	21, // 33: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	23, // 34: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	25, // 35: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	27, // 36: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	29, // 37: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	31, // 38: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	33, // 39: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	35, // 40: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 41: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	6,  // 42: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	8,  // 43: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	10, // 44: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	12, // 45: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	14, // 46: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	16, // 47: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	18, // 48: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	20, // 49: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	22, // 50: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	24, // 51: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	26, // 52: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	28, // 53: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	30, // 54: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	32, // 55: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	34, // 56: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	36, // 57: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	41, // [41:58] is the sub-list for method output_type
-	24, // [24:41] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	41, // 19: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	41, // 20: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	41, // 21: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	41, // 22: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	41, // 23: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
+	45, // 24: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	41, // 25: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	2,  // 26: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 27: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	5,  // 28: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	7,  // 29: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	9,  // 30: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	11, // 31: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	13, // 32: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	15, // 33: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	17, // 34: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	19, // 35: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	21, // 36: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	23, // 37: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	25, // 38: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	27, // 39: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	29, // 40: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	31, // 41: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	33, // 42: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	35, // 43: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 44: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	6,  // 45: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	8,  // 46: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	10, // 47: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	12, // 48: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	14, // 49: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	16, // 50: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	18, // 51: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	20, // 52: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	22, // 53: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	24, // 54: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	26, // 55: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	28, // 56: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	30, // 57: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	32, // 58: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	34, // 59: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	36, // 60: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	44, // [44:61] is the sub-list for method output_type
+	27, // [27:44] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_admin_proto_init() }

@@ -212,6 +212,14 @@ type AdminServiceClient interface {
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
 	// UpdateSettings changes the settings that are set in the request.
 	//
+	// Reasons, if the request has a backup_window:
+	//
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a user. The backup must survive a
+	//     stolen account, so only callers without an account change its window.
+	//   - INVALID (INVALID_ARGUMENT) for a shorter window without
+	//     confirm_backup_deletion.
+	//   - NO_BUCKET if the node has no bucket, unless the window is 0.
+	//
 	// Retry: safe.
 	UpdateSettings(ctx context.Context, in *UpdateSettingsRequest, opts ...grpc.CallOption) (*UpdateSettingsResponse, error)
 	// ListSinks returns the progress of the sinks of the application.
@@ -570,6 +578,14 @@ type AdminServiceServer interface {
 	// GetSettings returns the settings of the cluster.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)
 	// UpdateSettings changes the settings that are set in the request.
+	//
+	// Reasons, if the request has a backup_window:
+	//
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a user. The backup must survive a
+	//     stolen account, so only callers without an account change its window.
+	//   - INVALID (INVALID_ARGUMENT) for a shorter window without
+	//     confirm_backup_deletion.
+	//   - NO_BUCKET if the node has no bucket, unless the window is 0.
 	//
 	// Retry: safe.
 	UpdateSettings(context.Context, *UpdateSettingsRequest) (*UpdateSettingsResponse, error)

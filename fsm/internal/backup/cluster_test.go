@@ -14,12 +14,14 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -33,7 +35,6 @@ type fakeCluster struct {
 	t      *testing.T
 	id     string
 	bucket *buckettest.Memory
-	window time.Duration
 
 	mu      sync.Mutex // guards the fields below
 	nodes   []*fakeNode
@@ -42,6 +43,7 @@ type fakeCluster struct {
 	entries []raft.Log // from the index 1
 	first   uint64     // the nodes have deleted the entries before this one
 	texts   []string
+	window  state.BackupWindow
 	isOwner bool
 	clock   time.Duration // how far the clock is ahead, without effect on expiry
 	pending uint64        // the last entries, of which the nodes lack the commit
@@ -58,7 +60,7 @@ type fakeNode struct {
 
 // startCluster starts two nodes, and waits until the first has a backup.
 func startCluster(t *testing.T, id string, b *buckettest.Memory) *fakeCluster {
-	c := &fakeCluster{t: t, id: id, bucket: b, window: testWindow, isOwner: true}
+	c := &fakeCluster{t: t, id: id, bucket: b, window: state.BackupWindow{Duration: testWindow, Revision: 1}, isOwner: true}
 	c.apply("first")
 	c.restart()
 	time.Sleep(2 * time.Second)
@@ -83,7 +85,7 @@ func (c *fakeCluster) stop() {
 func (c *fakeCluster) startNode() *fakeNode {
 	n := &fakeNode{Memory: c.bucket, cluster: c}
 	n.uploader = NewUploader(Options{
-		Window: c.window, Bucket: n, Replica: n, State: n, Logger: zap.NewNop(),
+		Bucket: n, Replica: n, State: n, Logger: zap.NewNop(),
 		BeforeBase: func(context.Context) {}, LowDisk: n.lowDisk,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -118,6 +120,10 @@ func (c *fakeCluster) change(f func()) {
 }
 
 func (c *fakeCluster) elect(n *fakeNode) { c.change(func() { c.leader, c.term = n, c.term+1 }) }
+
+func (c *fakeCluster) setWindow(d time.Duration) {
+	c.change(func() { c.window = state.BackupWindow{Duration: d, Revision: c.window.Revision + 1} })
+}
 
 func (c *fakeCluster) applied() uint64 {
 	return locked(c, func() uint64 { return uint64(len(c.entries)) })
@@ -219,6 +225,15 @@ func (n *fakeNode) ClusterID() string                             { return n.clu
 func (n *fakeNode) SnapshotSpace() (total, replaced uint64)       { return 1 << 20, 0 }
 func (n *fakeNode) MayDelete() bool                               { return true }
 func (n *fakeNode) Exists() error                                 { return nil }
+
+func (n *fakeNode) BackupWindow() state.BackupWindow {
+	return locked(n.cluster, func() state.BackupWindow { return n.cluster.window })
+}
+
+func (n *fakeNode) ProposeInternal(_ context.Context, c proto.Message) (*state.Result, error) {
+	n.cluster.setWindow(time.Duration(c.(*state.ExtendBackupWindow).WindowMs) * time.Millisecond)
+	return &state.Result{}, nil
+}
 
 func (n *fakeNode) Committed() uint64 {
 	return locked(n.cluster, func() uint64 { return uint64(len(n.cluster.entries)) - n.cluster.pending })

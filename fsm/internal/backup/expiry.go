@@ -20,8 +20,8 @@ const parallelDeletes = 16
 // expire deletes the objects that no time in the window needs, also those of
 // earlier clusters. A new leader leaves them for a later pass.
 func (k *keeper) expire(ctx context.Context) error {
-	if !k.Bucket.MayDelete() {
-		return nil
+	if w, err := k.agreeOnWindow(ctx); err != nil || w.Duration != k.Window || !k.Bucket.MayDelete() {
+		return err
 	}
 	ids, all, err := listAllBases(ctx, k.Bucket)
 	if err != nil {

@@ -41,6 +41,7 @@ const (
 // leader. It works beside logLoop, so that nothing of this delays the log.
 type keeper struct {
 	Options
+	Window    time.Duration // the setting when the keeper began
 	progress  *progress
 	clusterID string
 	term      uint64

@@ -62,6 +62,13 @@ func (s *progressState) requireBase() { s.needsBase, s.breaks = true, s.breaks+1
 // turned on again.
 func (s *progressState) turnOff() { *s = progressState{off: true, breaks: s.breaks} }
 
+// reset forgets the backup, so that the next one begins as in a new cluster.
+func (p *progress) reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.progressState, p.completeAt = progressState{breaks: p.breaks}, time.Now()
+}
+
 // markComplete records that the backup was complete at a time, if it has the
 // entries that the node had applied then.
 func (p *progress) markComplete(at time.Time, applied uint64) {

@@ -10,11 +10,13 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
 )
 
@@ -48,11 +50,13 @@ type Replica interface {
 	Snapshot() error
 	Clock() (wall, now time.Time)
 	ExpiryTime(context.Context) (time.Time, error)
+	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
 
 // State has the methods of [store.FSM] that an [Uploader] uses.
 type State interface {
 	ClusterID() string
+	BackupWindow() state.BackupWindow
 	SnapshotSpace() (total, replaced uint64)
 	WriteBase(io.Writer) (store.Position, error)
 }
@@ -67,9 +71,10 @@ type OwnedBucket interface {
 
 // Options configure an [Uploader]. All fields are required.
 type Options struct {
-	// Window is how far a restore can go back. With 0, the Uploader changes
-	// nothing in the bucket.
-	Window  time.Duration
+	// FirstWindow becomes the window of a cluster that has never had one. It
+	// may be 0.
+	FirstWindow time.Duration
+
 	Bucket  OwnedBucket
 	Replica Replica
 	State   State
@@ -83,13 +88,13 @@ type Options struct {
 
 // Uploader keeps the continuous backup of a cluster up to date. Each node has
 // one, but mostly that of the leader works. It is safe for concurrent use. Its
-// goroutines are logLoop and termLoop, and on the leader those of a keeper.
+// goroutines are logLoop, termLoop and optionLoop, and on the leader those of
+// a keeper.
 type Uploader struct {
 	options  Options
 	progress *progress
 	draining atomic.Bool // see Drain
-	// abandoned is true if the bucket has a backup although Window is 0.
-	abandoned atomic.Bool
+	isFirst  bool        // the node has started without knowing of a window
 
 	mu         sync.Mutex // orders Start and Close, and guards cancel
 	cancel     context.CancelFunc
@@ -98,7 +103,8 @@ type Uploader struct {
 
 // NewUploader returns an Uploader that does nothing before [Uploader.Start].
 func NewUploader(o Options) *Uploader {
-	return &Uploader{options: o, progress: &progress{completeAt: time.Now()}}
+	isFirst := o.State.BackupWindow().Revision == 0
+	return &Uploader{options: o, progress: &progress{completeAt: time.Now()}, isFirst: isFirst}
 }
 
 // Start runs the backup until ctx ends or [Uploader.Close] is called. The
@@ -111,8 +117,9 @@ func (u *Uploader) Start(ctx context.Context) {
 	}
 	ctx, u.cancel = context.WithCancel(ctx)
 	u.goroutines.Go(func() { u.termLoop(ctx) })
-	if u.options.Window > 0 {
-		u.goroutines.Go(func() { u.logLoop(ctx) })
+	u.goroutines.Go(func() { u.logLoop(ctx) })
+	if u.options.FirstWindow > 0 {
+		u.goroutines.Go(func() { u.optionLoop(ctx) })
 	}
 }
 
@@ -125,7 +132,7 @@ func (u *Uploader) Drain(ctx context.Context) {
 	defer cancel()
 	u.draining.Store(true)
 	r := u.options.Replica
-	for applied := r.Applied(); u.options.Window > 0 && r.Err() == nil; {
+	for applied := r.Applied(); u.isOn() && r.Err() == nil; {
 		s := u.progress.get()
 		waits := s.position < applied && (s.position > 0 || r.Leading()) || s.needsBase && r.Leading()
 		if !waits || s.off || s.logErr != nil || !wait.Sleep(ctx, pollInterval/10) {
@@ -169,7 +176,7 @@ func (u *Uploader) stop() {
 // first, because it would stop the messages. Hold does not block.
 func (u *Uploader) Hold() (first uint64, ok bool) {
 	s := u.progress.get()
-	return s.position, u.options.Window > 0 && !s.off && !u.options.LowDisk()
+	return s.position, u.isOn() && !s.off && !u.options.LowDisk()
 }
 
 // Status returns the state of the backup. It does not block.
@@ -181,7 +188,7 @@ func (u *Uploader) Status() cluster.Backup {
 // Progress returns what followers need from the leader, for [Uploader.Follow].
 // It does not block.
 func (u *Uploader) Progress() nodeinfo.Backup {
-	return u.progress.describe(u.options.Window, u.options.Replica.Applied())
+	return u.progress.describe(u.window(), u.options.Replica.Applied())
 }
 
 // Follow passes the result of the leader's [Uploader.Progress] to a follower.
@@ -193,13 +200,12 @@ func (u *Uploader) Follow(leader nodeinfo.Backup) {
 }
 
 // Findings returns BACKUP_BEHIND if the backup is more than a minute old, if
-// nobody continues it, or if its old parts cannot expire. It does not block.
+// the node has no bucket, or if old parts cannot expire. It does not block.
 func (u *Uploader) Findings() []cluster.Finding {
-	if u.abandoned.Load() {
+	if u.window() > 0 && !u.isOn() {
 		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
-			"the bucket has a continuous backup, but the leader has no backup window: "+
-				"the backup gets no changes, keeps its deleted text, and loses deleted files",
-			"give all nodes a backup window again, or delete all objects below "+Prefix+" in the bucket")}
+			"the cluster has a backup window, but this node has no bucket, so it cannot continue the backup",
+			"give all nodes the bucket of the cluster")}
 	}
 	status, s := u.Status(), u.progress.get()
 	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxKeeperFailure {
@@ -226,35 +232,25 @@ func (u *Uploader) Findings() []cluster.Finding {
 	return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "", text, fix)}
 }
 
-// termLoop runs a keeper during each term in which this node leads.
+// termLoop runs a keeper during each term in which this node leads, and starts
+// it again if the window changes.
 func (u *Uploader) termLoop(ctx context.Context) {
 	r := u.options.Replica
 	for wait.Sleep(ctx, pollInterval) {
 		k := &keeper{Options: u.options, progress: u.progress, clusterID: u.options.State.ClusterID(), term: r.Term()}
-		if !k.leads() || k.clusterID == "" {
+		if k.Window = u.window(); !k.leads() || k.clusterID == "" {
 			continue
 		}
 		termCtx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		if u.options.Window > 0 {
+		if k.Window > 0 {
 			running.Go(func() { k.run(termCtx) })
 		} else {
-			running.Go(func() { u.watchAbandoned(termCtx) })
+			running.Go(func() { k.runWithoutWindow(termCtx) })
 		}
-		for wait.Sleep(ctx, pollInterval) && k.leads() {
+		for wait.Sleep(ctx, pollInterval) && k.leads() && k.Window == u.window() {
 		}
 		cancel()
 		running.Wait()
-	}
-}
-
-// watchAbandoned looks for a backup that nobody continues. It deletes nothing,
-// because a forgotten option must not destroy a backup.
-func (u *Uploader) watchAbandoned(ctx context.Context) {
-	defer u.abandoned.Store(false)
-	for ok := true; ok; ok = wait.Sleep(ctx, time.Minute) {
-		ids, err := ListClusters(ctx, u.options.Bucket)
-		// Package fencing reports the errors.
-		u.abandoned.Store(err == nil && len(ids) > 0 && u.options.Bucket.Check(ctx) == nil)
 	}
 }

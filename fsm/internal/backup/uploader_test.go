@@ -455,25 +455,3 @@ func TestExpiry_RestoreAfterWrongClock(t *testing.T) {
 		}
 	})
 }
-
-func TestExpiry_WindowChanges(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.apply("secret")
-		c.apply("-secret")
-		time.Sleep(time.Second)
-		before := c.keys("")
-		c.window = 0
-		c.restart()
-		c.apply("message")
-		time.Sleep(2 * testWindow)
-		if c.nodes[0].expectBehind("no backup window"); !slices.Equal(c.keys(""), before) {
-			t.Errorf("without a window: got the objects %q, want %q", c.keys(""), before)
-		}
-		c.window = time.Minute
-		c.restart()
-		time.Sleep(c.window + 5*time.Second)
-		if c.expectComplete(); c.has("secret") {
-			t.Errorf("the text remains in one of %q", c.keys(""))
-		}
-	})
-}

@@ -34,6 +34,10 @@ func (u *Uploader) logLoop(ctx context.Context) {
 	var next time.Time // of the next upload
 	for pause := uploadInterval; wait.Sleep(ctx, pollInterval); {
 		start, applied, s := time.Now(), r.Applied(), u.progress.get()
+		if u.window() == 0 {
+			u.progress.reset()
+			continue
+		}
 		// Committed entries are the same on all nodes. So the nodes need not
 		// wait for an election, which may never end.
 		mayUpload := r.Leading() || s.position > 0 && (r.Leader() == "" || u.draining.Load())

@@ -48,9 +48,9 @@ type Bucket interface {
 // objects that the state does not know. It continues the work of [Cleanup] in
 // another goroutine, so that a bucket that hangs delays nothing else.
 type Files struct {
-	cleanup      *Cleanup
-	bucket       Bucket
-	backupWindow time.Duration
+	cleanup     *Cleanup
+	bucket      Bucket
+	firstWindow time.Duration // see Options.FirstBackupWindow
 
 	usage atomic.Pointer[state.FileUsage]
 
@@ -112,13 +112,21 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	oldest := now.Add(-f.backupWindow)
+	settings, err := readState(f.cleanup, (*state.View).Settings)
+	if err != nil {
+		return err
+	}
+	oldest := now.Add(-f.firstWindow)
+	if w := settings.BackupWindow; w != nil {
+		oldest = now.Add(-time.Duration(w.WindowMs) * time.Millisecond)
+	}
 	failed := map[string]bool{}
 	readDeletable := func(v *state.View) ([]string, error) {
 		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli(), failed)
 	}
 	ids, err := readState(f.cleanup, readDeletable)
-	if err == nil && len(ids) > 0 && f.backupWindow > 0 {
+	// The bases count also without a window, which a restore may have lost.
+	if err == nil && len(ids) > 0 {
 		if oldest, err = f.limitByBases(ctx, oldest); err == nil {
 			ids, err = readState(f.cleanup, readDeletable)
 		}

@@ -32,17 +32,19 @@ type fileTest struct {
 	listings int
 }
 
-func newFileTest(t *testing.T, backupWindow time.Duration) *fileTest {
+func newFileTest(t *testing.T, firstWindow time.Duration) *fileTest {
 	l, c := newFakeLeader(t)
 	f := &fileTest{fakeLeader: l, Memory: buckettest.NewMemory()}
-	f.files = &Files{cleanup: c, bucket: f, backupWindow: backupWindow}
+	f.files = &Files{cleanup: c, bucket: f, firstWindow: firstWindow}
 	return f
 }
 
 func (f *fileTest) Check(context.Context) error { return f.checkErr }
 
 func (f *fileTest) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
-	f.listings++
+	if prefix == state.FileKeyPrefix {
+		f.listings++
+	}
 	return f.Memory.List(ctx, prefix, after)
 }
 
@@ -134,7 +136,14 @@ func TestFiles_BackupWindow(t *testing.T) {
 		return base
 	}
 	f.sendAndDelete()
-	f.expectObjects(day-time.Minute, 1, nil) // a first base may be in progress
+	f.expectObjects(day-time.Minute, 1, nil) // the option counts until the state has a window
+	setWindow := func(d time.Duration) {
+		_, err := f.apply(state.Actor{}, &state.AdminUpdateSettings{BackupWindowMs: new(d.Milliseconds()), ConfirmBackupDeletion: true})
+		assert.NoError(t, err)
+	}
+	setWindow(2 * day)
+	f.expectObjects(2*day-time.Minute, 1, nil) // a first base may be in progress
+	setWindow(0)
 
 	older := []backup.Base{writeBase("present", -time.Hour), writeBase("earlier", -2*time.Hour)}
 	writeBase("present", time.Hour)

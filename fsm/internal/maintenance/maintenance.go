@@ -46,9 +46,8 @@ type Options struct {
 	// Bucket has the bytes of the files. nil means that [Files] deletes none.
 	Bucket Bucket
 
-	// BackupWindow is how far a restore from the bucket can go back. 0 means
-	// that there is no continuous backup.
-	BackupWindow time.Duration
+	// FirstBackupWindow counts as the backup window until the state has one.
+	FirstBackupWindow time.Duration
 
 	// MinFreeDisk is the free disk space in bytes below which [Disk.Low]
 	// returns true. 0 means a tenth of the file system, from 64 MiB to 4 GiB,
@@ -89,7 +88,7 @@ func New(o Options) *Services {
 		Disk:  &Disk{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log, minFree: o.MinFreeDisk},
 		Purge: &Purge{replica: o.Replica, dir: o.Dir, fsm: o.FSM, log: log},
 	}
-	s.Files = &Files{cleanup: s.Cleanup, bucket: o.Bucket, backupWindow: o.BackupWindow}
+	s.Files = &Files{cleanup: s.Cleanup, bucket: o.Bucket, firstWindow: o.FirstBackupWindow}
 	s.Streams = &Streams{cleanup: s.Cleanup}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

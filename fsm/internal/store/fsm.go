@@ -85,6 +85,7 @@ type FSM struct {
 	timeMS     atomic.Int64
 	clusterID  atomic.Pointer[string]
 	comparison atomic.Pointer[state.Consistency]
+	window     atomic.Pointer[state.BackupWindow]
 	fault      atomic.Pointer[firstFault]
 
 	mu     sync.Mutex // guards the fields below
@@ -163,8 +164,8 @@ func (f *FSM) openState(dir string) error {
 	return nil
 }
 
-// publishStatus updates the values that ClusterID, Consistency, TimeMS and
-// Applied return, and wakes callers of WaitApplied.
+// publishStatus updates the values that ClusterID, Consistency, BackupWindow,
+// TimeMS and Applied return, and wakes callers of WaitApplied.
 func (f *FSM) publishStatus() {
 	f.timeMS.Store(f.state.TimeMS())
 	if id := f.state.ClusterID(); id != f.ClusterID() {
@@ -172,12 +173,19 @@ func (f *FSM) publishStatus() {
 	}
 	a := f.state.Consistency()
 	f.comparison.Store(&a)
+	if old, w := f.window.Load(), f.state.BackupWindow(); old == nil || *old != w {
+		f.window.Store(new(w))
+	}
 	f.applied.advance(f.state.Applied())
 }
 
 // Consistency returns the data for comparing this state with those of other
 // nodes, as of the last applied entry.
 func (f *FSM) Consistency() state.Consistency { return *f.comparison.Load() }
+
+// BackupWindow returns the setting of the continuous backup, as of the last
+// applied entry. It does not block.
+func (f *FSM) BackupWindow() state.BackupWindow { return *f.window.Load() }
 
 // MaxLevel returns the highest feature level that the node supports.
 func (f *FSM) MaxLevel() uint32 { return f.options.MaxLevel }

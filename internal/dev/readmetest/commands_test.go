@@ -27,6 +27,8 @@ const password = "correct-horse"
 var notRun = map[string]string{
 	"go run ./examples/standalone":   "TestDemo",
 	"go build ./examples/standalone": "below, once for all",
+
+	"./standalone admin update-settings --backup-window 30d": "checkSettings of examples/standalone, which has a bucket",
 }
 
 // shell runs the commands of a document with a program that was built once, in

@@ -106,6 +106,7 @@ const (
 	Kind_KIND_STOP_MESSAGE                 Kind = 74
 	Kind_KIND_INTERRUPT_MESSAGES           Kind = 75
 	Kind_KIND_EXPIRE_INVITATIONS           Kind = 76
+	Kind_KIND_EXTEND_BACKUP_WINDOW         Kind = 77
 )
 
 // Enum value maps for Kind.
@@ -188,6 +189,7 @@ var (
 		74: "KIND_STOP_MESSAGE",
 		75: "KIND_INTERRUPT_MESSAGES",
 		76: "KIND_EXPIRE_INVITATIONS",
+		77: "KIND_EXTEND_BACKUP_WINDOW",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -267,6 +269,7 @@ var (
 		"KIND_STOP_MESSAGE":                 74,
 		"KIND_INTERRUPT_MESSAGES":           75,
 		"KIND_EXPIRE_INVITATIONS":           76,
+		"KIND_EXTEND_BACKUP_WINDOW":         77,
 	}
 )
 
@@ -636,28 +639,30 @@ const (
 	Reason_REASON_NO_SUCH_MESSAGE       Reason = 13
 	Reason_REASON_CLUSTER_FORMED        Reason = 14
 	// The command panicked, and its changes were discarded.
-	Reason_REASON_QUARANTINED            Reason = 15
-	Reason_REASON_NOT_ALLOWED            Reason = 16
-	Reason_REASON_TOO_LATE               Reason = 17
-	Reason_REASON_REVISION_CHANGED       Reason = 18
-	Reason_REASON_SLOW_DOWN              Reason = 19
-	Reason_REASON_NOT_ACCEPTED           Reason = 20
-	Reason_REASON_ACCOUNT_DISABLED       Reason = 21
-	Reason_REASON_REGISTRATION_CLOSED    Reason = 22
-	Reason_REASON_NO_SUCH_REPORT         Reason = 23
-	Reason_REASON_QUOTA_EXCEEDED         Reason = 24
-	Reason_REASON_NO_SUCH_FILE           Reason = 25
-	Reason_REASON_FILE_IN_USE            Reason = 26
-	Reason_REASON_FILE_TOO_LARGE         Reason = 27
-	Reason_REASON_FILE_QUOTA_EXCEEDED    Reason = 28
-	Reason_REASON_DAILY_UPLOADS_EXCEEDED Reason = 29
-	Reason_REASON_TOO_MANY_UNUSED_FILES  Reason = 30
-	Reason_REASON_BAD_AVATAR             Reason = 31
-	Reason_REASON_STREAM_ENDED           Reason = 32
-	Reason_REASON_STREAM_OPEN            Reason = 33
-	Reason_REASON_WRONG_OFFSET           Reason = 34
-	Reason_REASON_TEXT_TOO_LONG          Reason = 35
-	Reason_REASON_TOO_MANY_STREAMS       Reason = 36
+	Reason_REASON_QUARANTINED                 Reason = 15
+	Reason_REASON_NOT_ALLOWED                 Reason = 16
+	Reason_REASON_TOO_LATE                    Reason = 17
+	Reason_REASON_REVISION_CHANGED            Reason = 18
+	Reason_REASON_SLOW_DOWN                   Reason = 19
+	Reason_REASON_NOT_ACCEPTED                Reason = 20
+	Reason_REASON_ACCOUNT_DISABLED            Reason = 21
+	Reason_REASON_REGISTRATION_CLOSED         Reason = 22
+	Reason_REASON_NO_SUCH_REPORT              Reason = 23
+	Reason_REASON_QUOTA_EXCEEDED              Reason = 24
+	Reason_REASON_NO_SUCH_FILE                Reason = 25
+	Reason_REASON_FILE_IN_USE                 Reason = 26
+	Reason_REASON_FILE_TOO_LARGE              Reason = 27
+	Reason_REASON_FILE_QUOTA_EXCEEDED         Reason = 28
+	Reason_REASON_DAILY_UPLOADS_EXCEEDED      Reason = 29
+	Reason_REASON_TOO_MANY_UNUSED_FILES       Reason = 30
+	Reason_REASON_BAD_AVATAR                  Reason = 31
+	Reason_REASON_STREAM_ENDED                Reason = 32
+	Reason_REASON_STREAM_OPEN                 Reason = 33
+	Reason_REASON_WRONG_OFFSET                Reason = 34
+	Reason_REASON_TEXT_TOO_LONG               Reason = 35
+	Reason_REASON_TOO_MANY_STREAMS            Reason = 36
+	Reason_REASON_BACKUP_DELETION_UNCONFIRMED Reason = 37
+	Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED   Reason = 38
 )
 
 // Enum value maps for Reason.
@@ -700,45 +705,49 @@ var (
 		34: "REASON_WRONG_OFFSET",
 		35: "REASON_TEXT_TOO_LONG",
 		36: "REASON_TOO_MANY_STREAMS",
+		37: "REASON_BACKUP_DELETION_UNCONFIRMED",
+		38: "REASON_BACKUP_WINDOW_NOT_ALLOWED",
 	}
 	Reason_value = map[string]int32{
-		"REASON_UNSPECIFIED":            0,
-		"REASON_INVALID":                1,
-		"REASON_OPERATION_MISMATCH":     2,
-		"REASON_OPERATION_TOO_OLD":      3,
-		"REASON_OPERATION_FROM_FUTURE":  4,
-		"REASON_UNAUTHENTICATED":        5,
-		"REASON_NAME_TAKEN":             6,
-		"REASON_NO_SUCH_USER":           7,
-		"REASON_PASSWORD_CHANGED":       8,
-		"REASON_NO_SUCH_ROOM":           9,
-		"REASON_NOT_MEMBER":             10,
-		"REASON_DIRECT_ROOM":            11,
-		"REASON_LIMIT":                  12,
-		"REASON_NO_SUCH_MESSAGE":        13,
-		"REASON_CLUSTER_FORMED":         14,
-		"REASON_QUARANTINED":            15,
-		"REASON_NOT_ALLOWED":            16,
-		"REASON_TOO_LATE":               17,
-		"REASON_REVISION_CHANGED":       18,
-		"REASON_SLOW_DOWN":              19,
-		"REASON_NOT_ACCEPTED":           20,
-		"REASON_ACCOUNT_DISABLED":       21,
-		"REASON_REGISTRATION_CLOSED":    22,
-		"REASON_NO_SUCH_REPORT":         23,
-		"REASON_QUOTA_EXCEEDED":         24,
-		"REASON_NO_SUCH_FILE":           25,
-		"REASON_FILE_IN_USE":            26,
-		"REASON_FILE_TOO_LARGE":         27,
-		"REASON_FILE_QUOTA_EXCEEDED":    28,
-		"REASON_DAILY_UPLOADS_EXCEEDED": 29,
-		"REASON_TOO_MANY_UNUSED_FILES":  30,
-		"REASON_BAD_AVATAR":             31,
-		"REASON_STREAM_ENDED":           32,
-		"REASON_STREAM_OPEN":            33,
-		"REASON_WRONG_OFFSET":           34,
-		"REASON_TEXT_TOO_LONG":          35,
-		"REASON_TOO_MANY_STREAMS":       36,
+		"REASON_UNSPECIFIED":                 0,
+		"REASON_INVALID":                     1,
+		"REASON_OPERATION_MISMATCH":          2,
+		"REASON_OPERATION_TOO_OLD":           3,
+		"REASON_OPERATION_FROM_FUTURE":       4,
+		"REASON_UNAUTHENTICATED":             5,
+		"REASON_NAME_TAKEN":                  6,
+		"REASON_NO_SUCH_USER":                7,
+		"REASON_PASSWORD_CHANGED":            8,
+		"REASON_NO_SUCH_ROOM":                9,
+		"REASON_NOT_MEMBER":                  10,
+		"REASON_DIRECT_ROOM":                 11,
+		"REASON_LIMIT":                       12,
+		"REASON_NO_SUCH_MESSAGE":             13,
+		"REASON_CLUSTER_FORMED":              14,
+		"REASON_QUARANTINED":                 15,
+		"REASON_NOT_ALLOWED":                 16,
+		"REASON_TOO_LATE":                    17,
+		"REASON_REVISION_CHANGED":            18,
+		"REASON_SLOW_DOWN":                   19,
+		"REASON_NOT_ACCEPTED":                20,
+		"REASON_ACCOUNT_DISABLED":            21,
+		"REASON_REGISTRATION_CLOSED":         22,
+		"REASON_NO_SUCH_REPORT":              23,
+		"REASON_QUOTA_EXCEEDED":              24,
+		"REASON_NO_SUCH_FILE":                25,
+		"REASON_FILE_IN_USE":                 26,
+		"REASON_FILE_TOO_LARGE":              27,
+		"REASON_FILE_QUOTA_EXCEEDED":         28,
+		"REASON_DAILY_UPLOADS_EXCEEDED":      29,
+		"REASON_TOO_MANY_UNUSED_FILES":       30,
+		"REASON_BAD_AVATAR":                  31,
+		"REASON_STREAM_ENDED":                32,
+		"REASON_STREAM_OPEN":                 33,
+		"REASON_WRONG_OFFSET":                34,
+		"REASON_TEXT_TOO_LONG":               35,
+		"REASON_TOO_MANY_STREAMS":            36,
+		"REASON_BACKUP_DELETION_UNCONFIRMED": 37,
+		"REASON_BACKUP_WINDOW_NOT_ALLOWED":   38,
 	}
 )
 
@@ -5744,10 +5753,15 @@ func (x *AdminResolveReport) GetResolution() string {
 
 // AdminUpdateSettings changes the settings that are set in the command.
 type AdminUpdateSettings struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Settings      *Settings              `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its backup_window must not be set.
+	Settings *Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
+	// 0 turns the backup off. An operator account cannot set this field.
+	BackupWindowMs *int64 `protobuf:"varint,2,opt,name=backup_window_ms,json=backupWindowMs,proto3,oneof" json:"backup_window_ms,omitempty"`
+	// Required if backup_window_ms is below the present window.
+	ConfirmBackupDeletion bool `protobuf:"varint,3,opt,name=confirm_backup_deletion,json=confirmBackupDeletion,proto3" json:"confirm_backup_deletion,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *AdminUpdateSettings) Reset() {
@@ -5787,6 +5801,140 @@ func (x *AdminUpdateSettings) GetSettings() *Settings {
 	return nil
 }
 
+func (x *AdminUpdateSettings) GetBackupWindowMs() int64 {
+	if x != nil && x.BackupWindowMs != nil {
+		return *x.BackupWindowMs
+	}
+	return 0
+}
+
+func (x *AdminUpdateSettings) GetConfirmBackupDeletion() bool {
+	if x != nil {
+		return x.ConfirmBackupDeletion
+	}
+	return false
+}
+
+// ExtendBackupWindow makes the backup window at least as long as window_ms.
+type ExtendBackupWindow struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	WindowMs int64                  `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
+	// Whether the value is the option of a node. It then counts only if the
+	// cluster has never had a window, or got it from an option within the last
+	// minute.
+	First         bool `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExtendBackupWindow) Reset() {
+	*x = ExtendBackupWindow{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExtendBackupWindow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExtendBackupWindow) ProtoMessage() {}
+
+func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExtendBackupWindow.ProtoReflect.Descriptor instead.
+func (*ExtendBackupWindow) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+}
+
+func (x *ExtendBackupWindow) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *ExtendBackupWindow) GetFirst() bool {
+	if x != nil {
+		return x.First
+	}
+	return false
+}
+
+// BackupWindow is how far a restore from the continuous backup can go back.
+type BackupWindow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 means that the backup was turned off.
+	WindowMs int64 `protobuf:"varint,1,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"`
+	// The number of changes so far.
+	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The log time of the first value, while only options have set the window.
+	FirstTimeMs   int64 `protobuf:"varint,3,opt,name=first_time_ms,json=firstTimeMs,proto3" json:"first_time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupWindow) Reset() {
+	*x = BackupWindow{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupWindow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupWindow) ProtoMessage() {}
+
+func (x *BackupWindow) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupWindow.ProtoReflect.Descriptor instead.
+func (*BackupWindow) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *BackupWindow) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *BackupWindow) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *BackupWindow) GetFirstTimeMs() int64 {
+	if x != nil {
+		return x.FirstTimeMs
+	}
+	return 0
+}
+
 // EnsureRoom creates the private room with a key, or updates it. Empty fields
 // keep their values.
 type EnsureRoom struct {
@@ -5806,7 +5954,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5818,7 +5966,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5831,7 +5979,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -5888,7 +6036,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +6048,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6061,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -5943,7 +6091,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5955,7 +6103,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5968,7 +6116,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -5995,7 +6143,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6007,7 +6155,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6020,7 +6168,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6040,7 +6188,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6052,7 +6200,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6065,7 +6213,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6095,13 +6243,15 @@ type Settings struct {
 	// limit.
 	FileQuotaBytes      *int64 `protobuf:"varint,9,opt,name=file_quota_bytes,json=fileQuotaBytes,proto3,oneof" json:"file_quota_bytes,omitempty"`
 	GuestFileQuotaBytes *int64 `protobuf:"varint,10,opt,name=guest_file_quota_bytes,json=guestFileQuotaBytes,proto3,oneof" json:"guest_file_quota_bytes,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Not set if the cluster has never had a window.
+	BackupWindow  *BackupWindow `protobuf:"bytes,11,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6113,7 +6263,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6126,7 +6276,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6199,6 +6349,13 @@ func (x *Settings) GetGuestFileQuotaBytes() int64 {
 	return 0
 }
 
+func (x *Settings) GetBackupWindow() *BackupWindow {
+	if x != nil {
+		return x.BackupWindow
+	}
+	return nil
+}
+
 // Result is the result of a command. The leader sends it to the node that
 // forwarded the command. The state keeps the result of a command with an
 // operation ID, for retries.
@@ -6236,7 +6393,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6248,7 +6405,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6261,7 +6418,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6373,7 +6530,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6385,7 +6542,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6463,7 +6620,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6475,7 +6632,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6600,7 +6757,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6769,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6654,7 +6811,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6666,7 +6823,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7118,9 +7275,19 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06report\x18\x01 \x01(\x04R\x06report\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\x02 \x01(\tR\n" +
-	"resolution\"L\n" +
+	"resolution\"\xc8\x01\n" +
 	"\x13AdminUpdateSettings\x125\n" +
-	"\bsettings\x18\x01 \x01(\v2\x19.raftchat.fsm.v1.SettingsR\bsettings\"\xd9\x01\n" +
+	"\bsettings\x18\x01 \x01(\v2\x19.raftchat.fsm.v1.SettingsR\bsettings\x12-\n" +
+	"\x10backup_window_ms\x18\x02 \x01(\x03H\x00R\x0ebackupWindowMs\x88\x01\x01\x126\n" +
+	"\x17confirm_backup_deletion\x18\x03 \x01(\bR\x15confirmBackupDeletionB\x13\n" +
+	"\x11_backup_window_ms\"G\n" +
+	"\x12ExtendBackupWindow\x12\x1b\n" +
+	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\bR\x05first\"k\n" +
+	"\fBackupWindow\x12\x1b\n" +
+	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\"\n" +
+	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xd9\x01\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
@@ -7142,7 +7309,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x06update\x18\x01 \x01(\v2\x1e.raftchat.fsm.v1.UpdateMessageR\x06update\"D\n" +
 	"\n" +
 	"AppendPost\x126\n" +
-	"\x06append\x18\x01 \x01(\v2\x1e.raftchat.fsm.v1.AppendMessageR\x06append\"\xbb\x05\n" +
+	"\x06append\x18\x01 \x01(\v2\x1e.raftchat.fsm.v1.AppendMessageR\x06append\"\xff\x05\n" +
 	"\bSettings\x12)\n" +
 	"\x0eedit_window_ms\x18\x01 \x01(\x03H\x00R\feditWindowMs\x88\x01\x01\x12-\n" +
 	"\x10delete_window_ms\x18\x02 \x01(\x03H\x01R\x0edeleteWindowMs\x88\x01\x01\x12&\n" +
@@ -7155,7 +7322,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0emax_file_bytes\x18\b \x01(\x03H\aR\fmaxFileBytes\x88\x01\x01\x12-\n" +
 	"\x10file_quota_bytes\x18\t \x01(\x03H\bR\x0efileQuotaBytes\x88\x01\x01\x128\n" +
 	"\x16guest_file_quota_bytes\x18\n" +
-	" \x01(\x03H\tR\x13guestFileQuotaBytes\x88\x01\x01B\x11\n" +
+	" \x01(\x03H\tR\x13guestFileQuotaBytes\x88\x01\x01\x12B\n" +
+	"\rbackup_window\x18\v \x01(\v2\x1d.raftchat.fsm.v1.BackupWindowR\fbackupWindowB\x11\n" +
 	"\x0f_edit_window_msB\x13\n" +
 	"\x11_delete_window_msB\x0f\n" +
 	"\r_retention_msB\x11\n" +
@@ -7183,7 +7351,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
-	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\x84\x0f\n" +
+	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xa3\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -7263,7 +7431,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x10KIND_APPEND_POST\x10I\x12\x15\n" +
 	"\x11KIND_STOP_MESSAGE\x10J\x12\x1b\n" +
 	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
-	"\x17KIND_EXPIRE_INVITATIONS\x10L*\xaa\x02\n" +
+	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
+	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -7300,7 +7469,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xda\a\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xa8\b\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -7339,7 +7508,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x12REASON_STREAM_OPEN\x10!\x12\x17\n" +
 	"\x13REASON_WRONG_OFFSET\x10\"\x12\x18\n" +
 	"\x14REASON_TEXT_TOO_LONG\x10#\x12\x1b\n" +
-	"\x17REASON_TOO_MANY_STREAMS\x10$B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
+	"\x17REASON_TOO_MANY_STREAMS\x10$\x12&\n" +
+	"\"REASON_BACKUP_DELETION_UNCONFIRMED\x10%\x12$\n" +
+	" REASON_BACKUP_WINDOW_NOT_ALLOWED\x10&B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_raftchat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -7354,7 +7525,7 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
@@ -7439,23 +7610,25 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*AdminDeleteMessages)(nil),        // 80: raftchat.fsm.v1.AdminDeleteMessages
 	(*AdminResolveReport)(nil),         // 81: raftchat.fsm.v1.AdminResolveReport
 	(*AdminUpdateSettings)(nil),        // 82: raftchat.fsm.v1.AdminUpdateSettings
-	(*EnsureRoom)(nil),                 // 83: raftchat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 84: raftchat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 85: raftchat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 86: raftchat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 87: raftchat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 88: raftchat.fsm.v1.Settings
-	(*Result)(nil),                     // 89: raftchat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 90: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 91: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 92: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 93: raftchat.fsm.v1.InterruptMessages.Message
+	(*ExtendBackupWindow)(nil),         // 83: raftchat.fsm.v1.ExtendBackupWindow
+	(*BackupWindow)(nil),               // 84: raftchat.fsm.v1.BackupWindow
+	(*EnsureRoom)(nil),                 // 85: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 86: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 87: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 88: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 89: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 90: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 91: raftchat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 92: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 93: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 94: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 95: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
 	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	91, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	90, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	93, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	92, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
 	3,  // 4: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
 	38, // 5: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
 	38, // 6: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
@@ -7470,24 +7643,25 @@ var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	4,  // 15: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
 	4,  // 16: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
 	43, // 17: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	93, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	95, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
 	43, // 19: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
 	5,  // 20: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
 	4,  // 21: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	88, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	90, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
 	38, // 23: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
 	39, // 24: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
 	49, // 25: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
 	40, // 26: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	6,  // 27: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,  // 28: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	92, // 29: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	43, // 30: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	84, // 27: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	6,  // 28: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,  // 29: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	94, // 30: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	43, // 31: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }
@@ -7507,15 +7681,16 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[81].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[78].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[83].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   87,
+			NumMessages:   89,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -133,8 +133,11 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 }
 
 // serverPayload returns the payload of a command that marks servers for
-// removal, keeps them, or marks their bucket.
+// removal, keeps them, marks their bucket, or extends their backup window.
 func (g *Generator) serverPayload() proto.Message {
+	if g.IntN(4) == 0 {
+		return &fsmpb.ExtendBackupWindow{WindowMs: 60_000 * g.Int64N(8), First: g.IntN(2) == 0}
+	}
 	if names := []string{"", "a", "b"}; g.IntN(4) == 0 {
 		return &fsmpb.ReplaceBucketMark{OldName: pick(g, names), Name: pick(g, names)}
 	}
@@ -173,10 +176,14 @@ func (g *Generator) adminPayload() proto.Message {
 	case n < 24:
 		return &fsmpb.AdminResolveReport{Report: g.lastReport, Resolution: "done"}
 	case n < 28:
-		return &fsmpb.AdminUpdateSettings{Settings: &fsmpb.Settings{
+		c := &fsmpb.AdminUpdateSettings{Settings: &fsmpb.Settings{
 			EditWindowMs: new(300_000 * g.Int64N(2)), DeleteWindowMs: new(300_000 * g.Int64N(2)),
 			GuestsAllowed: new(g.IntN(4) > 0), RegistrationClosed: sometimes(),
 		}}
+		if n == 24 {
+			c.BackupWindowMs, c.ConfirmBackupDeletion = new(60_000*g.Int64N(4)), g.IntN(2) == 0
+		}
+		return c
 	default:
 		role, endBan := g.role()
 		room = cmp.Or(pick(g, g.publicRooms)*g.Uint64N(2), room)

@@ -76,9 +76,9 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 func (s accountService) requireOpenRegistration(ctx context.Context, operationID string) error {
 	id, _ := parseOperationID(operationID) // newCommand rejects an invalid one
 	check := func(v *state.View) error {
-		isRetry, _ := v.HasOperation(0, id) // readSettings returns the error
-		settings, err := s.readSettings(v)
-		if err == nil && settings.RegistrationClosed && !isRetry {
+		isRetry, _ := v.HasOperation(0, id) // Settings returns the error
+		settings, err := v.Settings()
+		if err == nil && settings.GetRegistrationClosed() && !isRetry {
 			err = chaterr.ErrRegistrationClosed
 		}
 		return err

@@ -69,8 +69,8 @@ func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 		return err
 	}
 	return s.withView(func(v *state.View) error {
-		settings, err := s.readSettings(v)
-		if err == nil && !settings.GuestsAllowed {
+		settings, err := v.Settings()
+		if err == nil && !settings.GetGuestsAllowed() {
 			err = chaterr.ErrRegistrationClosed
 		}
 		return err

@@ -3,6 +3,7 @@ package handler
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -183,11 +184,13 @@ func (s adminService) ResolveReport(
 	return &adminpb.ResolveReportResponse{}, s.proposeChange(ctx, r, change)
 }
 
-func (s adminService) GetSettings(
-	ctx context.Context, _ *adminpb.GetSettingsRequest,
-) (*adminpb.GetSettingsResponse, error) {
-	resp, err := clusterService{Service: s.Service}.GetSettings(ctx, nil)
-	return &adminpb.GetSettingsResponse{Settings: resp.Settings}, err
+func (s adminService) GetSettings(context.Context, *adminpb.GetSettingsRequest) (*adminpb.GetSettingsResponse, error) {
+	resp := &adminpb.GetSettingsResponse{}
+	return resp, s.withView(func(v *state.View) error {
+		all, err := v.Settings()
+		resp.Settings, resp.BackupWindow = toSettings(all), toDuration(all.BackupWindow.GetWindowMs())
+		return err
+	})
 }
 
 func (s adminService) UpdateSettings(
@@ -196,8 +199,12 @@ func (s adminService) UpdateSettings(
 	edit, editErr := parseTimeLimit("edit_window", r.EditWindow)
 	deletion, deletionErr := parseTimeLimit("delete_window", r.DeleteWindow)
 	retention, retentionErr := parseTimeLimit("retention", r.Retention)
-	if err := cmp.Or(editErr, deletionErr, retentionErr); err != nil {
+	window, windowErr := parseTimeLimit("backup_window", r.BackupWindow)
+	if err := cmp.Or(editErr, deletionErr, retentionErr, windowErr); err != nil {
 		return nil, err
+	}
+	if err := s.options.Bucket.Exists(); err != nil && r.BackupWindow.AsDuration() > 0 {
+		return nil, fmt.Errorf("a backup window needs a bucket on all nodes: %w", err)
 	}
 	const negative = "is negative; use 0 for no limit"
 	switch {
@@ -221,15 +228,12 @@ func (s adminService) UpdateSettings(
 		MaxFileBytes:           r.MaxFileBytes,
 		FileQuotaBytes:         r.FileQuotaBytes,
 		GuestFileQuotaBytes:    r.GuestFileQuotaBytes,
-	}})
+	}, BackupWindowMs: window, ConfirmBackupDeletion: r.ConfirmBackupDeletion})
 	if err != nil {
 		return nil, err
 	}
-	resp := &adminpb.UpdateSettingsResponse{}
-	return resp, errorAfterChange(s.withView(func(v *state.View) (err error) {
-		resp.Settings, err = s.readSettings(v)
-		return err
-	}))
+	resp, err := s.GetSettings(ctx, nil)
+	return &adminpb.UpdateSettingsResponse{Settings: resp.Settings, BackupWindow: resp.BackupWindow}, errorAfterChange(err)
 }
 
 // parseTimeLimit converts a duration of the settings to milliseconds. It

@@ -36,14 +36,15 @@ func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest)
 		StoresFiles:             s.options.Bucket.Exists() == nil,
 		HostAccounts:            s.options.Authenticator != nil,
 	}
-	return resp, s.withView(func(v *state.View) (err error) {
-		resp.Settings, err = s.readSettings(v)
+	return resp, s.withView(func(v *state.View) error {
+		settings, err := v.Settings()
+		resp.Settings = toSettings(settings)
 		return err
 	})
 }
 
-func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
-	settings, err := v.Settings()
+// toSettings returns the settings that everybody may read.
+func toSettings(settings *state.Settings) *chatpb.Settings {
 	return &chatpb.Settings{
 		EditWindow:             toDuration(settings.GetEditWindowMs()),
 		DeleteWindow:           toDuration(settings.GetDeleteWindowMs()),
@@ -55,5 +56,5 @@ func (s *Service) readSettings(v *state.View) (*chatpb.Settings, error) {
 		MaxFileBytes:           settings.GetMaxFileBytes(),
 		FileQuotaBytes:         settings.GetFileQuotaBytes(),
 		GuestFileQuotaBytes:    settings.GetGuestFileQuotaBytes(),
-	}, err
+	}
 }

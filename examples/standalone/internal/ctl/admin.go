@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/internal/nearest"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -69,7 +70,8 @@ var adminCommands = []struct {
 }}, {"Cluster", []tool{
 	{"get-settings", "", "Show the cluster settings", getSettings},
 	{"update-settings", "[--edit-window] [--delete-window] [--retention] [--longer-retention-allowed] " +
-		"[--guests-allowed] [--registration-closed] [--quota] [--max-file-size] [--file-quota] [--guest-file-quota] [--yes]",
+		"[--guests-allowed] [--registration-closed] [--quota] [--max-file-size] [--file-quota] [--guest-file-quota] " +
+		"[--backup-window] [--yes]",
 		"Change the cluster settings", updateSettings},
 	{"list-sinks", "", "Show the progress of sinks, such as push notifications", listSinks},
 	{"get-cluster", "", "Show the nodes and the findings of the cluster", getCluster},
@@ -168,6 +170,12 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
 	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
 	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")
+	s.Func("backup-window", "the `time` that a restore from the continuous backup can go back, such as 7d; "+
+		"0 deletes the backup", func(text string) error {
+		d, err := config.ParseDuration(text)
+		f.settings.BackupWindow = durationpb.New(d)
+		return err
+	})
 	addSwitch(&f.settings.LongerRetentionAllowed, "longer-retention-allowed",
 		"let the owners of rooms keep messages longer than the retention")
 }

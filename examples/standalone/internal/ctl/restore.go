@@ -139,13 +139,7 @@ func (c *call) stepsAfterRestore(o offline.RestoreOptions) string {
 			"To replace the old cluster, stop it, and run take-bucket on the new one.\n"
 	}
 	if c.takeBucket {
-		first, bucket = "Stop all old nodes. Start it with", "The new cluster owns the bucket. "+
-			"Give all nodes the --backup-window of the old ones, or the backup ends.\n"
-	}
-	if c.takeBucket && c.from == "" {
-		// The bucket does not know the window, and a guess that is too short
-		// would delete a part of the backup.
-		flags += " --backup-window WINDOW"
+		first, bucket = "Stop all old nodes. Start it with", "The new cluster owns the bucket.\n"
 	}
 	return fmt.Sprintf("%s now contains node %s of a new cluster. %s\n"+
 		"  standalone --id %s --host %s --port %d --data-dir %s%s\n"+

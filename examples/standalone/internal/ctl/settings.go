@@ -23,7 +23,7 @@ const day = 24 * time.Hour
 func getSettings(ctx context.Context, c *call) error {
 	resp, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
 	if err == nil {
-		printSettings(c, resp.Settings)
+		printSettings(c, resp.Settings, resp.BackupWindow)
 	}
 	return err
 }
@@ -32,24 +32,24 @@ func updateSettings(ctx context.Context, c *call) error {
 	if proto.Size(&c.settings) == 0 {
 		return config.UsageErrorf("no flag names a change")
 	}
-	if err := confirmRetention(ctx, c); err != nil {
+	old, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
+	if err != nil {
+		return err
+	}
+	// Both print their steps, because one --yes confirms both.
+	if err := cmp.Or(confirmRetention(c, old.Settings), confirmBackupWindow(c, old.BackupWindow)); err != nil {
 		return err
 	}
 	resp, err := c.cluster.UpdateSettings(ctx, &c.settings)
 	if err == nil {
-		printSettings(c, resp.Settings)
+		printSettings(c, resp.Settings, resp.BackupWindow)
 	}
 	return err
 }
 
 // confirmRetention requires --yes if the retention time becomes shorter, or
 // becomes the upper limit for rooms, because the cluster then removes messages.
-func confirmRetention(ctx context.Context, c *call) error {
-	resp, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
-	if err != nil {
-		return err
-	}
-	old := resp.Settings
+func confirmRetention(c *call, old *chatpb.Settings) error {
 	retention, longerAllowed := cmp.Or(c.settings.Retention, old.Retention), old.LongerRetentionAllowed
 	if c.settings.LongerRetentionAllowed != nil {
 		longerAllowed = *c.settings.LongerRetentionAllowed
@@ -68,8 +68,23 @@ func confirmRetention(ctx context.Context, c *call) error {
 	}
 }
 
-func printSettings(c *call, s *chatpb.Settings) {
-	c.printRow(s, "edit-window", formatTimeLimit(s.EditWindow))
+// confirmBackupWindow requires --yes if the backup window becomes shorter.
+func confirmBackupWindow(c *call, old *durationpb.Duration) error {
+	next := c.settings.BackupWindow
+	if next == nil || next.AsDuration() >= old.AsDuration() {
+		return nil
+	}
+	c.settings.ConfirmBackupDeletion = c.yes
+	if next.AsDuration() == 0 {
+		return c.confirm("turn off the continuous backup, and delete the whole backup in the bucket")
+	}
+	return c.confirm(fmt.Sprintf("shorten the backup window from %s to %s, and delete the backup of earlier times",
+		formatTimeLimit(old), formatTimeLimit(next)))
+}
+
+func printSettings(c *call, s *chatpb.Settings, backupWindow *durationpb.Duration) {
+	all := &adminpb.GetSettingsResponse{Settings: s, BackupWindow: backupWindow}
+	c.printRow(all, "edit-window", formatTimeLimit(s.EditWindow))
 	c.printRow(nil, "delete-window", formatTimeLimit(s.DeleteWindow))
 	c.printRow(nil, "retention", formatTimeLimit(s.Retention))
 	c.printRow(nil, "longer-retention-allowed", fmt.Sprint(s.LongerRetentionAllowed))
@@ -79,6 +94,11 @@ func printSettings(c *call, s *chatpb.Settings) {
 	c.printRow(nil, "max-file-size", cli.FormatSize(s.MaxFileBytes))
 	c.printRow(nil, "file-quota", formatQuota(s.FileQuotaBytes))
 	c.printRow(nil, "guest-file-quota", formatQuota(s.GuestFileQuotaBytes))
+	window := "no continuous backup"
+	if backupWindow.AsDuration() > 0 {
+		window = formatTimeLimit(backupWindow)
+	}
+	c.printRow(nil, "backup-window", window)
 }
 
 // sizeUnits has the units of sizes. Each is 1,024 times the one before.
