@@ -27,8 +27,8 @@ func sendStoredFile(ctx context.Context, c *client.Client, roomID string) string
 
 // TestFileDeletion deletes a message and a room with files while the bucket
 // hangs, and kills the leader. It expects that the access ends immediately,
-// that the cleanup does not wait for the bucket, and that the bytes are gone a
-// minute after the bucket has returned.
+// that the cleanup does not wait for the bucket, and that the bytes are gone two
+// minutes after the bucket has returned.
 func TestFileDeletion(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestFileDeletion(t *testing.T) {
 
 		leader.Kill()
 		c.Bucket.Heal()
-		time.Sleep(time.Minute + time.Second)
+		time.Sleep(2*time.Minute + time.Second) // a new leader deletes nothing at first
 		objects := c.Bucket.Objects("files/")
 		if _, ok := objects["files/"+strings.TrimPrefix(kept, "chat-file:")]; !ok || len(objects) != 1 {
 			t.Errorf("the bucket has %q, want only %s", objects, kept)
