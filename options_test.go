@@ -77,6 +77,8 @@ func TestOptions_Faults(t *testing.T) {
 		"together with nobody":    {func(o *Options) { o.Seeds = nil }, "BootstrapExpect is 2, but Seeds has no address of another node"},
 		"a long cluster name":     {func(o *Options) { o.ClusterName = strings.Repeat("x", 65) }, "ClusterName has 65 bytes"},
 		"a short secret":          {func(o *Options) { o.ClusterSecret = o.ClusterSecret[1:] }, "ClusterSecret has 31 bytes: want at least 32"},
+		"a short backup key":      {func(o *Options) { o.BackupKey = []byte("s") }, "BackupKey has 1 bytes"},
+		"the secret as key":       {func(o *Options) { o.BackupKey = o.ClusterSecret }, "BackupKey is the ClusterSecret"},
 		"a short old secret":      {func(o *Options) { o.OldClusterSecret = []byte("s") }, "OldClusterSecret has 1 bytes: want the former ClusterSecret, or none"},
 		"only an old secret": {func(o *Options) {
 			o.OldClusterSecret, o.ClusterSecret, o.PeerTLS = o.ClusterSecret, nil, &tls.Config{RootCAs: x509.NewCertPool()}

@@ -24,6 +24,7 @@ import (
 	"example.com/chat/fsm/internal/replica"
 	"example.com/chat/fsm/internal/replica/admission"
 	"example.com/chat/fsm/internal/store"
+	"example.com/chat/internal/base/backupkey"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/base/metrics"
@@ -128,6 +129,9 @@ type Options struct {
 	Rates                  Rates
 	Logger                 *zap.Logger
 
+	// BackupKeys are the keys that encrypt backups.
+	BackupKeys backupkey.Ring
+
 	// testknobs.Knobs describes the fields of this group, which are optional.
 	WallClock func() time.Time
 	LogBytes  uint64
@@ -142,6 +146,7 @@ type Machine struct {
 	Replica *replica.Replica      // runs raft: proposals and linearizable reads
 	Bucket  *fencing.Bucket       // the bucket, while this cluster holds its lease
 	Backup  *backup.Uploader      // the continuous backup
+	Keys    *backup.KeyGuard      // the key of all backups
 	Jobs    *maintenance.Services // retention, erasure and consistency checks
 
 	storage    *Storage
@@ -176,16 +181,18 @@ func NewMachine(o Options) *Machine {
 	})
 	raft.OnBackup(jobs.Cleanup.PrepareBackup)
 
+	keys := newKeyGuard(o, raft)
+	raft.EncryptBackups(keys.EncryptFile)
 	uploader := backup.NewUploader(backup.Options{
-		FirstWindow: o.BackupWindow, Bucket: fenced, Replica: raft, State: state, Logger: o.Logger.Named("backup"),
-		BeforeBase: jobs.Cleanup.PrepareBackup, LowDisk: jobs.Disk.Low,
+		FirstWindow: o.BackupWindow, Bucket: keys.Bucket(fenced), Replica: raft, State: state,
+		Logger: o.Logger.Named("backup"), BeforeBase: jobs.Cleanup.PrepareBackup, LowDisk: jobs.Disk.Low, KeySince: keys.Since,
 	})
 	raft.RetainLog(uploader.Hold)
 	fenced.ReportBackup(uploader.Progress)
 
 	return &Machine{
 		Dir: dir, State: state, Events: o.Storage.events, Replica: raft, Bucket: fenced, Backup: uploader, Jobs: jobs,
-		storage: o.Storage, stopBackup: func() {},
+		Keys: keys, storage: o.Storage, stopBackup: func() {},
 	}
 }
 
@@ -219,6 +226,7 @@ func (m *Machine) Start(check func(servers int) error) error {
 	var ctx context.Context
 	ctx, m.stopBackup = context.WithCancel(context.Background())
 	m.Backup.Start(ctx)
+	m.Keys.Start(ctx)
 	return nil
 }
 
@@ -236,5 +244,6 @@ func (m *Machine) Close() error {
 	m.Jobs.Close()
 	err := m.Replica.Close()
 	m.Backup.Close()
+	m.Keys.Wait()
 	return err
 }

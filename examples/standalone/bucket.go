@@ -41,11 +41,14 @@ func defaultBucket(o chat.Options) string {
 	return ""
 }
 
-// printBucket tells where the files are.
+// printBucket tells where the files are, and what is encrypted.
 func printBucket(o chat.Options, out io.Writer) {
 	if o.Bucket == nil {
 		_, _ = fmt.Fprintf(out, "%s has no --bucket, so users cannot send files\n", o.NodeID)
 	} else {
 		_, _ = fmt.Fprintf(out, "%s stores files in %s\n", o.NodeID, o.Bucket)
+	}
+	if len(o.BackupKey) > 0 && string(o.BackupKey) != "none" {
+		_, _ = fmt.Fprintf(out, "%s encrypts backups with CHAT_BACKUP_KEY, but not the files of users\n", o.NodeID)
 	}
 }

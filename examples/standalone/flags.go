@@ -56,7 +56,9 @@ accepts the same flags, but ignores their variables.
 All nodes of a cluster have the same secret. The first node creates it in the
 parent of its data directory, for example in data/cluster.secret. Nodes and
 tools on other machines need a copy of this file. Instead of the file, the
-variable CHAT_CLUSTER_SECRET can contain the secret, at least 32 bytes.`
+variable CHAT_CLUSTER_SECRET can contain the secret, at least 32 bytes.
+
+` + config.BackupKeyHelp
 
 // newCommand returns the program with all its commands. It calls serve to run a
 // node or the demo, after it has stored their flags in f.

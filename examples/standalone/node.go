@@ -42,6 +42,9 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if o.BackupKey, o.OldBackupKeys, err = config.BackupKeys(); err != nil {
+		return err
+	}
 	o.Logger = logger
 	site := &website{scheme: "http", addr: o.Advertise}
 	if o.PeerTLS != nil {

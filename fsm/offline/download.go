@@ -27,12 +27,16 @@ func (b retryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser
 		data, err := b.download(ctx, key)
 		if err == nil {
 			return downloaded{bytes.NewReader(data)}, nil
-		} else if errors.Is(err, fs.ErrNotExist) || pause > maxDownloadBackoff {
+		} else if isPermanent(err) || pause > maxDownloadBackoff {
 			return nil, err
 		}
 		wait.Sleep(ctx, pause)
 	}
 	return nil, context.Cause(ctx)
+}
+
+func isPermanent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBackupKey) || errors.Is(err, ErrCorrupt)
 }
 
 func (b retryingBucket) download(ctx context.Context, key string) ([]byte, error) {

@@ -47,6 +47,13 @@ type RestoreOptions struct {
 	// [Restore] needs none without TakeBucket.
 	Bucket bucket.Bucket
 
+	// BackupKey and OldBackupKeys decrypt the backup, as in the options of a
+	// node. With a key, unencrypted data is rejected, because anybody could
+	// have written it. To read data from before the cluster had a key, add
+	// "none" to OldBackupKeys. A missing key gives [ErrBackupKey].
+	BackupKey     []byte
+	OldBackupKeys [][]byte
+
 	// Progress receives the progress of the call. It may be nil.
 	Progress func(Progress)
 }
@@ -101,7 +108,10 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 		return err
 	}
 	_, err = o.restore(ctx, dir, lease, func(f *store.FSM) error {
-		err := importState(f, progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
+		content, err := o.keys().decryptFile(progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
+		if err == nil {
+			err = importState(f, content)
+		}
 		return cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	})
 	return err

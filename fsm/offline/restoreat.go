@@ -79,11 +79,15 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if err != nil {
 		return Restored{}, err
 	}
+	b, err := o.keys().decryptBucket(o.Bucket)
+	if err != nil {
+		return Restored{}, err
+	}
 	lease, err := o.awaitLease(ctx)
 	if err != nil {
 		return Restored{}, err
 	}
-	c, err := readCatalog(ctx, o.Bucket, o.Progress)
+	c, err := readCatalog(ctx, b, o.Progress)
 	if err != nil {
 		return Restored{}, err
 	}

@@ -35,7 +35,10 @@ type Verified struct {
 // VerifyOption is an option of [Verify] and [VerifyBucket].
 type VerifyOption func(*verifyOptions)
 
-type verifyOptions struct{ progress progressFunc }
+type verifyOptions struct {
+	progress progressFunc
+	keys     backupKeys
+}
 
 // WithProgress makes the call report its progress to f.
 func WithProgress(f func(Progress)) VerifyOption { return func(o *verifyOptions) { o.progress = f } }
@@ -68,11 +71,11 @@ func Verify(ctx context.Context, path string, options ...VerifyOption) (_ Verifi
 	if err != nil {
 		return Verified{}, err
 	}
-	progress := newVerifyOptions(options).progress
+	o := newVerifyOptions(options)
 	if info.IsDir() {
-		return verifyDir(ctx, path, progress)
+		return verifyDir(ctx, path, o.progress)
 	}
-	return verifyBackup(ctx, path, progress)
+	return verifyBackup(ctx, path, o)
 }
 
 // verifyDir reads the data directory of a stopped node.
@@ -112,19 +115,22 @@ func verifyDir(ctx context.Context, dir string, progress progressFunc) (v Verifi
 
 // verifyBackup reads a backup. It unpacks the backup in a temporary directory
 // beside it.
-func verifyBackup(ctx context.Context, name string, progress progressFunc) (v Verified, err error) {
+func verifyBackup(ctx context.Context, name string, o verifyOptions) (v Verified, err error) {
 	v.Backup = true
 	f, err := os.Open(name)
 	if err != nil {
 		return v, err
 	}
 	defer func() { _ = f.Close() }() // the file was only read
+	content, err := o.keys.decryptFile(o.progress.stateReader(ctx, f, fileSize(f)))
+	if err != nil {
+		return v, fmt.Errorf("%s: %w", name, err)
+	}
 	temp, err := os.MkdirTemp(filepath.Dir(name), filepath.Base(name)+".check-")
 	if err != nil {
 		return v, err
 	}
-	b, err := store.CheckBackup(progress.stateReader(ctx, f, fileSize(f)), filepath.Join(temp, "state"), zap.NewNop(),
-		progress.checkStep())
+	b, err := store.CheckBackup(content, filepath.Join(temp, "state"), zap.NewNop(), o.progress.checkStep())
 	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
 	err = cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	if err = errors.Join(err, os.RemoveAll(temp)); err != nil {

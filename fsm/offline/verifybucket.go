@@ -50,6 +50,9 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	if b == nil {
 		return v, errNoBucket
 	}
+	if b, err = newVerifyOptions(options).keys.decryptBucket(b); err != nil {
+		return v, err
+	}
 	c, err := readCatalog(ctx, b, newVerifyOptions(options).progress)
 	if err != nil {
 		return v, err

@@ -81,6 +81,7 @@ type (
 
 	InterruptMessages = fsmpb.InterruptMessages
 	ReplaceBucketMark = fsmpb.ReplaceBucketMark
+	ReplaceBackupKey  = fsmpb.ReplaceBackupKey
 
 	ExtendBackupWindow = fsmpb.ExtendBackupWindow
 
@@ -212,6 +213,7 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).keepServers, commandKind{noSession: true}),
 	newKind((*tx).replaceBucketMark, commandKind{noSession: true}),
 	newKind((*tx).extendBackupWindow, commandKind{noSession: true}),
+	newKind((*tx).replaceBackupKey, commandKind{noSession: true}),
 	newKind((*tx).updateMessage, commandKind{notifies: true, addsData: true}),
 	newKind((*tx).deleteMessages, commandKind{}),
 	newKind((*tx).react, commandKind{notifies: true, addsData: true}),

@@ -30,6 +30,7 @@ type model struct {
 	nowMS       int64
 	bucketMark  string
 	window      modelWindow
+	backupKey   string
 	removed     []string // ID of each removed server and its operator, in the order of the marks
 	index       uint64   // of the current entry
 	sinks       map[string]*modelSink
@@ -215,6 +216,13 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return 0
 	case *ExtendBackupWindow:
 		return m.window.extend(p, m.nowMS)
+	case *ReplaceBackupKey:
+		if p.Fingerprint == "" {
+			return fsmpb.Reason_REASON_INVALID
+		} else if p.OldIndex == 0 && m.backupKey == "" { // other generated indexes never match
+			m.backupKey = p.Fingerprint
+		}
+		return 0
 	case *KeepServers:
 		return m.markServers(p.ServerIds, func(string) {})
 	case *CreateRoom:

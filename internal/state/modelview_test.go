@@ -24,6 +24,9 @@ func (m *model) checkViews(h *harness) {
 	if got, _, err := v.BucketMark(); got != m.bucketMark || err != nil {
 		h.t.Fatalf("the mark of the bucket is %q, %v, want %q", got, err, m.bucketMark)
 	}
+	if got, _, err := v.BackupKey(); got != m.backupKey || err != nil {
+		h.t.Fatalf("the backup key is %q, %v, want %q", got, err, m.backupKey)
+	}
 	m.checkAccounts(h, v)
 	m.checkSinks(h, v)
 	m.checkFiles(h, v)

@@ -33,6 +33,7 @@ const (
 	keyOperation    = 'o' // results of commands, for retries
 	keyRemoved      = 'x' // servers that an operator has removed from the cluster
 	keyBucketMark   = 'Q' // identifies the bucket of the cluster
+	keyBackupKey    = 'Y' // fingerprint of the key that encrypts backups
 	keyRole         = 'l' // finds the accounts that are moderators of a room, or invited or banned
 	keyInvitation   = 'i' // finds the open invitations of an account
 	keyDetails      = 'c' // display name, topic, avatar and data of a room
@@ -112,6 +113,7 @@ var recordKinds = [256]recordKind{
 	},
 	keyRemoved:    {name: "RemovedServers", value: new(fsmpb.RemovedServers)},
 	keyBucketMark: {name: "BucketMark", value: new(fsmpb.BucketMark)},
+	keyBackupKey:  {name: "BackupKey", value: new(fsmpb.BackupKey)},
 	keyRole:       {name: "RoleInRoom", key: "room, role, account", keySize: 24},
 	keyInvitation: {name: "Invitation", key: "account, room", keySize: 16},
 	keyDetails:    {name: "RoomDetails", key: "room", keySize: 8, value: new(fsmpb.RoomDetails)},

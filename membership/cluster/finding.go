@@ -167,6 +167,9 @@ const (
 	// more than a minute. The loss of all nodes would lose these changes. It
 	// also means that deleted text cannot leave the backup.
 	BackupBehind Code = "BACKUP_BEHIND"
+	// BackupKeyMissing means that a node lacks the key that encrypts the
+	// backups of its cluster. The node writes no backups and deletes none.
+	BackupKeyMissing Code = "BACKUP_KEY_MISSING"
 )
 
 // Findings about the sinks of the application.

@@ -86,7 +86,7 @@ func (c *fakeCluster) startNode() *fakeNode {
 	n := &fakeNode{Memory: c.bucket, cluster: c}
 	n.uploader = NewUploader(Options{
 		Bucket: n, Replica: n, State: n, Logger: zap.NewNop(),
-		BeforeBase: func(context.Context) {}, LowDisk: n.lowDisk,
+		BeforeBase: func(context.Context) {}, LowDisk: n.lowDisk, KeySince: func() uint64 { return 0 },
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var following sync.WaitGroup

@@ -110,7 +110,7 @@ func (k *keeper) pass(ctx context.Context) error {
 	// An unfinished base may be the only trace of a gap.
 	unfinished := slices.ContainsFunc(bases, func(s Base) bool { return !s.Done })
 	newest := newestBase(bases)
-	if !newest.Done {
+	if !newest.Done || newest.Index < k.KeySince() {
 		k.progress.update((*progressState).requireBase)
 	} else if (unfinished || k.passes%passesPerCheck == 0) && !k.progress.get().needsBase {
 		if err := k.check(ctx, newest); err != nil {

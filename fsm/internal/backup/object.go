@@ -96,15 +96,24 @@ func getObject(ctx context.Context, b bucket.Bucket, key string) ([]byte, error)
 	} else if err != nil {
 		return nil, fmt.Errorf("read object %s: %w", key, err)
 	}
-	end := len(data) - checksumSize
-	if end < len(objectMagic) || binary.BigEndian.Uint64(data[end:]) != checksum(key, data[:end]) {
+	data, intact := cutChecksum(key, data)
+	if !intact {
 		return nil, newCorruption(key, "does not match its checksum")
 	}
 	if magic := data[:len(objectMagic)]; string(magic) != objectMagic {
 		return nil, fmt.Errorf("object %s has the format %q, this binary knows %q: %w",
 			key, magic, objectMagic, chaterr.ErrUpgradeNeeded)
 	}
-	return data[len(objectMagic):end], nil
+	return data[len(objectMagic):], nil
+}
+
+// cutChecksum returns an object without its checksum, if that is correct.
+func cutChecksum(key string, data []byte) (body []byte, intact bool) {
+	end := len(data) - checksumSize
+	if end < len(objectMagic) || binary.BigEndian.Uint64(data[end:]) != checksum(key, data[:end]) {
+		return nil, false
+	}
+	return data[:end], true
 }
 
 func download(ctx context.Context, b bucket.Bucket, key string) ([]byte, error) {

@@ -82,6 +82,9 @@ type Options struct {
 
 	// BeforeBase removes data that a base must not contain.
 	BeforeBase func(context.Context)
+	// KeySince returns the log entry at which the backup key has last changed.
+	// The objects before it may need a key that the node does not have.
+	KeySince func() uint64
 	// LowDisk reports whether the node has little free disk space.
 	LowDisk func() bool
 }

@@ -181,7 +181,10 @@ func (u *Uploader) isOwnHistory(ctx context.Context, o LogObject) (bool, error) 
 		return true, nil
 	}
 	entries, err := ReadLog(ctx, u.options.Bucket, o)
-	if errors.Is(err, chaterr.ErrCorrupt) {
+	if errors.Is(err, chaterr.ErrBackupKey) {
+		// After a change of the key, a new base follows in any case.
+		return o.Last < u.options.KeySince(), nil
+	} else if errors.Is(err, chaterr.ErrCorrupt) {
 		return false, nil
 	} else if err != nil {
 		return false, err

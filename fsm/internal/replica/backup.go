@@ -75,7 +75,21 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	if r.subscribers.backup != nil {
 		r.subscribers.backup(ctx)
 	}
-	return r.writeSnapshot(ctx, w, r.Applied(), r.options.FSM.WriteBackup)
+	return r.writeSnapshot(ctx, w, r.Applied(), r.writeBackup)
+}
+
+func (r *Replica) writeBackup(w io.Writer) error {
+	if r.subscribers.encrypt == nil {
+		return r.options.FSM.WriteBackup(w)
+	}
+	encrypted, err := r.subscribers.encrypt(w)
+	if err == nil {
+		err = r.options.FSM.WriteBackup(encrypted)
+	}
+	if err != nil {
+		return err // without Close, the output stays incomplete
+	}
+	return encrypted.Close()
 }
 
 var errBackupUnconfirmed = fmt.Errorf("%w, so the backup could lack acknowledged data", chaterr.ErrNoLeader)

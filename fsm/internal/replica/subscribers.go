@@ -2,12 +2,14 @@ package replica
 
 import (
 	"context"
+	"io"
 	"time"
 )
 
 // subscribers are the parts of a node that the replica calls, but that need the
 // replica to exist. They subscribe before [Replica.Start], so there is no lock.
 type subscribers struct {
+	encrypt   func(io.Writer) (io.WriteCloser, error)
 	form      func(context.Context) error // may be nil
 	backup    func(context.Context)       // may be nil
 	logWrites []func(time.Duration)
@@ -20,6 +22,11 @@ func (r *Replica) OnForm(f func(context.Context) error) { r.subscribers.form = f
 // OnBackup lets f propose commands before each backup, to remove data that the
 // backup must not contain. Subscribe before Start.
 func (r *Replica) OnBackup(f func(context.Context)) { r.subscribers.backup = f }
+
+// EncryptBackups makes [Replica.Backup] write through the result of f.
+func (r *Replica) EncryptBackups(f func(io.Writer) (io.WriteCloser, error)) {
+	r.subscribers.encrypt = f
+}
 
 // OnLogWrite adds a function that receives the duration of each write to raft's
 // log. f must be fast. Subscribe before Start.

@@ -262,6 +262,10 @@ var (
 	// time. Choose one of the times that the error names.
 	ErrTimeNotInBackup = errors.New("the backup does not have that time")
 
+	// ErrBackupKey means that the key of a backup is missing or wrong. Keep the
+	// backup, and use the key whose fingerprint the error names.
+	ErrBackupKey = errors.New("missing or wrong backup key")
+
 	// ErrCorrupt means that data on disk is corrupt. The error names the file.
 	ErrCorrupt = errors.New("corrupt data")
 

@@ -91,6 +91,7 @@ var mappings = []mapping{
 	{chaterr.ErrUpgradeNeeded, codes.FailedPrecondition, "UPGRADE_NEEDED", 0},
 	{chaterr.ErrNodeIDTaken, codes.AlreadyExists, "NODE_ID_TAKEN", 0},
 	{chaterr.ErrDataDirInUse, codes.FailedPrecondition, "DATA_DIR_IN_USE", 0},
+	{chaterr.ErrBackupKey, codes.FailedPrecondition, "BACKUP_KEY", 0},
 	{chaterr.ErrQuorumAlive, codes.FailedPrecondition, "QUORUM_ALIVE", 0},
 	{chaterr.ErrNoSuchServer, codes.NotFound, "NO_SUCH_SERVER", 0},
 	{chaterr.ErrQuorumAtRisk, codes.FailedPrecondition, "QUORUM_AT_RISK", 0},

@@ -30,6 +30,8 @@ var clientModules = slices.Concat(grpcModules, []string{
 var nodeModules = slices.Concat(clientModules, []string{
 	// These are our own choices.
 	"connectrpc.com/connect",              // the methods over HTTP
+	"filippo.io/age",                      // encryption of backups
+	"filippo.io/hpke",                     // for age
 	"github.com/gobwas/httphead",          // for gobwas/ws
 	"github.com/gobwas/ws",                // WebSockets
 	"github.com/bep/imagemeta",            // sizes of images

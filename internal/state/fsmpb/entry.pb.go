@@ -107,6 +107,7 @@ const (
 	Kind_KIND_INTERRUPT_MESSAGES           Kind = 75
 	Kind_KIND_EXPIRE_INVITATIONS           Kind = 76
 	Kind_KIND_EXTEND_BACKUP_WINDOW         Kind = 77
+	Kind_KIND_REPLACE_BACKUP_KEY           Kind = 78
 )
 
 // Enum value maps for Kind.
@@ -190,6 +191,7 @@ var (
 		75: "KIND_INTERRUPT_MESSAGES",
 		76: "KIND_EXPIRE_INVITATIONS",
 		77: "KIND_EXTEND_BACKUP_WINDOW",
+		78: "KIND_REPLACE_BACKUP_KEY",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -270,6 +272,7 @@ var (
 		"KIND_INTERRUPT_MESSAGES":           75,
 		"KIND_EXPIRE_INVITATIONS":           76,
 		"KIND_EXTEND_BACKUP_WINDOW":         77,
+		"KIND_REPLACE_BACKUP_KEY":           78,
 	}
 )
 
@@ -4813,6 +4816,61 @@ func (x *VerifyState) GetHash() uint64 {
 	return 0
 }
 
+// ReplaceBackupKey sets the BackupKey. It has no effect unless the present
+// record has old_index, which is 0 before the first key.
+type ReplaceBackupKey struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	OldIndex uint64                 `protobuf:"varint,1,opt,name=old_index,json=oldIndex,proto3" json:"old_index,omitempty"`
+	// 1 to 64 bytes.
+	Fingerprint   string `protobuf:"bytes,2,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplaceBackupKey) Reset() {
+	*x = ReplaceBackupKey{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplaceBackupKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplaceBackupKey) ProtoMessage() {}
+
+func (x *ReplaceBackupKey) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplaceBackupKey.ProtoReflect.Descriptor instead.
+func (*ReplaceBackupKey) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *ReplaceBackupKey) GetOldIndex() uint64 {
+	if x != nil {
+		return x.OldIndex
+	}
+	return 0
+}
+
+func (x *ReplaceBackupKey) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
+}
+
 // RemoveServers marks servers that leave the cluster. The leader then removes
 // them from raft's configuration.
 type RemoveServers struct {
@@ -4828,7 +4886,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4840,7 +4898,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4853,7 +4911,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -4881,7 +4939,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +4951,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +4964,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -4929,7 +4987,7 @@ type ReplaceBucketMark struct {
 
 func (x *ReplaceBucketMark) Reset() {
 	*x = ReplaceBucketMark{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +4999,7 @@ func (x *ReplaceBucketMark) String() string {
 func (*ReplaceBucketMark) ProtoMessage() {}
 
 func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5012,7 @@ func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBucketMark.ProtoReflect.Descriptor instead.
 func (*ReplaceBucketMark) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ReplaceBucketMark) GetOldName() string {
@@ -4988,7 +5046,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5000,7 +5058,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5013,7 +5071,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -5062,7 +5120,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5074,7 +5132,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5087,7 +5145,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -5101,7 +5159,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5171,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5184,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -5147,7 +5205,7 @@ type ExpireInvitations struct {
 
 func (x *ExpireInvitations) Reset() {
 	*x = ExpireInvitations{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5159,7 +5217,7 @@ func (x *ExpireInvitations) String() string {
 func (*ExpireInvitations) ProtoMessage() {}
 
 func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5172,7 +5230,7 @@ func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireInvitations.ProtoReflect.Descriptor instead.
 func (*ExpireInvitations) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExpireInvitations) GetBeforeMs() int64 {
@@ -5194,7 +5252,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5264,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5277,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -5256,7 +5314,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5326,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5339,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5373,7 +5431,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5443,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5456,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5433,7 +5491,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5445,7 +5503,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5458,7 +5516,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5487,7 +5545,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5499,7 +5557,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5512,7 +5570,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5535,7 +5593,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5547,7 +5605,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5560,7 +5618,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5601,7 +5659,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5613,7 +5671,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5626,7 +5684,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5649,7 +5707,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5661,7 +5719,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5674,7 +5732,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5709,7 +5767,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5721,7 +5779,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5734,7 +5792,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -5766,7 +5824,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5836,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5849,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -5829,7 +5887,7 @@ type ExtendBackupWindow struct {
 
 func (x *ExtendBackupWindow) Reset() {
 	*x = ExtendBackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +5899,7 @@ func (x *ExtendBackupWindow) String() string {
 func (*ExtendBackupWindow) ProtoMessage() {}
 
 func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +5912,7 @@ func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendBackupWindow.ProtoReflect.Descriptor instead.
 func (*ExtendBackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ExtendBackupWindow) GetWindowMs() int64 {
@@ -5886,7 +5944,7 @@ type BackupWindow struct {
 
 func (x *BackupWindow) Reset() {
 	*x = BackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +5956,7 @@ func (x *BackupWindow) String() string {
 func (*BackupWindow) ProtoMessage() {}
 
 func (x *BackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +5969,7 @@ func (x *BackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupWindow.ProtoReflect.Descriptor instead.
 func (*BackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BackupWindow) GetWindowMs() int64 {
@@ -5954,7 +6012,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5966,7 +6024,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5979,7 +6037,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -6036,7 +6094,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6048,7 +6106,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6061,7 +6119,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -6091,7 +6149,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6103,7 +6161,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6116,7 +6174,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -6143,7 +6201,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6213,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6226,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6188,7 +6246,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6200,7 +6258,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6213,7 +6271,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6251,7 +6309,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6263,7 +6321,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6276,7 +6334,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6393,7 +6451,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6405,7 +6463,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6418,7 +6476,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6530,7 +6588,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6542,7 +6600,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6678,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6632,7 +6690,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +6815,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6769,7 +6827,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6811,7 +6869,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6823,7 +6881,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7207,7 +7265,10 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\tMarkState\"7\n" +
 	"\vVerifyState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\x06R\x04hash\"J\n" +
+	"\x04hash\x18\x02 \x01(\x06R\x04hash\"Q\n" +
+	"\x10ReplaceBackupKey\x12\x1b\n" +
+	"\told_index\x18\x01 \x01(\x04R\boldIndex\x12 \n" +
+	"\vfingerprint\x18\x02 \x01(\tR\vfingerprint\"J\n" +
 	"\rRemoveServers\x12\x1d\n" +
 	"\n" +
 	"server_ids\x18\x01 \x03(\tR\tserverIds\x12\x1a\n" +
@@ -7351,7 +7412,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"freedSpace\x12\x1d\n" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
-	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xa3\x0f\n" +
+	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes*\xc0\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -7432,7 +7493,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_STOP_MESSAGE\x10J\x12\x1b\n" +
 	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
 	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
-	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M*\xaa\x02\n" +
+	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M\x12\x1b\n" +
+	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\xaa\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -7525,7 +7587,7 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 89)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
@@ -7593,42 +7655,43 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*RaiseLevel)(nil),                 // 63: raftchat.fsm.v1.RaiseLevel
 	(*MarkState)(nil),                  // 64: raftchat.fsm.v1.MarkState
 	(*VerifyState)(nil),                // 65: raftchat.fsm.v1.VerifyState
-	(*RemoveServers)(nil),              // 66: raftchat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 67: raftchat.fsm.v1.KeepServers
-	(*ReplaceBucketMark)(nil),          // 68: raftchat.fsm.v1.ReplaceBucketMark
-	(*CreateGuest)(nil),                // 69: raftchat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 70: raftchat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 71: raftchat.fsm.v1.ExpireGuest
-	(*ExpireInvitations)(nil),          // 72: raftchat.fsm.v1.ExpireInvitations
-	(*ExpireNames)(nil),                // 73: raftchat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 74: raftchat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 75: raftchat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 76: raftchat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 77: raftchat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 78: raftchat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 79: raftchat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 80: raftchat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 81: raftchat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 82: raftchat.fsm.v1.AdminUpdateSettings
-	(*ExtendBackupWindow)(nil),         // 83: raftchat.fsm.v1.ExtendBackupWindow
-	(*BackupWindow)(nil),               // 84: raftchat.fsm.v1.BackupWindow
-	(*EnsureRoom)(nil),                 // 85: raftchat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 86: raftchat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 87: raftchat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 88: raftchat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 89: raftchat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 90: raftchat.fsm.v1.Settings
-	(*Result)(nil),                     // 91: raftchat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 92: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 93: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 94: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 95: raftchat.fsm.v1.InterruptMessages.Message
+	(*ReplaceBackupKey)(nil),           // 66: raftchat.fsm.v1.ReplaceBackupKey
+	(*RemoveServers)(nil),              // 67: raftchat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 68: raftchat.fsm.v1.KeepServers
+	(*ReplaceBucketMark)(nil),          // 69: raftchat.fsm.v1.ReplaceBucketMark
+	(*CreateGuest)(nil),                // 70: raftchat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 71: raftchat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 72: raftchat.fsm.v1.ExpireGuest
+	(*ExpireInvitations)(nil),          // 73: raftchat.fsm.v1.ExpireInvitations
+	(*ExpireNames)(nil),                // 74: raftchat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 75: raftchat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 76: raftchat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 77: raftchat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 78: raftchat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 79: raftchat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 80: raftchat.fsm.v1.AdminDeleteRoom
+	(*AdminDeleteMessages)(nil),        // 81: raftchat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 82: raftchat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 83: raftchat.fsm.v1.AdminUpdateSettings
+	(*ExtendBackupWindow)(nil),         // 84: raftchat.fsm.v1.ExtendBackupWindow
+	(*BackupWindow)(nil),               // 85: raftchat.fsm.v1.BackupWindow
+	(*EnsureRoom)(nil),                 // 86: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 87: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 88: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 89: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 90: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 91: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 92: raftchat.fsm.v1.Result
+	(*ImportMessages_User)(nil),        // 93: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 94: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 95: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 96: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
 	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	93, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	92, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	94, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	93, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
 	3,  // 4: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
 	38, // 5: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
 	38, // 6: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
@@ -7643,19 +7706,19 @@ var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	4,  // 15: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
 	4,  // 16: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
 	43, // 17: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	95, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	96, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
 	43, // 19: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
 	5,  // 20: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
 	4,  // 21: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	90, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	91, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
 	38, // 23: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
 	39, // 24: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
 	49, // 25: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
 	40, // 26: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	84, // 27: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	85, // 27: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
 	6,  // 28: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
 	1,  // 29: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	94, // 30: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	95, // 30: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
 	43, // 31: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
 	32, // [32:32] is the sub-list for method output_type
 	32, // [32:32] is the sub-list for method input_type
@@ -7680,17 +7743,17 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 		(*SendMessage_RoomKey)(nil),
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[67].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[78].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[83].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[68].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[79].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[84].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   89,
+			NumMessages:   90,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3757,6 +3757,61 @@ func (x *BucketMark) GetClusterId() string {
 	return ""
 }
 
+// BackupKey identifies the key that encrypts the backups of the cluster. The
+// key itself is in neither the log nor the state.
+type BackupKey struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Fingerprint string                 `protobuf:"bytes,1,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// The log entry that has set the fingerprint.
+	Index         uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupKey) Reset() {
+	*x = BackupKey{}
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupKey) ProtoMessage() {}
+
+func (x *BackupKey) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupKey.ProtoReflect.Descriptor instead.
+func (*BackupKey) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *BackupKey) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
+}
+
+func (x *BackupKey) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 // Snapshot is the manifest of a snapshot. It is stored beside the files, and
 // sent before them.
 type Snapshot struct {
@@ -3784,7 +3839,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3796,7 +3851,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3809,7 +3864,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -3886,7 +3941,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +3953,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +3994,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3951,7 +4006,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3964,7 +4019,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31, 0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{32, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -4322,7 +4377,10 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"BucketMark\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\xe5\x02\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\"C\n" +
+	"\tBackupKey\x12 \n" +
+	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"\xe5\x02\n" +
 	"\bSnapshot\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -4380,7 +4438,7 @@ func file_raftchat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftchat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_raftchat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(StreamState)(0),             // 0: raftchat.fsm.v1.StreamState
 	(FileStatus)(0),              // 1: raftchat.fsm.v1.FileStatus
@@ -4416,39 +4474,40 @@ var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(*RemovedServers)(nil),       // 31: raftchat.fsm.v1.RemovedServers
 	(*RemovedServer)(nil),        // 32: raftchat.fsm.v1.RemovedServer
 	(*BucketMark)(nil),           // 33: raftchat.fsm.v1.BucketMark
-	(*Snapshot)(nil),             // 34: raftchat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 35: raftchat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 36: raftchat.fsm.v1.Snapshot.File
-	(AccountKind)(0),             // 37: raftchat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 38: raftchat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 39: raftchat.fsm.v1.Rules
-	(Role)(0),                    // 40: raftchat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 41: raftchat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 42: raftchat.fsm.v1.Attachment
-	(*Result)(nil),               // 43: raftchat.fsm.v1.Result
+	(*BackupKey)(nil),            // 34: raftchat.fsm.v1.BackupKey
+	(*Snapshot)(nil),             // 35: raftchat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 36: raftchat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 37: raftchat.fsm.v1.Snapshot.File
+	(AccountKind)(0),             // 38: raftchat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 39: raftchat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 40: raftchat.fsm.v1.Rules
+	(Role)(0),                    // 41: raftchat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 42: raftchat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 43: raftchat.fsm.v1.Attachment
+	(*Result)(nil),               // 44: raftchat.fsm.v1.Result
 }
 var file_raftchat_fsm_v1_record_proto_depIdxs = []int32{
 	4,  // 0: raftchat.fsm.v1.Meta.mark:type_name -> raftchat.fsm.v1.Mark
-	37, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
-	38, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
-	39, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
-	40, // 4: raftchat.fsm.v1.Member.role:type_name -> raftchat.fsm.v1.Role
-	41, // 5: raftchat.fsm.v1.Member.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	40, // 6: raftchat.fsm.v1.Member.inviter_role:type_name -> raftchat.fsm.v1.Role
-	40, // 7: raftchat.fsm.v1.Member.restricted_by:type_name -> raftchat.fsm.v1.Role
-	42, // 8: raftchat.fsm.v1.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	38, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	39, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
+	40, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
+	41, // 4: raftchat.fsm.v1.Member.role:type_name -> raftchat.fsm.v1.Role
+	42, // 5: raftchat.fsm.v1.Member.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	41, // 6: raftchat.fsm.v1.Member.inviter_role:type_name -> raftchat.fsm.v1.Role
+	41, // 7: raftchat.fsm.v1.Member.restricted_by:type_name -> raftchat.fsm.v1.Role
+	43, // 8: raftchat.fsm.v1.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
 	19, // 9: raftchat.fsm.v1.Message.reactions:type_name -> raftchat.fsm.v1.Reaction
 	18, // 10: raftchat.fsm.v1.Message.mention_history:type_name -> raftchat.fsm.v1.FirstMention
 	0,  // 11: raftchat.fsm.v1.Message.stream_state:type_name -> raftchat.fsm.v1.StreamState
 	1,  // 12: raftchat.fsm.v1.File.status:type_name -> raftchat.fsm.v1.FileStatus
-	35, // 13: raftchat.fsm.v1.Report.copies:type_name -> raftchat.fsm.v1.Report.Copy
+	36, // 13: raftchat.fsm.v1.Report.copies:type_name -> raftchat.fsm.v1.Report.Copy
 	26, // 14: raftchat.fsm.v1.Sinks.sinks:type_name -> raftchat.fsm.v1.Sink
 	28, // 15: raftchat.fsm.v1.SinkEvents.events:type_name -> raftchat.fsm.v1.SinkEvent
 	2,  // 16: raftchat.fsm.v1.SinkEvent.kind:type_name -> raftchat.fsm.v1.SinkEventKind
 	29, // 17: raftchat.fsm.v1.SinkEvent.effect:type_name -> raftchat.fsm.v1.Effect
-	43, // 18: raftchat.fsm.v1.Operation.result:type_name -> raftchat.fsm.v1.Result
+	44, // 18: raftchat.fsm.v1.Operation.result:type_name -> raftchat.fsm.v1.Result
 	32, // 19: raftchat.fsm.v1.RemovedServers.servers:type_name -> raftchat.fsm.v1.RemovedServer
-	36, // 20: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
+	37, // 20: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
 	14, // 21: raftchat.fsm.v1.Report.Copy.message:type_name -> raftchat.fsm.v1.Message
 	22, // [22:22] is the sub-list for method output_type
 	22, // [22:22] is the sub-list for method input_type
@@ -4486,7 +4545,7 @@ func file_raftchat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_record_proto_rawDesc), len(file_raftchat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

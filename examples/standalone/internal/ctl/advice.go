@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"example.com/chat"
+	"example.com/chat/fsm/offline"
 	"example.com/chat/rpc/client"
 )
 
@@ -25,6 +26,7 @@ var advice = []struct {
 	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
+	{offline.ErrBackupKey, "CHAT_BACKUP_KEY contains the keys, with spaces between them"},
 	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +
 		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
 }

@@ -21,6 +21,9 @@ const standardFile = "-"
 // writeBackup writes a backup. During a split brain, it still writes the
 // backup, but returns an error, because the backup may be of the wrong cluster.
 func writeBackup(ctx context.Context, c *call) error {
+	if err := c.readBackupKeys(); err != nil {
+		return err
+	}
 	status, err := c.requestStatus(ctx)
 	switch {
 	case err != nil:
@@ -29,7 +32,7 @@ func writeBackup(ctx context.Context, c *call) error {
 			"the command status shows the next step; " +
 			"to save the data of a node now, stop it and copy its data directory")
 	case c.to == standardFile:
-		err = c.cluster.Backup(ctx, io.MultiWriter(c.out, &c.progress))
+		err = c.downloadBackup(ctx, c.out)
 	default:
 		err = writeBackupFile(ctx, c)
 	}
@@ -59,12 +62,14 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	err = errors.Join(c.cluster.Backup(ctx, io.MultiWriter(f, &c.progress)), f.Close())
+	err = errors.Join(c.downloadBackup(ctx, f), f.Close())
 	if err != nil {
 		return err
 	}
-	v, err := offline.Verify(ctx, f.Name(), offline.WithProgress(c.progress.show))
-	if err != nil {
+	v, err := offline.Verify(ctx, f.Name(), c.verifyOptions()...)
+	if errors.Is(err, offline.ErrBackupKey) {
+		return fmt.Errorf("%s was not written, because this command needs the key of the nodes to verify it: %w", c.to, err)
+	} else if err != nil {
 		return err
 	}
 	if err := config.PublishFile(f.Name(), c.to, os.Rename); err != nil {
@@ -79,6 +84,9 @@ func writeBackupFile(ctx context.Context, c *call) (err error) {
 func verifyData(ctx context.Context, c *call) error {
 	if (len(c.arguments) == 0) == (c.bucket == "") {
 		return config.UsageErrorf("want either PATH or --bucket")
+	}
+	if err := c.readBackupKeys(); err != nil {
+		return err
 	}
 	if c.bucket != "" {
 		return verifyBucket(ctx, c)
@@ -96,7 +104,7 @@ func verifyData(ctx context.Context, c *call) error {
 			return err
 		}
 	}
-	v, err := offline.Verify(ctx, path, offline.WithProgress(c.progress.show))
+	v, err := offline.Verify(ctx, path, c.verifyOptions()...)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,6 +88,11 @@ func AddCommands(root *cobra.Command) {
 		cmd.Flags().AddFlag(connection.Lookup("json"))
 		root.AddCommand(cmd)
 	}
+	for _, cmd := range root.Commands() {
+		if name := cmd.Name(); name == "backup" || name == "verify" || name == "restore" {
+			cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + config.BackupKeyHelp
+		}
+	}
 }
 
 // call is one execution of a tool.
@@ -96,6 +102,7 @@ type call struct {
 	in       io.Reader
 	out      io.Writer
 	progress progress
+	keys     backupKeys    // see readBackupKeys
 	cluster  *admin.Client // nil for offline tools, and for status --ready
 }
 

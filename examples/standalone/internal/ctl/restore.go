@@ -36,6 +36,9 @@ func restoreBackup(ctx context.Context, c *call) error {
 		NodeID: c.id, DataDir: c.dataDir, Advertise: net.JoinHostPort(c.host, strconv.Itoa(c.port)),
 		ResetTime: c.resetTime, TakeBucket: c.takeBucket, Progress: c.progress.show,
 	}
+	if o.BackupKey, o.OldBackupKeys, err = config.BackupKeys(); err != nil {
+		return err
+	}
 	if c.bucket != "" {
 		if o.Bucket, err = bucketurl.Open(c.bucket); err != nil {
 			return err
@@ -163,7 +166,7 @@ func verifyBucket(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	v, err := offline.VerifyBucket(ctx, b, offline.WithProgress(c.progress.show))
+	v, err := offline.VerifyBucket(ctx, b, c.verifyOptions()...)
 	if len(v.Ranges) == 0 && err != nil {
 		return advisedError{err}
 	}
