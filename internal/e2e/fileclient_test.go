@@ -7,12 +7,18 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
@@ -48,6 +54,31 @@ func TestTransfer_NodeIsKilled(t *testing.T) {
 		if got = append(got, must.Get(io.ReadAll(download))...); !bytes.Equal(got, content) {
 			t.Errorf("got %d other bytes", len(got))
 		}
+	})
+}
+
+// TestTransfer_BucketFailsOnce: the only node stores a photo, but the response
+// of the bucket is an error. The retry must fit into a quota for one photo, and
+// leave one object.
+func TestTransfer_BucketFailsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx, photo := chattest.New(t, 1), t.Context(), make([]byte, 1<<20)
+		alice := c.Client("alice")
+		must.Get(c.Nodes[0].Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{FileQuotaBytes: new(int64(3 << 19))}))
+		var puts atomic.Int64
+		c.Bucket.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call.Method == "Put" && strings.HasPrefix(call.Key, "files/") && puts.Add(1) == 1 {
+				must.Do(c.Bucket.Put(ctx, call.Key, bytes.NewReader(photo), int64(len(photo))))
+				return errors.New("503 SlowDown")
+			}
+			return nil
+		})
+		file := must.Get(alice.Upload(ctx, bytes.NewReader(photo), client.UploadOptions{}))
+		_, err := alice.Upload(ctx, bytes.NewReader(photo), client.UploadOptions{})
+		assert.IsError(t, err, client.ErrQuotaExceeded)
+		time.Sleep(3 * time.Minute)
+		assert.Equal(t, []string{strings.Replace(file.URI, "chat-file:", "files/", 1)},
+			slices.Collect(maps.Keys(c.Bucket.Objects("files/"))))
 	})
 }
 

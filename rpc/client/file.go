@@ -25,7 +25,7 @@ var (
 	ErrNoBucket = chaterr.ErrNoBucket
 
 	// ErrBucketUnavailable means that the storage for files fails or does not
-	// respond. Messages still work. Retry later.
+	// respond, also after a few retries. Messages still work. Retry later.
 	ErrBucketUnavailable = chaterr.ErrBucketUnavailable
 
 	// ErrFileTooLarge means that the file is larger than the cluster allows,

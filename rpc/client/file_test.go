@@ -134,6 +134,29 @@ func TestTransfer_GivesUp(t *testing.T) {
 	}
 }
 
+// A bucket that is down ends an upload after a few attempts. A reader that
+// cannot start again must not hide that cause.
+func TestUpload_BucketIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, large := newFakeCluster(t), newContent(maxHeadBytes+2)
+		n := c.startNode("n1:1")
+		for want, r := range map[int]io.Reader{
+			1 + maxBucketRetries: bytes.NewReader(large),
+			1:                    bytes.NewBuffer(large),
+		} {
+			attempts := 0
+			n.beforeFrame = failAt(len(large), func(context.Context) error {
+				attempts++
+				return wireError(chaterr.ErrBucketUnavailable)
+			})
+			_, err := c.newClient(n).Upload(t.Context(), r, UploadOptions{Size: int64(len(large))})
+			if !errors.Is(err, ErrBucketUnavailable) || attempts != want {
+				t.Errorf("got %v after %d attempts, want %d", err, attempts, want)
+			}
+		}
+	})
+}
+
 func TestUpload_Readers(t *testing.T) {
 	heavy.Only(t)
 	errDisk, large := errors.New("the disk fails"), newContent(maxHeadBytes+2*uploadFrameBytes)

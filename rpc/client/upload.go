@@ -76,7 +76,7 @@ type UploadOptions struct {
 // can seek, such as a file, unless the failure occurs in the first 4 MiB. If
 // ctx has no deadline, Upload gives up when its attempts have got no further
 // for 30 seconds, or a few minutes if the nodes are unresponsive. ctx cannot
-// interrupt a call of r.Read.
+// interrupt a call of r.Read. If the bucket fails, Upload retries three times.
 //
 // After an error, retry the upload: an unused file does no harm.
 //
@@ -106,12 +106,16 @@ type upload struct {
 	source     *uploadSource
 	onProgress func(sent, size int64) // may be nil
 	response   *chatpb.UploadFileResponse
+	failure    error // with which a node has ended the last attempt
 }
 
 // sendToNode sends the whole file to one node.
 func (u *upload) sendToNode(ctx context.Context, conn *connection, watchdog *watchdog) error {
 	content, err := u.source.rewind()
 	if err != nil {
+		if errors.Is(u.failure, chaterr.ErrBucketUnavailable) {
+			err = u.failure
+		}
 		return finalError{err}
 	}
 	var header metadata.MD
@@ -144,6 +148,7 @@ func (u *upload) sendToNode(ctx context.Context, conn *connection, watchdog *wat
 	}
 	watchdog.extend(time.Duration(min(u.position, maxBufferedBytes)) * time.Second / slowBytesPerSecond)
 	u.response, err = stream.CloseAndRecv()
+	u.failure = grpcerr.FromStatus(err)
 	u.client.updateIndexFromHeader(header)
 	return err
 }

@@ -3,6 +3,7 @@ package web_test
 import (
 	"archive/zip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,12 +21,14 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 )
 
 // TestScript_Files runs testdata/files.mjs in Node.js. After a request for
-// /trap, the node that next transfers a megabyte is killed.
+// /trap, the node that next transfers a megabyte is killed. After one for
+// /bucket?fails=true, the bucket fails uploads.
 func TestScript_Files(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
@@ -59,6 +62,12 @@ func TestScript_Files(t *testing.T) {
 				isArmed.Store(true)
 				return
 			}
+			if r.URL.Path == "/bucket" {
+				if c.Bucket.Heal(); r.FormValue("fails") == "true" {
+					c.Bucket.Intercept(failUploads)
+				}
+				return
+			}
 			trap := &trappedTransfer{ResponseWriter: w, ReadCloser: r.Body, spring: spring}
 			if r.ContentLength > 0 {
 				r = r.Clone(r.Context())
@@ -89,6 +98,13 @@ func TestScript_Files(t *testing.T) {
 			t.Errorf("%s has %q, want %q", archive.File[i].Name, got, want)
 		}
 	}
+}
+
+func failUploads(_ context.Context, call buckettest.Call) error {
+	if call.Method == "Put" && strings.HasPrefix(call.Key, "files/") {
+		return errors.New("503 SlowDown")
+	}
+	return nil
 }
 
 // trappedTransfer is the body of a request and the writer of its response. It

@@ -62,6 +62,22 @@ await assert.rejects(connect("bob", { fetch: reject }).files.upload(new Blob([])
 const huge = new Blob(Array(40).fill(new Blob([content])));
 await assert.rejects(alice.files.upload(huge), { reason: "FILE_TOO_LARGE" });
 
+// The bucket fails twice, and then for good.
+let failures = 0;
+const failBucket = (count) => async (url, init) => {
+  if (!url.includes("/files?")) return fetch(url, init);
+  await fetch(url.replace(/files\?.*/, `bucket?fails=${failures < count}`));
+  const response = await fetch(url, init);
+  if (response.status === 503) failures++;
+  return response;
+};
+await connect("bob", { fetch: failBucket(2) }).files.upload(new Blob(["x"]));
+failures = 0;
+const failed = connect("bob", { fetch: failBucket(Infinity) }).files.upload(new Blob(["x"]));
+await assert.rejects(failed, { reason: "BUCKET_UNAVAILABLE" });
+assert.ok(failures >= 4);
+await Promise.allSettled(endpoints.map((url) => fetch(`${url}/bucket`)));
+
 await alice.messages.deleteMessages({ roomId: receipt.roomId, seqs: [receipt.seq] });
 await assert.rejects(toBuffer(bob.files.stream(file.uri)), { reason: "NO_SUCH_FILE" });
 const note = await alice.files.upload(new File(["hello"], "grüße.txt"));

@@ -24,6 +24,10 @@ export const responseTimeout = 2_000;
 export const maxResponseTimeout = 10_000;
 const minOverloadDelay = 200;
 
+/** Each retry after BUCKET_UNAVAILABLE sends a whole file again, so they are few. */
+const maxBucketRetries = 3;
+const bucketRetryDelay = 1000;
+
 /**
  * A transfer may take any time, so it has a timeout only for the milliseconds
  * in which nothing moves. This timeout doubles in the same way. Its maximum is
@@ -133,6 +137,7 @@ export class FailoverTransport implements Transport {
     let maybeDone = false;
     // triedOther says that the call has already moved away from a busy node.
     let triedOther = false;
+    let bucketRetries = 0;
     // lastError is from the last attempt that the time limit has not cut short.
     let lastError: ChatError | undefined;
     let furthest = 0; // position of the transfer
@@ -174,10 +179,11 @@ export class FailoverTransport implements Transport {
       let backoff: Promise<unknown>;
       if (failure.errorClass === "rejected") {
         this.endpoints.markWorking(endpoint);
-        // Perhaps only this node cannot reach the bucket.
-        if (failure.error.reason === "BUCKET_UNAVAILABLE" && !triedOther && this.endpoints.preferOther(endpoint)) {
-          triedOther = true;
-          continue;
+        // Perhaps only this node cannot reach the bucket, or the bucket has
+        // failed only this request.
+        if (failure.error.reason === "BUCKET_UNAVAILABLE" && bucketRetries++ < maxBucketRetries) {
+          if (bucketRetries === 1 && this.endpoints.preferOther(endpoint)) continue;
+          failure.retryDelay = bucketRetryDelay * (1 + Math.random() / 2);
         }
         // A call that replaces the session would wait for itself.
         const successor = !call.replacesSession && (await this.session.successor(token, failure.error));
