@@ -16,7 +16,7 @@ BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -79,13 +79,19 @@ race:
 		./internal/base/grpcdial ./fsm/internal/replica/admission ./fsm/internal/replica/clock ./fsm/internal/maintenance ./rpc/internal/operator ./fsm/internal/fencing ./fsm/bucket/...
 
 # long has the tests that seldom find a defect, or take too long for CI. A workflow runs it every night.
-long: long-test long-race long-browser long-hosts bench bench-peers sizes fuzz
+long: long-test long-s3 long-race long-browser long-hosts bench bench-peers sizes fuzz
 
 long-test:
 	$(GO) test -tags long -timeout 1h ./...
 	$(GO) test ./fsm/internal/fencing -run TestLease_Random -seeds 1000 -timeout 1h
 	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
 	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
+
+# long-s3 runs the contract of a bucket and the disaster test on four real S3 servers, of which CI has two. It needs micromamba.
+long-s3:
+	.ci/install-s3 minio rclone garage weed
+	PATH="$(BIN)/s3/bin:$$PATH" CHAT_S3=required $(GO) test -tags long -count=1 -run '^Test(Servers|Disaster)$$' \
+		./fsm/bucket/s3 ./examples/standalone
 
 long-race:
 	$(RACE) ./...

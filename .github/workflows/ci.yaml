@@ -15,5 +15,5 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # for SeaweedFS
+      - uses: mamba-org/setup-micromamba@v2 # for the S3 servers
       - run: .ci/run

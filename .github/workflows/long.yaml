@@ -14,6 +14,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2 # for the S3 servers
       - run: make --keep-going long # the runner's image has chromium and npm
       - name: Keep the inputs that a fuzz target has found
         if: failure()

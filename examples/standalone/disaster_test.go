@@ -54,11 +54,10 @@ type send struct {
 // another one the newest state.
 func TestDisaster(t *testing.T) {
 	heavy.Only(t)
-	s3 := s3test.Start(t)
-	for _, variable := range s3.Env() {
-		name, value, _ := strings.Cut(variable, "=")
-		t.Setenv(name, value)
-	}
+	s3test.Run(t, runDisaster)
+}
+
+func runDisaster(t *testing.T, s3 *s3test.Server) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	d := &disaster{T: t, ctx: ctx, dir: t.TempDir(), bucket: s3.URL("prod")}

@@ -45,6 +45,15 @@ type Bucket interface {
 	Delete(ctx context.Context, key string) error
 }
 
+// Versioner is an optional interface of a [Bucket] whose service can keep old
+// versions of objects. A node warns of such a bucket, because it keeps what
+// users have deleted.
+type Versioner interface {
+	// KeepsVersions reports whether deleted and replaced objects stay in the
+	// service, as far as earlier calls have shown. It must not block.
+	KeepsVersions() bool
+}
+
 // Object describes an object in the result of [Bucket.List].
 type Object struct {
 	Key  string

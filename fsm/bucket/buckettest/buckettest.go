@@ -91,7 +91,8 @@ func (s suite) checkAllOrNothing() {
 }
 
 func (s suite) checkSeek() {
-	s.put("a", "0123456789")
+	const skip = 10_000 // so that a bucket does not hold the object in memory
+	s.put("a", "0123456789"+strings.Repeat("-", skip)+"0123456789")
 	r, err := s.bucket.Open(s.t.Context(), s.prefix+"a")
 	if err != nil {
 		s.t.Fatal(err)
@@ -102,8 +103,9 @@ func (s suite) checkSeek() {
 		position int64
 		next     string // up to two bytes
 	}{
-		{0, io.SeekEnd, 10, ""}, {0, io.SeekStart, 0, "01"}, {0, io.SeekCurrent, 2, "23"}, {7, io.SeekStart, 7, "78"},
-		{-6, io.SeekCurrent, 3, "34"}, {-1, io.SeekEnd, 9, "9"}, {20, io.SeekStart, 20, ""}, {1, io.SeekStart, 1, "12"},
+		{0, io.SeekEnd, skip + 20, ""}, {0, io.SeekStart, 0, "01"}, {0, io.SeekCurrent, 2, "23"},
+		{7, io.SeekStart, 7, "78"}, {-6, io.SeekCurrent, 3, "34"}, {-1, io.SeekEnd, skip + 19, "9"},
+		{2 * skip, io.SeekStart, 2 * skip, ""}, {1, io.SeekStart, 1, "12"},
 	} {
 		position, err := r.Seek(c.offset, c.whence)
 		next, readErr := io.ReadAll(io.LimitReader(r, 2))

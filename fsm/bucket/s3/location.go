@@ -17,6 +17,7 @@ type location struct {
 	host   string // of the service, perhaps with a port
 	secure bool
 	region string // empty if the service must be asked
+	kmsKey string // empty unless writes must name a key of KMS
 }
 
 // parseLocation reads the URL of a bucket. Somebody may have put credentials
@@ -41,14 +42,14 @@ func parseLocation(text string) (location, error) {
 	}
 	query, err := url.ParseQuery(u.RawQuery)
 	for name, values := range query {
-		if name != "endpoint" && name != "region" || len(values) > 1 {
+		if name != "endpoint" && name != "region" && name != "kms-key" || len(values) > 1 {
 			err = errors.ErrUnsupported
 		}
 	}
 	if err != nil {
-		return l, errors.New("invalid parameters in the URL: want only endpoint and region, each at most once")
+		return l, errors.New("invalid parameters in the URL: want only endpoint, region and kms-key, each at most once")
 	}
-	l.region = query.Get("region")
+	l.region, l.kmsKey = query.Get("region"), query.Get("kms-key")
 	if query.Has("endpoint") {
 		e, err := url.Parse(query.Get("endpoint"))
 		if err != nil || e.Host == "" || e.Scheme != "http" && e.Scheme != "https" ||

@@ -1,32 +1,30 @@
 package s3
 
 import (
-	"bytes"
-	"errors"
+	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/iotest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 
-	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 )
 
 func TestParseLocation(t *testing.T) {
 	const aws = "s3.amazonaws.com"
 	for url, want := range map[string]location{
-		"s3://chat":                               {"chat", "", aws, true, ""},
-		"s3://chat/a/b/?region=eu-west-1":         {"chat", "a/b/", aws, true, "eu-west-1"},
-		"s3://chat/?endpoint=http://[::1]:9000/":  {"chat", "", "[::1]:9000", false, ""},
-		"s3://chat/a?endpoint=https://s3.example": {"chat", "a/", "s3.example", true, ""},
+		"s3://chat":                               {"chat", "", aws, true, "", ""},
+		"s3://chat/a/b/?region=eu-west-1":         {"chat", "a/b/", aws, true, "eu-west-1", ""},
+		"s3://chat?kms-key=alias/chat":            {"chat", "", aws, true, "", "alias/chat"},
+		"s3://chat/?endpoint=http://[::1]:9000/":  {"chat", "", "[::1]:9000", false, "", ""},
+		"s3://chat/a?endpoint=https://s3.example": {"chat", "a/", "s3.example", true, "", ""},
 	} {
 		if got, err := parseLocation(url); got != want || err != nil {
 			t.Errorf("%s: got %+v, %v, want %+v", url, got, err, want)
@@ -44,13 +42,75 @@ func TestParseLocation(t *testing.T) {
 	}
 }
 
+func mustOpen(t *testing.T, url string, opts ...Option) *Bucket {
+	t.Helper()
+	b, err := Open(url, opts...)
+	assert.NoError(t, err)
+	return b
+}
+
 func openFake(t *testing.T, handler http.HandlerFunc) *Bucket {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	b, err := Open("s3://chat?region=test&endpoint="+server.URL, WithCredentials("HIDDEN-ID", "HIDDEN"))
-	assert.NoError(t, err)
-	return b
+	return mustOpen(t, "s3://chat?region=test&endpoint="+server.URL, WithCredentials("HIDDEN-ID", "HIDDEN"))
+}
+
+func put(t *testing.T, b *Bucket, key, data string) {
+	t.Helper()
+	assert.NoError(t, b.Put(t.Context(), key, strings.NewReader(data), int64(len(data))))
+}
+
+// callAll returns the error of each method.
+func callAll(ctx context.Context, b *Bucket) map[string]error {
+	errs := map[string]error{"Put": b.Put(ctx, "a", strings.NewReader("x"), 1), "List": nil}
+	_, errs["Open"] = b.Open(ctx, "missing")
+	errs["Delete"] = b.Delete(ctx, "a")
+	for _, err := range b.List(ctx, "", "") {
+		errs["List"] = err
+	}
+	return errs
+}
+
+func wantError(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		assert.Contains(t, fmt.Sprint(err), part)
+	}
+}
+
+func TestBucket_ErrorQuotesService(t *testing.T) {
+	for _, c := range []struct{ response, want string }{
+		{"<Code>InvalidRequest</Code><Message>The moon is full.</Message>", `400 "InvalidRequest": "The moon is full."`},
+		{"<Code>PermanentRedirect</Code><Region>eu-west-1</Region>", `set the region in the URL to "eu-west-1"`},
+		{"<Code>Long</Code><Message>" + strings.Repeat("a\n", 10_000) + "</Message>", `"a\na\n`},
+	} {
+		b := openFake(t, func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "<Error>"+c.response+"</Error>", http.StatusBadRequest)
+		})
+		for method, err := range callAll(t.Context(), b) {
+			if text := fmt.Sprint(err); !strings.Contains(text, c.want) || len(text) > 600 {
+				t.Errorf("%s: got %v, want a short error with %s", method, err, c.want)
+			}
+		}
+	}
+}
+
+// TestOpen_Denied: with credentials for a prefix, Amazon responds to the request
+// for a missing object with 403.
+func TestOpen_Denied(t *testing.T) {
+	f := &fake{reject: func(r *http.Request) (int, string) {
+		if r.Method == http.MethodGet && !r.URL.Query().Has("list-type") {
+			return http.StatusForbidden, "AccessDenied"
+		}
+		return 0, ""
+	}}
+	b := openFake(t, f.ServeHTTP)
+	put(t, b, "ab", "x")
+	_, err := b.Open(t.Context(), "a")
+	assert.IsError(t, err, fs.ErrNotExist)
+	_, err = b.Open(t.Context(), "ab")
+	wantError(t, err, "AccessDenied", "s3:GetObject")
 }
 
 // TestBucket_ErrorQuotesRequest: the page of a proxy or the message of a
@@ -67,10 +127,31 @@ func TestBucket_ErrorQuotesRequest(t *testing.T) {
 	}
 }
 
+// TestOpen_DuringReplacement: rclone responds with an empty object, or with none
+// of the announced bytes, while it overwrites an object.
+func TestOpen_DuringReplacement(t *testing.T) {
+	var requests atomic.Int64
+	b := openFake(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("ETag", `"1"`)
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		switch requests.Add(1) {
+		case 1:
+		case 2, 3:
+			w.Header().Set("Content-Length", "5")
+		case 4:
+			w.Header().Set("Content-Length", "5")
+			w.WriteHeader(http.StatusInternalServerError)
+		default:
+			_, _ = io.WriteString(w, "lease")
+		}
+	})
+	assert.Equal(t, "lease", string(must.Get(io.ReadAll(must.Get(b.Open(t.Context(), "owner"))))))
+}
+
 // TestObject_BrokenConnection: a read continues at its position, but never with
 // other bytes.
 func TestObject_BrokenConnection(t *testing.T) {
-	const data = "0123456789"
+	data := strings.Repeat("0123456789", tinySize)
 	for name, c := range map[string]struct {
 		second func(http.ResponseWriter, *http.Request)
 		want   string
@@ -95,30 +176,5 @@ func TestObject_BrokenConnection(t *testing.T) {
 			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
 		}
 		assert.NoError(t, r.Close())
-	}
-}
-
-// TestPut_Streams breaks 20 Puts of 100 MiB off after their first bytes. By
-// default, minio-go would have allocated a part of 16 MiB for each of them.
-func TestPut_Streams(t *testing.T) {
-	heavy.Only(t) // minio-go backs off after a failed request
-	const count, size = 20, 100 << 20
-	b := openFake(t, func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })
-	head, broken := make([]byte, 512<<10), errors.New("broken")
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	var puts sync.WaitGroup
-	for range count {
-		puts.Go(func() {
-			r := io.MultiReader(bytes.NewReader(head), iotest.ErrReader(broken))
-			if err := b.Put(t.Context(), "a", r, size); !errors.Is(err, broken) {
-				t.Errorf("got %v, want %v", err, broken)
-			}
-		})
-	}
-	puts.Wait()
-	runtime.ReadMemStats(&after)
-	if got := after.TotalAlloc - before.TotalAlloc; got > count<<20 {
-		t.Errorf("the Puts have allocated %d MiB, want at most %d", got>>20, count)
 	}
 }

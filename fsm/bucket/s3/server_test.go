@@ -9,57 +9,126 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/s3test"
 )
 
-// TestSeaweedFS has all tests with a real server, so that they share its start.
-func TestSeaweedFS(t *testing.T) {
-	server := s3test.Start(t)
-	t.Setenv("AWS_ACCESS_KEY_ID", server.AccessKey)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", server.SecretKey)
-	b := mustOpen(t, server.URL("a/b"))
-	t.Run("Contract", func(t *testing.T) { buckettest.Run(t, b) })
-	t.Run("Mistakes", func(t *testing.T) { checkMistakes(t, server) })
-	t.Run("Hang", func(t *testing.T) { checkHang(t, server, b) })
+// TestServers has all tests with real servers, so that they share their start.
+func TestServers(t *testing.T) {
+	s3test.Run(t, func(t *testing.T, server *s3test.Server) {
+		b := mustOpen(t, server.URL("a/b"))
+		t.Run("Contract", func(t *testing.T) { buckettest.Run(t, b) })
+		t.Run("Large", func(t *testing.T) { checkLarge(t, mustOpen(t, server.URL("large"))) })
+		t.Run("Pages", func(t *testing.T) { checkServerPages(t, server) })
+		t.Run("Mistakes", func(t *testing.T) { checkMistakes(t, server) })
+		t.Run("Hang", func(t *testing.T) { checkHang(t, server, b) })
+		assert.False(t, b.KeepsVersions())
+		if server.Name == "MinIO" {
+			t.Run("Policies", func(t *testing.T) { checkPolicies(t, server) })
+			t.Run("Versioning", func(t *testing.T) { checkVersioning(t, server) })
+			t.Run("ObjectLock", func(t *testing.T) { checkObjectLock(t, server) })
+		}
+	})
 }
 
-func mustOpen(t *testing.T, url string, opts ...Option) *Bucket {
-	t.Helper()
-	b, err := Open(url, opts...)
-	assert.NoError(t, err)
-	return b
+// checkServerPages counts requests in a proxy, which also shortens the pages, so
+// that few objects fill many of them.
+func checkServerPages(t *testing.T, server *s3test.Server) {
+	var requests atomic.Int64
+	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(must.Get(url.Parse(server.Endpoint)))
+		if query := r.Out.URL.Query(); query.Has("list-type") {
+			requests.Add(1)
+			query.Set("max-keys", fmt.Sprint(pageSize))
+			r.Out.URL.RawQuery = query.Encode()
+		}
+		r.Out.Header.Del("Authorization")
+		r.Out = signer.SignV4(*r.Out, server.AccessKey, server.SecretKey, "", s3test.Region)
+	}}
+	proxy := httptest.NewServer(forward)
+	defer proxy.Close()
+	b := mustOpen(t, "s3://chat/pages?region="+s3test.Region+"&endpoint="+proxy.URL)
+	checkPages(t, b, &requests, server.Name != "rclone")
 }
 
-// callAll returns the error of each method.
-func callAll(ctx context.Context, b *Bucket) map[string]error {
-	errs := map[string]error{"Put": b.Put(ctx, "a", strings.NewReader("x"), 1), "List": nil}
-	_, errs["Open"] = b.Open(ctx, "missing")
-	errs["Delete"] = b.Delete(ctx, "a")
-	for _, err := range b.List(ctx, "", "") {
-		errs["List"] = err
+// checkPolicies uses credentials that are restricted as those of an operator may
+// be. MinIO evaluates the policies of Amazon.
+func checkPolicies(t *testing.T, server *s3test.Server) {
+	open := func(parameters, statement string) *Bucket {
+		c := must.Get(credentials.NewSTSAssumeRole(server.Endpoint, credentials.STSAssumeRoleOptions{
+			AccessKey: server.AccessKey, SecretKey: server.SecretKey, Location: s3test.Region,
+			Policy: `{"Version": "2012-10-17", "Statement": [
+				{"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::chat",
+					"Condition": {"StringLike": {"s3:prefix": "own/*"}}},
+				{"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
+					"Resource": "arn:aws:s3:::chat/own/*"},
+				{"Effect": "Deny", "Resource": "arn:aws:s3:::chat/*", ` + statement + `}]}`,
+		}))
+		return mustOpen(t, server.URL("own")+parameters, func(o *options) { o.credentials = c })
 	}
-	return errs
+	const encryption = `"Action": "s3:PutObject",
+		"Condition": {"StringNotEquals": {"s3:x-amz-server-side-encryption": %q}}`
+	for _, b := range []*Bucket{
+		open("", fmt.Sprintf(encryption, "AES256")),
+		open("&kms-key="+s3test.KMSKey, fmt.Sprintf(encryption, "aws:kms")),
+	} {
+		put(t, b, "a", "x")
+		checkLarge(t, b)
+		assert.Equal(t, []string{"a"}, list(t, b, "", ""))
+	}
+	wantError(t, callAll(t.Context(), open("", fmt.Sprintf(encryption, "aws:kms")))["Put"], "AccessDenied", "kms-key")
+	wantError(t, open("", `"Action": "s3:DeleteObject"`).Delete(t.Context(), "a"), "Access Denied", "s3:DeleteObject")
+	wantError(t, callAll(t.Context(), mustOpen(t, server.URL("")+"&region=mars"))["Open"], s3test.Region, "region in the URL")
+}
+
+func checkObjectLock(t *testing.T, server *s3test.Server) {
+	b := mustOpen(t, "s3://locked?endpoint="+server.Endpoint)
+	assert.NoError(t, b.client.MakeBucket(t.Context(), b.name, minio.MakeBucketOptions{ObjectLocking: true}))
+	assert.NoError(t, b.client.SetObjectLockConfig(t.Context(), b.name, new(minio.Compliance), new(uint(1)), new(minio.Days)))
+	checkLarge(t, b)
+	assert.True(t, b.KeepsVersions())
+}
+
+func checkVersioning(t *testing.T, server *s3test.Server) {
+	b := mustOpen(t, "s3://versioned?endpoint="+server.Endpoint)
+	assert.NoError(t, b.client.MakeBucket(t.Context(), b.name, minio.MakeBucketOptions{}))
+	for i, change := range []func(context.Context, string) error{b.client.EnableVersioning, b.client.SuspendVersioning} {
+		assert.NoError(t, change(t.Context(), b.name))
+		put(t, b, "owner", "x")
+		assert.NoError(t, must.Get(b.Open(t.Context(), "owner")).Close())
+		assert.Equal(t, i == 0, b.KeepsVersions())
+	}
 }
 
 func checkMistakes(t *testing.T, server *s3test.Server) {
-	url := server.URL("")
-	for want, b := range map[string]*Bucket{
-		"does not know the access key": mustOpen(t, url, WithCredentials("UNKNOWN", server.SecretKey)),
-		"secret of the access key":     mustOpen(t, url, WithCredentials(server.AccessKey, "WRONG")),
-		"create the bucket":            mustOpen(t, "s3://missing?endpoint="+server.Endpoint),
+	for mistake, b := range map[string]*Bucket{
+		"key":    mustOpen(t, server.URL(""), WithCredentials("UNKNOWN", server.SecretKey)),
+		"secret": mustOpen(t, server.URL(""), WithCredentials(server.AccessKey, "WRONG")),
+		"bucket": mustOpen(t, "s3://missing?endpoint="+server.Endpoint),
 	} {
+		want := "credentials"
+		if mistake == "bucket" {
+			want = "create the bucket"
+		}
 		for method, err := range callAll(t.Context(), b) {
 			text := fmt.Sprint(err)
 			if !strings.Contains(text, want) || errors.Is(err, fs.ErrNotExist) ||
 				strings.Contains(text, server.AccessKey) || strings.Contains(text, server.SecretKey) {
-				t.Errorf("%s: got %v, want %q", method, err, want)
+				t.Errorf("%s with a wrong %s: got %v, want %q", method, mistake, err, want)
 			}
 		}
 	}

@@ -1,15 +1,17 @@
 //go:build unix
 
-// Package s3test starts SeaweedFS, a real S3 server, for a test. Such a test
-// runs only with CHAT_S3=required, and then needs the program weed in the PATH.
-// .ci/run installs that program:
+// Package s3test starts real S3 servers for a test: MinIO and rclone, and with
+// the build tag long also Garage and SeaweedFS. Such a test runs only with
+// CHAT_S3=required, and then needs the programs in the PATH. .ci/run and make
+// long install them:
 //
-//	PATH="$PWD/.bin/seaweedfs/bin:$PATH" CHAT_S3=required go test ./fsm/bucket/s3
+//	PATH="$PWD/.bin/s3/bin:$PATH" CHAT_S3=required go test ./fsm/bucket/s3
 package s3test
 
 import (
 	"context"
 	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	mathrand "math/rand/v2"
 	"net"
@@ -23,55 +25,68 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
-// BucketName is the name of the only bucket of a [Server].
-const BucketName = "chat"
+const (
+	// BucketName is the name of the only bucket of a [Server].
+	BucketName = "chat"
+	// Region is the region of each [Server].
+	Region = "us-east-1"
+)
 
 // startTimeout limits the start of a server. It is no assertion on speed.
 const startTimeout = 2 * time.Minute
 
-// identities has an operator who creates the bucket, and a user who cannot.
-const identities = `{"identities": [
-	{"name": "admin", "credentials": [{"accessKey": "admin", "secretKey": %q}], "actions": ["Admin"]},
-	{"name": "chat", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Read", "Write", "List"]}
-]}`
-
-// Server is a process of SeaweedFS on loopback, with one empty bucket.
+// Server is a process of an S3 server on loopback, with one empty bucket.
 type Server struct {
+	// Name is "MinIO", "rclone", "Garage" or "SeaweedFS".
+	Name string
 	// Endpoint is the URL of the S3 service, such as http://127.0.0.1:12345.
 	Endpoint string
 	// AccessKey and SecretKey may get, put, delete and list objects.
 	AccessKey, SecretKey string
 
 	t       testing.TB
+	dir     string
+	ports   []string // the first is that of the endpoint
 	process *os.Process
 }
 
-// Start starts a server, which ends with the test, and waits until it stores
-// objects. It skips the test unless CHAT_S3 is "required".
-func Start(t testing.TB) *Server {
+// Run calls f for each server in a parallel subtest, as soon as that server
+// stores objects. The variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY have
+// the credentials of all servers, so t must not be parallel. Run skips the test
+// unless CHAT_S3 is "required".
+func Run(t *testing.T, f func(*testing.T, *Server)) {
 	t.Helper()
 	if os.Getenv("CHAT_S3") != "required" {
-		t.Skip("needs SeaweedFS; set CHAT_S3=required")
+		t.Skip("needs real S3 servers; set CHAT_S3=required")
 	}
-	dir, ports, adminSecret := t.TempDir(), freePorts(8), rand.Text()
-	s := &Server{Endpoint: "http://127.0.0.1:" + ports[0], AccessKey: rand.Text(), SecretKey: rand.Text(), t: t}
-	config := filepath.Join(dir, "s3.json")
-	s.must(os.WriteFile(config, fmt.Appendf(nil, identities, adminSecret, s.AccessKey, s.SecretKey), 0o600))
-	log, err := os.Create(filepath.Join(dir, "log"))
+	accessKey, secretKey := "GK"+randomHex(12), randomHex(32) // as Garage demands
+	t.Setenv("AWS_ACCESS_KEY_ID", accessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", secretKey)
+	used := programs[:heavy.Choose(2, len(programs))]
+	const portsEach = 8
+	ports := freePorts(len(used) * portsEach)
+	for i, p := range used {
+		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
+			s := &Server{Name: p.name, AccessKey: accessKey, SecretKey: secretKey, t: t, dir: t.TempDir()}
+			s.ports = ports[i*portsEach:][:portsEach]
+			s.Endpoint = "http://" + s.addr(0)
+			s.start(p)
+			f(t, s)
+		})
+	}
+}
+
+// start starts the process, which ends with the test.
+func (s *Server) start(p program) {
+	log, err := os.Create(filepath.Join(s.dir, "log"))
 	s.must(err)
-	cmd := exec.Command("weed", "-logtostderr", "server", "-dir", dir, "-ip", "127.0.0.1", "-ip.bind", "127.0.0.1",
-		"-master.peers", "none", "-master.telemetry=false",
-		"-volume.minFreeSpace", "0", "-s3", "-s3.config", config, "-s3.port.iceberg", "0",
-		"-filer.localSocket", "filer.sock", "-s3.localSocket", "s3.sock")
-	for i, service := range []string{"s3", "master", "volume", "filer"} {
-		cmd.Args = append(cmd.Args, "-"+service+".port", ports[2*i], "-"+service+".port.grpc", ports[2*i+1])
-	}
-	// The variables of AWS would add an identity. By default, the first write
-	// would wait for seven volumes.
-	cmd.Env = []string{"HOME=" + dir, "TMPDIR=" + dir, "WEED_MASTER_VOLUME_GROWTH_COPY_1=1"}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
+	cmd := p.command(s)
+	cmd.Stdout, cmd.Stderr = log, log
 	s.must(cmd.Start())
 	s.process = cmd.Process
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
@@ -81,28 +96,37 @@ func Start(t testing.TB) *Server {
 		cancel()
 		close(ended)
 	}()
-	t.Cleanup(func() {
+	s.t.Cleanup(func() {
 		_ = s.process.Kill() // it may have ended
 		<-ended
 		s.must(log.Close())
 	})
-	if err := s.createBucket(ctx, adminSecret); err != nil {
+	if err := s.createBucket(ctx, p); err != nil {
 		text, _ := os.ReadFile(log.Name())
-		t.Fatalf("SeaweedFS does not start: %v\n%s", err, text)
+		s.t.Fatalf("%s does not start: %v\n%s", s.Name, err, text)
 	}
-	return s
 }
 
+// command returns a command in the directory of the server. It inherits no
+// variables, because those of AWS would add an identity to SeaweedFS.
+func (s *Server) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(name, args...)
+	cmd.Dir, cmd.Env = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}
+	return cmd
+}
+
+func (s *Server) addr(i int) string { return "127.0.0.1:" + s.ports[i] }
+
 // createBucket tries until the bucket exists and can store an object.
-func (s *Server) createBucket(ctx context.Context, adminSecret string) error {
-	c, err := minio.New(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{
-		Creds: credentials.NewStaticV4("admin", adminSecret, ""), Region: "us-east-1", MaxRetries: 1,
+func (s *Server) createBucket(ctx context.Context, p program) error {
+	c, err := minio.New(s.addr(0), &minio.Options{
+		Creds: credentials.NewStaticV4(s.AccessKey, s.SecretKey, ""), Region: Region, MaxRetries: 1,
 	})
 	if err != nil {
 		return err
 	}
 	for {
-		_ = c.MakeBucket(ctx, BucketName, minio.MakeBucketOptions{}) // PutObject shows the result
+		p.makeBucket(ctx, s, c)
 		_, err := c.PutObject(ctx, BucketName, "first", strings.NewReader("x"), 1, minio.PutObjectOptions{})
 		if err == nil {
 			return c.RemoveObject(ctx, BucketName, "first", minio.RemoveObjectOptions{})
@@ -118,11 +142,6 @@ func (s *Server) createBucket(ctx context.Context, adminSecret string) error {
 // URL returns the URL of a prefix in the bucket, for s3.Open and --bucket.
 func (s *Server) URL(prefix string) string {
 	return "s3://" + BucketName + "/" + prefix + "?endpoint=" + s.Endpoint
-}
-
-// Env returns the credentials as variables for another process.
-func (s *Server) Env() []string {
-	return []string{"AWS_ACCESS_KEY_ID=" + s.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s.SecretKey}
 }
 
 // Pause stops the process until [Server.Resume], so that all requests hang.
@@ -149,4 +168,10 @@ func freePorts(count int) (ports []string) {
 		}
 	}
 	return ports
+}
+
+func randomHex(size int) string {
+	data := make([]byte, size)
+	_, _ = rand.Read(data) // never fails
+	return hex.EncodeToString(data)
 }
