@@ -163,6 +163,9 @@ const (
 	// ClusterReplaced means that a restore or a recovery of this cluster has
 	// taken its bucket. The node rejects clients, and keeps its data.
 	ClusterReplaced Code = "CLUSTER_REPLACED"
+	// BucketKeepsVersions means that the bucket has versioning, so deleted
+	// files and expired backups stay in it.
+	BucketKeepsVersions Code = "BUCKET_KEEPS_VERSIONS"
 	// BackupBehind means that changes have waited for the continuous backup for
 	// more than a minute. The loss of all nodes would lose these changes. It
 	// also means that deleted text cannot leave the backup.
