@@ -51,15 +51,18 @@ func (b *Bucket) Check(ctx context.Context) error {
 	}
 }
 
-// check runs update, unless a recent one has succeeded.
+// check runs update, unless a recent one has succeeded. The time for which it
+// waits does not count, so that callers share the reads from a slow bucket.
 func (b *Bucket) check(ctx context.Context, p purpose) error {
 	if err := b.Exists(); err != nil {
 		return err
 	}
+	start := time.Now()
 	isRecent := func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		return p == forChange && elapsed(b.acceptedAt) < checkTime
+		return p == forChange && elapsed(b.acceptedAt)-elapsed(start) < checkTime ||
+			p == forRead && b.acceptedAt.After(start)
 	}
 	if isRecent() {
 		return nil

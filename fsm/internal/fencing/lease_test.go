@@ -248,6 +248,33 @@ func TestLease_Outage(t *testing.T) {
 	})
 }
 
+// TestLease_SlowBucket: many uploads to a slow bucket delay neither each other
+// nor the renewals.
+func TestLease_SlowBucket(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		host.Intercept(func(_ context.Context, c buckettest.Call) error {
+			if c.Method == "Open" || c.Method == "Put" {
+				time.Sleep(3 * time.Second)
+			}
+			return nil
+		})
+		var users sync.WaitGroup
+		for range 30 {
+			users.Go(func() {
+				for range 10 {
+					if err := put(t.Context(), a.node(0), "file"); err != nil {
+						t.Error(Cause(err))
+					}
+				}
+			})
+		}
+		users.Wait()
+		assert.True(t, a.node(0).MayDelete())
+		host.Heal()
+		time.Sleep(RenewInterval) // for the calls on their way
+	})
+}
+
 // TestLease_Requests counts the requests of an idle cluster.
 func TestLease_Requests(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
