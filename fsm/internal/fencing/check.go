@@ -346,7 +346,7 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 	}
 	isOwn := l.Cluster == s.clusterID
 	switch waits := s.isEmpty || b.holds(s) || s.isHeir() || isOwn && l.isGranted(); {
-	case waits && l.exists() && time.Since(h.seenAt) >= 2*LeaseTime:
+	case waits && l.exists() && h.unchangedFor(s.readAt) >= 2*LeaseTime:
 		return differs("the leader does not renew the lease in this one, or cannot write to it"), errNoLease
 	case waits && s.isHeir() && b.options.Replica.Leading():
 		return new(cluster.Warning(cluster.BucketOfOtherCluster, id,

@@ -36,6 +36,8 @@ type holder struct {
 	lease  Lease
 	seenAt time.Time
 	isLive bool
+	// failedAt is when a read or write of the lease has last failed.
+	failedAt time.Time
 
 	// mark is the last mark that this node has seen both in its state and in
 	// this bucket. hasNewMark is true if the mark need not be replaced, because
@@ -50,6 +52,12 @@ type holder struct {
 	// renewals by others in that term.
 	term         uint64
 	renewalsSeen int
+}
+
+// unchangedFor returns for how long before a read the owner has not renewed the
+// lease although it could have. A bucket that fails may fail for the owner, too.
+func (h *holder) unchangedFor(readAt time.Time) time.Duration {
+	return max(min(readAt.Sub(h.seenAt), readAt.Sub(h.failedAt)), 0)
 }
 
 // tenure is a series of renewals by this leader, in which none came late, and
@@ -98,10 +106,19 @@ func (b *Bucket) readState() (s sight, err error) {
 	return s, errors.Join(err, v.Close())
 }
 
+// callLease is call for a read or write of the lease.
+func (b *Bucket) callLease(ctx context.Context, f func(context.Context) error) error {
+	err := b.call(ctx, f)
+	if errors.Is(err, chaterr.ErrBucketUnavailable) {
+		b.holder.failedAt = time.Now()
+	}
+	return err
+}
+
 // readLease is [ReadLease] for a bucket that may hang.
 func (b *Bucket) readLease(ctx context.Context) (Lease, error) {
 	var l Lease
-	if err := b.call(ctx, func(ctx context.Context) (err error) {
+	if err := b.callLease(ctx, func(ctx context.Context) (err error) {
 		l, err = ReadLease(ctx, b.options.Bucket)
 		return err
 	}); err != nil {
@@ -321,7 +338,7 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 func (b *Bucket) lead(ctx context.Context, s sight, p purpose, now time.Time) (again bool, err error) {
 	h, next := &b.holder, s.lease
 	// An owner that was seen alive may only be restarting.
-	unchangedFor := max(s.readAt.Sub(h.seenAt), 0)
+	unchangedFor := h.unchangedFor(s.readAt)
 	hasEnded := unchangedFor >= LeaseTime || !h.isLive && unchangedFor >= s.lease.duration()
 	isTaken := false
 	switch {
@@ -377,7 +394,8 @@ func (b *Bucket) write(ctx context.Context, l Lease, now time.Time, isCurrent bo
 	}
 	l.Released = b.released.Load()
 	start := time.Now()
-	if err := b.call(ctx, func(ctx context.Context) error { return writeLease(ctx, b.options.Bucket, l) }); err != nil {
+	err := b.callLease(ctx, func(ctx context.Context) error { return writeLease(ctx, b.options.Bucket, l) })
+	if err != nil {
 		return err
 	}
 	h := &b.holder

@@ -192,6 +192,9 @@ func AwaitEnd(ctx context.Context, b bucket.Bucket, waiting func(left time.Durat
 		case err != nil:
 			return Lease{}, err
 		case !l.exists(), l.Version == last.Version:
+			if time.Since(readAt) >= RenewInterval { // an outage, which has also stopped the owner
+				seenAt, readAt = time.Now(), time.Now()
+			}
 		case !l.Released:
 			return Lease{}, errInUse(l)
 		default:

@@ -275,6 +275,44 @@ func TestLease_SlowBucket(t *testing.T) {
 	})
 }
 
+// TestLease_OutageBesideCopy: a lease does not end while its owner cannot renew
+// it, even if the bucket returns for a copy first.
+func TestLease_OutageBesideCopy(t *testing.T) {
+	for _, method := range []string{"Open", "Put"} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			copied := a.copyAs("a", host).start()
+			time.Sleep(time.Second)
+			host.Intercept(func(_ context.Context, c buckettest.Call) error {
+				if c.Method == method {
+					return errors.New("down")
+				}
+				return nil
+			})
+			time.Sleep(2*LeaseTime + RenewInterval)
+			a.elect(-1)
+			host.Heal()
+			time.Sleep(2 * retryInterval)
+			assert.Error(t, put(t.Context(), copied.node(0), "other"))
+			a.elect(0)
+			time.Sleep(time.Second)
+			wantOwner(t, a)
+		})
+	}
+}
+
+func TestAwaitEnd_Outage(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		a.elect(-1)
+		end := time.Now().Add(2 * LeaseTime)
+		time.AfterFunc(time.Second/2, func() {
+			host.Intercept(func(context.Context, buckettest.Call) error { time.Sleep(time.Until(end)); return nil })
+		})
+		time.AfterFunc(2*LeaseTime+retryInterval, func() { a.elect(0) })
+		_, err := AwaitEnd(t.Context(), host, nil)
+		want(t, err, chaterr.ErrBucketInUse)
+	})
+}
+
 // TestLease_Requests counts the requests of an idle cluster.
 func TestLease_Requests(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
