@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,8 @@ type fakeCluster struct {
 	term   uint64
 	skew   time.Duration // of the clock
 	backup nodeinfo.Backup
+
+	beforeProposal atomic.Pointer[func()] // runs once
 }
 
 // newCluster returns a cluster whose nodes are down. The first one will lead.
@@ -195,6 +198,9 @@ func (r fakeReplica) Linearizable(ctx context.Context) error {
 }
 
 func (r fakeReplica) ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error) {
+	if f := r.beforeProposal.Swap(nil); f != nil {
+		(*f)()
+	}
 	if err := r.Linearizable(ctx); err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ type holder struct {
 	// failedAt is when a read or write of the lease has last failed.
 	failedAt time.Time
 
-	// mark is the last mark that this node has seen both in its state and in
+	// mark is the last mark that this node knows to be both in its state and in
 	// this bucket. hasNewMark is true if the mark need not be replaced, because
 	// this node has made it, or has seen another leader use this bucket.
 	mark       string
@@ -306,7 +306,7 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 		mayPut, renews := b.mayPut(s), r.Leading() && !b.released.Load()
 		if mayPut {
 			b.accept(s)
-			if !renews || p != forRenewal && !b.needsNewMark(p) {
+			if !renews || p != forRenewal && !b.needsNewMark(p) && s.hasMark() {
 				return nil
 			}
 		}
@@ -370,9 +370,11 @@ func (b *Bucket) lead(ctx context.Context, s sight, p purpose, now time.Time) (a
 			return false, context.Cause(ctx)
 		}
 	}
-	err = b.replaceMark(ctx, s.mark, next.Mark)
-	h.hasNewMark = err == nil
-	return true, err
+	if err := b.replaceMark(ctx, s.mark, next.Mark); err != nil {
+		return false, err
+	}
+	h.mark, h.hasNewMark = next.Mark, true
+	return true, nil
 }
 
 func (b *Bucket) replaceMark(ctx context.Context, old, mark string) error {

@@ -313,6 +313,21 @@ func TestAwaitEnd_Outage(t *testing.T) {
 	})
 }
 
+// TestLease_LateRelease: in a rolling restart, the release by the old leader
+// arrives while the new one replaces the mark.
+func TestLease_LateRelease(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		released := must.Get(ReadLease(t.Context(), host))
+		released.Version, released.Released = "late", true
+		a.beforeProposal.Store(new(func() { must.Do(writeLease(t.Context(), host, released)) }))
+		a.kill()
+		a.start()
+		synctest.Wait()
+		a.kill() // the next restart
+		wantOwner(t, a.start())
+	})
+}
+
 // TestLease_Requests counts the requests of an idle cluster.
 func TestLease_Requests(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
