@@ -37,7 +37,7 @@ type fakeCluster struct {
 	skew   time.Duration // of the clock
 	backup nodeinfo.Backup
 
-	beforeProposal atomic.Pointer[func()] // runs once
+	beforeProposal, beforeLinearizable atomic.Pointer[func()] // each runs once
 }
 
 // newCluster returns a cluster whose nodes are down. The first one will lead.
@@ -191,6 +191,9 @@ func (r fakeReplica) Servers() (servers []nodeinfo.Server, version uint64, err e
 }
 
 func (r fakeReplica) Linearizable(ctx context.Context) error {
+	if f := r.beforeLinearizable.Swap(nil); f != nil {
+		(*f)()
+	}
 	if r.Leader() == "" {
 		return chaterr.ErrNoLeader
 	}

@@ -317,7 +317,7 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 		}
 		if newest, err := b.readState(); err != nil {
 			return err
-		} else if newest.mark != s.mark {
+		} else if newest.mark != s.mark || elapsed(s.readAt) > stallTimeout { // the lease may have ended in a pause
 			continue
 		}
 		if !renews || !r.Leading() {

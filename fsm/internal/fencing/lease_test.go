@@ -328,6 +328,20 @@ func TestLease_LateRelease(t *testing.T) {
 	})
 }
 
+// TestLease_Paused: a leader that was stopped between its read and its write
+// leaves the lease to the restore that has replaced it meanwhile.
+func TestLease_Paused(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		ctx, resume := t.Context(), make(chan struct{})
+		a.beforeLinearizable.Store(new(func() { <-resume }))
+		time.Sleep(RenewInterval)
+		want(t, Take(ctx, host, nodeinfo.NewRestoredID("a"), must.Get(AwaitEnd(ctx, host, nil))), nil)
+		close(resume)
+		synctest.Wait()
+		want(t, a.node(0).Replaced(), chaterr.ErrOtherCluster)
+	})
+}
+
 // TestLease_Requests counts the requests of an idle cluster.
 func TestLease_Requests(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
