@@ -40,6 +40,7 @@ const (
 	watchInterval = time.Second
 
 	maxLeaseSize = 1 << 20 // in bytes
+	maxMarkSize  = 64      // in bytes, as in the state
 	maxReplaced  = 16      // see Lease.Replaced
 	maxAttempts  = 5       // of Take and Seize
 )
@@ -81,6 +82,15 @@ type Lease struct {
 }
 
 func (l Lease) exists() bool { return l.Version != "" }
+
+// isValid reports whether a node could have written the lease. The owner copies
+// these fields to its next lease, and the mark to its log.
+func (l Lease) isValid() bool {
+	isBadID := func(id string) bool { return id == "" || len(id) > nodeinfo.MaxClusterID }
+	_, err := l.Complete.MarshalJSON() // it is stricter than UnmarshalJSON
+	return err == nil && l.exists() && l.Mark != "" && max(len(l.Mark), len(l.TakenFrom)) <= maxMarkSize &&
+		!isBadID(l.Cluster) && len(l.Replaced) <= maxReplaced && !slices.ContainsFunc(l.Replaced, isBadID)
+}
 
 // duration returns how long the lease must be seen unchanged before it has
 // ended.
@@ -135,7 +145,7 @@ func ReadLease(ctx context.Context, b bucket.Bucket) (l Lease, err error) {
 	if err = errors.Join(err, r.Close()); err != nil {
 		return Lease{}, err
 	}
-	if json.Unmarshal(data, &l) != nil || !l.exists() || l.Cluster == "" || len(l.Cluster) > nodeinfo.MaxClusterID {
+	if json.Unmarshal(data, &l) != nil || !l.isValid() {
 		return Lease{}, nil //nolint:nilerr // see the comment of the function
 	}
 	return l, nil

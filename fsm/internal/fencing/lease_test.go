@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -340,6 +341,26 @@ func TestLease_Paused(t *testing.T) {
 		synctest.Wait()
 		want(t, a.node(0).Replaced(), chaterr.ErrOtherCluster)
 	})
+}
+
+// TestLease_Forged: the owner replaces a lease that it could not continue.
+func TestLease_Forged(t *testing.T) {
+	for _, forge := range []func(*Lease){
+		func(l *Lease) { l.Mark, l.OldMark = strings.Repeat("x", maxLeaseSize/2), new(l.Mark) },
+		func(l *Lease) { l.Mark, l.OldMark = "", new(l.Mark) },
+		func(l *Lease) { l.Replaced = slices.Repeat([]string{"x"}, maxLeaseSize/16) },
+	} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			l := must.Get(ReadLease(t.Context(), host))
+			l.Version = "forged"
+			forge(&l)
+			must.Do(writeLease(t.Context(), host, l))
+			time.Sleep(RenewInterval + LeaseTime + time.Second)
+			wantOwner(t, a)
+			l = must.Get(ReadLease(t.Context(), host))
+			assert.True(t, l.Mark != "" && len(host.Objects(leaseKey)[leaseKey]) < 1000, "the forged lease stays")
+		})
+	}
 }
 
 // TestLease_Requests counts the requests of an idle cluster.
