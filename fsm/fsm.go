@@ -221,7 +221,7 @@ func (m *Machine) Start(check func(servers int) error) error {
 	if err := check(len(servers)); err != nil {
 		return err
 	}
-	m.Bucket.Visit()
+	m.Bucket.Visit(m.Dir.Cluster().ID)
 	m.Jobs.Start()
 	var ctx context.Context
 	ctx, m.stopBackup = context.WithCancel(context.Background())

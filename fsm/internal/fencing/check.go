@@ -145,14 +145,19 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 
 // Visit reads the lease once, so that a node of a replaced cluster rejects its
 // first client. A bucket that does not respond delays it by two seconds.
-func (b *Bucket) Visit() {
-	if b.Exists() != nil {
+// clusterID comes from the data directory, because the state can be empty after
+// a crash, until a leader commits the log again.
+func (b *Bucket) Visit(clusterID string) {
+	if b.Exists() != nil || clusterID == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(b.ctx, visitTime)
 	defer cancel()
 	_ = b.exclusively(ctx, func(ctx context.Context) error { // Run retries, and reports the errors
-		_, err := b.look(ctx)
+		l, err := b.readLease(ctx)
+		if l.exists() {
+			b.setReplacement(sight{clusterID: clusterID, lease: l})
+		}
 		return err
 	})
 }

@@ -40,14 +40,20 @@ type fakeCluster struct {
 	beforeProposal, beforeLinearizable atomic.Pointer[func()] // each runs once
 }
 
-// newCluster returns a cluster whose nodes are down. The first one will lead.
-func newCluster(t *testing.T, id string, host bucket.Bucket, size int) *fakeCluster {
+func newState(t *testing.T) *store.FSM {
 	f := must.Get(store.Open(store.Options{
 		Dir: "/state", FS: vfs.NewMem(), Logger: zap.NewNop(),
 		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(err error) { t.Error(err) },
 	}))
 	t.Cleanup(func() { _ = f.Close() })
-	c := &fakeCluster{t: t, host: host, state: f, term: 1, nodes: make([]*Bucket, size), places: make([]string, size)}
+	return f
+}
+
+// newCluster returns a cluster whose nodes are down. The first one will lead.
+func newCluster(t *testing.T, id string, host bucket.Bucket, size int) *fakeCluster {
+	c := &fakeCluster{
+		t: t, host: host, state: newState(t), term: 1, nodes: make([]*Bucket, size), places: make([]string, size),
+	}
 	c.reboot()
 	must.Get(c.apply(&state.FormCluster{ClusterId: id}))
 	return c

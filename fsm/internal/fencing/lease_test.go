@@ -363,6 +363,18 @@ func TestLease_Forged(t *testing.T) {
 	}
 }
 
+// TestVisit_EmptyState: a crash can lose the whole state, which has no WAL.
+func TestVisit_EmptyState(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		a.kill()
+		want(t, Seize(t.Context(), host, nodeinfo.NewRestoredID("a")), nil)
+		a.state = newState(t)
+		b := a.newBucket(0)
+		b.Visit("a")
+		want(t, b.Replaced(), chaterr.ErrOtherCluster)
+	})
+}
+
 // TestLease_Requests counts the requests of an idle cluster.
 func TestLease_Requests(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, _ *fakeCluster) {
