@@ -72,6 +72,38 @@ func dial(t *testing.T, addr string) *client.Client {
 	return c
 }
 
+// TestTakeBucket_Replaced follows the advice of CLUSTER_REPLACED.
+func TestTakeBucket_Replaced(t *testing.T) {
+	heavy.Only(t)
+	t.Parallel()
+	ports, err := demo.FreePorts(randomPort(), 1)
+	assert.NoError(t, err)
+	dir, port := t.TempDir(), strconv.Itoa(ports[0])
+	files := t.TempDir()
+	tool := func(args ...string) (code int, out string) {
+		return runProgram(t, append(args, "--servers", "localhost:"+port, "--secret-file", filepath.Join(dir, config.SecretName))...)
+	}
+	start := func() *exec.Cmd {
+		return startNodeProcess(t, t.Output(), "--id", "one", "--port", port, "--data-dir", filepath.Join(dir, "data"), "--bucket", files)
+	}
+	node := start()
+	dial(t, "localhost:"+port)
+	_, out := tool("status")
+	id, _, _ := strings.Cut(strings.TrimPrefix(out, "cluster "), ",")
+	_, _ = node.Process.Kill(), node.Wait()
+	lease := `{"version": "v", "cluster": "new", "mark": "m", "replaced": ["` + id + `"]}`
+	assert.NoError(t, os.WriteFile(filepath.Join(files, "owner"), []byte(lease), 0o600))
+
+	start()
+	for out = ""; !strings.Contains(out, "cluster "+id); { // until the node listens
+		_, out = tool("status")
+	}
+	assert.Contains(t, out, "CLUSTER_REPLACED")
+	assert.NotContains(t, out, "retry")
+	code, out := tool("take-bucket", "--bucket", files, "--yes")
+	assert.Equal(t, 0, code, "%s", out)
+}
+
 // TestTools backs up a running node and kills it. It then verifies its data,
 // replays a copy, recovers the node, and restores the backup with the
 // subcommands of the program. The recovered and the restored node must have the

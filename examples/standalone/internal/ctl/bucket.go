@@ -5,6 +5,7 @@ import (
 
 	"example.com/chat/examples/standalone/internal/bucketurl"
 	"example.com/chat/fsm/offline"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -18,7 +19,7 @@ func takeBucket(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if s.Leader == "" {
+	if s.Leader == "" && !hasFinding(s.Findings, cluster.ClusterReplaced) { // that cluster shows no leader
 		return client.ErrNoLeader // the node may be left over from another cluster
 	}
 	object := map[string]any{"cluster": s.ClusterID, "done": c.yes}

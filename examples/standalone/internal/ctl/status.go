@@ -158,7 +158,8 @@ func printStatus(out io.Writer, s cluster.Status) error {
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
-	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SplitBrain) {
+	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SplitBrain) &&
+		!hasFinding(s.Findings, cluster.ClusterReplaced) {
 		step := "retry the command after some seconds, also with each other node in --servers: it may know the reason"
 		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
 			step = "start the nodes that do not respond, and " + step
