@@ -352,7 +352,10 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 	isOwn := l.Cluster == s.clusterID
 	switch waits := s.isEmpty || b.holds(s) || s.isHeir() || isOwn && l.isGranted(); {
 	case waits && l.exists() && h.unchangedFor(s.readAt) >= 2*LeaseTime:
-		return differs("the leader does not renew the lease in this one, or cannot write to it"), errNoLease
+		finding := differs("the leader does not renew the lease in this one")
+		finding.Text += ", unless the leader cannot write to it"
+		finding.Fix = "if the leader reports BUCKET_FAILS, repair that; otherwise " + finding.Fix
+		return finding, errNoLease
 	case waits && s.isHeir() && b.options.Replica.Leading():
 		return new(cluster.Warning(cluster.BucketOfOtherCluster, id,
 			fmt.Sprintf("%s cannot tell whether the last owner of the bucket still runs, "+
