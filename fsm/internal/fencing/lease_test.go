@@ -136,6 +136,24 @@ func TestLease_Replaced(t *testing.T) {
 	}
 }
 
+// TestLease_LateWrite: a renewal that was on its way during a restore does not
+// give the bucket back to the former owner.
+func TestLease_LateWrite(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		ctx, id := t.Context(), nodeinfo.NewRestoredID("a")
+		a.kill()
+		ended := must.Get(AwaitEnd(ctx, host, nil))
+		want(t, Take(ctx, host, id, ended), nil)
+		restored := a.copyAs(id, host).start()
+		wantOwner(t, restored)
+		ended.Version = "late"
+		must.Do(writeLease(ctx, host, ended))
+		time.Sleep(2 * RenewInterval)
+		wantOwner(t, restored)
+		wantReader(t, a.start(), cluster.ClusterReplaced)
+	})
+}
+
 func TestTake_OwnerReturns(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
 		a.stop()
