@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +26,7 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 
 // never is a time after all others. All times of a catalog are milliseconds
 // since 1970. A restore of this time returns the newest state.
-const never = math.MaxInt64
+const never = backup.Never
 
 // catalog is what the keys in a bucket say about its continuous backup.
 type catalog struct {
@@ -53,23 +52,23 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 	}
 	c.owner = lease.Cluster
 	for _, id := range ids {
-		h := &history{bucket: b, clusterID: id, progress: progress, startMS: never}
-		if err := h.list(ctx); err != nil {
+		h, err := readHistory(ctx, b, id, progress)
+		if err != nil {
 			return nil, err
 		}
-		if h.startMS == never {
+		if h.StartMS == never {
 			continue
 		}
-		c.clusters, c.nowMS = append(c.clusters, h), max(c.nowMS, h.endMS)
+		c.clusters, c.nowMS = append(c.clusters, h), max(c.nowMS, h.EndMS)
 		if id == c.owner { // an idle cluster uploads nothing, but still runs
-			h.endMS = never
+			h.EndMS = never
 		}
 	}
 	if len(c.clusters) == 0 {
 		return nil, fmt.Errorf("%w: the bucket has no continuous backup; check its address, "+
 			"and that the cluster had a backup window", ErrTimeNotInBackup)
 	}
-	slices.SortFunc(c.clusters, func(a, b *history) int { return cmp.Compare(a.startMS, b.startMS) })
+	slices.SortFunc(c.clusters, func(a, b *history) int { return cmp.Compare(a.StartMS, b.StartMS) })
 	return c, nil
 }
 
@@ -81,7 +80,7 @@ func toMS(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
 // the older one.
 func (c *catalog) clusterAt(timeMS int64) (found *history) {
 	for _, h := range c.clusters {
-		if h.startMS <= timeMS && (found == nil || h.endMS >= min(timeMS, found.endMS)) {
+		if h.StartMS <= timeMS && (found == nil || h.EndMS >= min(timeMS, found.EndMS)) {
 			found = h
 		}
 	}
@@ -90,32 +89,32 @@ func (c *catalog) clusterAt(timeMS int64) (found *history) {
 
 // find returns the newest base from which a time can be restored, and its
 // cluster. The error says why there is none, and names the possible times.
-func (c *catalog) find(timeMS int64) (*history, base, error) {
+func (c *catalog) find(timeMS int64) (*history, backup.Chain, error) {
 	h := c.clusterAt(timeMS)
 	if timeMS != never && timeMS > c.nowMS {
-		return nil, base{}, c.withRanges(fmt.Errorf("%w: it is in the future", ErrTimeNotInBackup))
+		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: it is in the future", ErrTimeNotInBackup))
 	}
 	if h == nil {
-		return nil, base{}, c.withRanges(fmt.Errorf("%w: the backup begins later", ErrTimeNotInBackup))
+		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: the backup begins later", ErrTimeNotInBackup))
 	}
-	if s, ok := h.baseFor(timeMS); ok {
+	if s, ok := h.ChainFor(timeMS); ok {
 		return h, s, nil
 	}
-	return nil, base{}, c.withRanges(h.explain(timeMS))
+	return nil, backup.Chain{}, c.withRanges(h.explain(timeMS))
 }
 
 // isReplaced reports whether another cluster has taken the bucket from a
 // cluster.
-func (c *catalog) isReplaced(h *history) bool { return c.owner != "" && c.owner != h.clusterID }
+func (c *catalog) isReplaced(h *history) bool { return c.owner != "" && c.owner != h.ClusterID }
 
 // warnings returns the reasons why the state of a cluster after lastEntry may
 // lack changes that were acknowledged before a time.
 func (c *catalog) warnings(h *history, lastEntry uint64, timeMS int64) (texts []string) {
 	if c.isReplaced(h) && h.endsBefore(timeMS) {
 		texts = append(texts, fmt.Sprintf("another cluster has replaced cluster %s, but has no backup of that time; "+
-			"if it already ran, its changes are missing", h.clusterID))
+			"if it already ran, its changes are missing", h.ClusterID))
 	}
-	if slices.ContainsFunc(h.log, func(o backup.LogObject) bool {
+	if slices.ContainsFunc(h.Log, func(o backup.LogObject) bool {
 		return o.First > lastEntry && !o.Time.IsZero() && o.Time.UnixMilli() < timeMS
 	}) {
 		texts = append(texts, "the clock of the cluster has gone back, so later changes with earlier times "+
@@ -141,9 +140,9 @@ func (c *catalog) withRanges(err error) error {
 func (c *catalog) ranges() (ranges []TimeRange) {
 	changes := []int64{c.nowMS + 1}
 	for _, h := range c.clusters {
-		changes = append(changes, h.startMS, min(h.endMS, c.nowMS)+1)
-		for _, s := range h.bases {
-			changes = append(changes, s.Time.UnixMilli(), min(s.untilMS, c.nowMS)+1)
+		changes = append(changes, h.StartMS, min(h.EndMS, c.nowMS)+1)
+		for _, s := range h.Chains {
+			changes = append(changes, s.Time.UnixMilli(), min(s.UntilMS, c.nowMS)+1)
 		}
 	}
 	slices.Sort(changes)
@@ -153,10 +152,10 @@ func (c *catalog) ranges() (ranges []TimeRange) {
 		if h == nil {
 			continue
 		}
-		if _, ok := h.baseFor(from); !ok {
+		if _, ok := h.ChainFor(from); !ok {
 			continue
 		}
-		r := TimeRange{From: time.UnixMilli(from), To: time.UnixMilli(changes[i+1] - 1), ClusterID: h.clusterID}
+		r := TimeRange{From: time.UnixMilli(from), To: time.UnixMilli(changes[i+1] - 1), ClusterID: h.ClusterID}
 		if n := len(ranges); n > 0 && ranges[n-1].ClusterID == r.ClusterID && ranges[n-1].To.UnixMilli() == from-1 {
 			ranges[n-1].To = r.To
 		} else {

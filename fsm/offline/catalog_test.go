@@ -110,7 +110,7 @@ func TestCatalog(t *testing.T) {
 			_, _, err := c.find(toMS(second(tt.at)))
 			expectError(t, err, tt.want, tt.text, ranges[0].String())
 			h, _, err := c.find(never)
-			if last := ranges[len(ranges)-1]; (err == nil) != strings.HasSuffix(tt.ranges, "now") || err == nil && h.clusterID != last.ClusterID {
+			if last := ranges[len(ranges)-1]; (err == nil) != strings.HasSuffix(tt.ranges, "now") || err == nil && h.ClusterID != last.ClusterID {
 				t.Errorf("the newest state: got %v", err)
 			}
 		})
@@ -141,8 +141,8 @@ func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2
 func TestCatalog_UploadDuringListing(t *testing.T) {
 	missed := backup.LogObject{ClusterID: "A", First: 4, Last: 5, Time: second(5)}
 	b := &racingBucket{fillBucket(t, "A! 1@1 2-3 4-5 6-7"), missed.Key()}
-	if c := must.Get(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].log,
+	if c := must.Get(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].Log,
 		func(o backup.LogObject) bool { return o.Key() == missed.Key() }) {
-		t.Errorf("got the log %v", c.clusters[0].log)
+		t.Errorf("got the log %v", c.clusters[0].Log)
 	}
 }

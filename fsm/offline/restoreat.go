@@ -120,11 +120,11 @@ func (o RestoreOptions) restoreFrom(
 			return errUnusableBase
 		}
 		r = Restored{
-			OldClusterID: h.clusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
+			OldClusterID: h.ClusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
 			ConfirmedEntry: f.Consistency().Verified, Newest: h.endsBefore(timeMS),
 			Warnings: c.warnings(h, f.Applied(), timeMS),
 		}
-		for _, corruption := range h.corruption {
+		for _, corruption := range h.Corruption {
 			r.Corruption = append(r.Corruption, corruption.Error())
 		}
 		return nil

@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/store"
-	"example.com/chat/internal/state"
 )
 
 // VerifiedBucket describes the continuous backup that [VerifyBucket] has read.
@@ -34,7 +31,7 @@ type VerifiedBucket struct {
 // VerifyBucket proves that the continuous backup in a bucket can be restored.
 // It loads each base, applies the whole log, and compares the hashes of the
 // states with those in the log and in the next base. Then it checks that the
-// bucket has each file of the newest state, without downloading the files.
+// bucket has each file of the newest state in its size, without downloading it.
 //
 // VerifyBucket changes nothing in the bucket, and the cluster may run
 // meanwhile. It takes about as long as two or three restores, and needs the
@@ -59,7 +56,7 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	}
 	var problems []error
 	for _, h := range c.clusters {
-		check := &historyCheck{history: h, problems: map[backup.Base][]error{}}
+		check := &historyCheck{history: h, files: b, problems: map[backup.Base][]error{}}
 		if h == c.clusterAt(never) {
 			check.result = &v
 		}
@@ -83,6 +80,7 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 // historyCheck verifies the backup of one cluster, base after base.
 type historyCheck struct {
 	*history
+	files  bucket.Bucket   // unlike Bucket, it does not download what it opens
 	result *VerifiedBucket // nil unless the cluster has the newest state
 
 	// problems has the corruption in each base, and in the log up to the next
@@ -97,10 +95,10 @@ type historyCheck struct {
 // has failed.
 func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
 	c.hashes = map[uint64]uint64{}
-	for i := 0; i < len(c.bases); i++ {
-		s := c.bases[i].Base
+	for i := 0; i < len(c.Chains); i++ {
+		s := c.Chains[i].Base
 		err := c.checkBase(ctx, i)
-		c.problems[s], c.corruption = append(c.problems[s], c.corruption...), nil
+		c.problems[s], c.Corruption = append(c.problems[s], c.Corruption...), nil
 		if errors.Is(err, errUnusableBase) {
 			i = max(i-2, -1) // the base before it has to reach further now
 		} else if err != nil {
@@ -109,8 +107,8 @@ func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
 	}
 	// The cluster may have deleted a base and its log meanwhile, because they
 	// have left the window. It deletes the base first.
-	left, err := backup.ListBases(ctx, c.bucket, c.clusterID)
-	c.bases = slices.DeleteFunc(c.bases, func(s base) bool { return !slices.Contains(left, s.Base) })
+	left, err := backup.ListBases(ctx, c.Bucket, c.ClusterID)
+	c.Chains = slices.DeleteFunc(c.Chains, func(s backup.Chain) bool { return !slices.Contains(left, s.Base) })
 	for _, s := range left {
 		problems = append(problems, c.problems[s]...)
 	}
@@ -130,70 +128,48 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	s, last := c.bases[i], uint64(math.MaxUint64)
-	if i+1 < len(c.bases) {
-		last = c.bases[i+1].Index
+	s, last := c.Chains[i], uint64(math.MaxUint64)
+	if i+1 < len(c.Chains) {
+		last = c.Chains[i+1].Index
 	}
-	corruptionBefore := len(c.corruption)
+	corruptionBefore := len(c.Corruption)
 	if err := c.load(ctx, f, s, last, never, func() {
 		if hash, ok := c.hashes[s.Index]; ok && hash != f.Consistency().Hash {
-			c.corruption = append(c.corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
+			c.Corruption = append(c.Corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
 		}
 	}); err != nil {
 		return err
 	}
-	switch s = c.bases[i]; { // corruption may have changed it
-	case s.lastEntry >= last:
+	switch s = c.Chains[i]; { // corruption may have changed it
+	case s.LastEntry >= last:
 		c.hashes[last] = f.Consistency().Hash
-	case s.untilMS != never && len(c.corruption) == corruptionBefore:
-		if err := c.explainEnd(s); errors.Is(err, ErrCorrupt) {
-			c.corruption = append(c.corruption, err)
+	case s.UntilMS != never && len(c.Corruption) == corruptionBefore:
+		if err := c.ExplainEnd(s.LastEntry, c.LastEntry); errors.Is(err, ErrCorrupt) {
+			c.Corruption = append(c.Corruption, err)
 		}
 	}
-	if c.result == nil || i+1 < len(c.bases) {
+	if c.result == nil || i+1 < len(c.Chains) {
 		return nil
 	}
 	*c.result = VerifiedBucket{
-		ClusterID: c.clusterID, LastEntry: f.Applied(), ConfirmedEntry: f.Consistency().Verified,
+		ClusterID: c.ClusterID, LastEntry: f.Applied(), ConfirmedEntry: f.Consistency().Verified,
 		LastTime: time.UnixMilli(f.TimeMS()),
 	}
 	return c.checkFiles(ctx, f)
 }
 
-// maxNamedFiles is the number of missing files that an error names.
-const maxNamedFiles = 10
-
-// checkFiles looks for the files of a state in the bucket. Both have them in
-// the order of their IDs, so one listing is enough.
-func (c *historyCheck) checkFiles(ctx context.Context, f *store.FSM) (err error) {
-	view, err := f.View()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, view.Close()) }()
-	next, stop := iter.Pull2(c.bucket.List(ctx, state.FileKeyPrefix, ""))
-	defer stop()
+// checkFiles looks for the files of a state in the bucket. The cluster deletes
+// a file only after the bases that need it, so run ignores what it has deleted
+// meanwhile.
+func (c *historyCheck) checkFiles(ctx context.Context, f *store.FSM) error {
+	var check backup.FileCheck
 	report := c.progress.step("checking the files", "files", 0)
-	var named []string
-	var listErr error
-	missing, listed, more := 0, bucket.Object{}, true
-	err = view.StoredFiles(func(id string) bool {
-		key := state.FileKeyPrefix + id
-		for more && listErr == nil && listed.Key < key {
-			listed, listErr, more = next()
-		}
-		if listed.Key != key {
-			if missing++; missing <= maxNamedFiles {
-				named = append(named, key)
-			}
-		}
-		c.result.Files++
-		report(int64(c.result.Files))
-		return listErr == nil
+	err := check.Run(ctx, c.files, f, func(int) error {
+		report(int64(check.Files))
+		return nil
 	})
-	if err = errors.Join(err, listErr); err == nil && missing > 0 {
-		c.corruption = append(c.corruption, newProblem("the bucket lacks %d of the %d files of the newest state: %s",
-			missing, c.result.Files, strings.Join(named, ", ")))
+	if c.result.Files = check.Files; err == nil && check.Bad > 0 {
+		c.Corruption = append(c.Corruption, newProblem("%s", check.Problem()))
 	}
 	return err
 }

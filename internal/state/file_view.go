@@ -158,15 +158,24 @@ func (v *View) OrphanFiles(ids []string) ([]string, error) {
 // returns nil if no file has the ID, which may be malformed.
 func (v *View) FileURLKey(id string) ([]byte, error) { return v.file(id).GetUrlKey(), v.err }
 
-// StoredFiles passes the ID of each file whose bytes the state needs to yield,
-// in ascending order, until yield returns false.
-func (v *View) StoredFiles(yield func(id string) bool) error {
-	v.scan([]byte{keyFile}, []byte{keyFile + 1}, func(k, value []byte) bool {
+// StoredFile is a file whose bytes the state needs.
+type StoredFile struct {
+	ID   string
+	Size int64 // in bytes
+}
+
+// StoredFiles returns up to limit files whose IDs are greater than after, in
+// ascending order. after may be empty.
+func (v *View) StoredFiles(after string, limit int) (files []StoredFile, _ error) {
+	v.scan(append(nameKey(keyFile, after), 0), []byte{keyFile + 1}, func(k, value []byte) bool {
 		var f fsmpb.File
 		if !v.decode(k, value, &f) {
 			return false
 		}
-		return f.Status == fileReserved || f.Status == fileQueued || yield(string(k[len(k)-fileIDSize:]))
+		if f.Status != fileReserved && f.Status != fileQueued {
+			files = append(files, StoredFile{ID: string(k[len(k)-fileIDSize:]), Size: int64(f.SizeBytes)})
+		}
+		return len(files) < limit
 	})
-	return v.err
+	return files, v.err
 }

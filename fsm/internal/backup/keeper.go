@@ -247,19 +247,3 @@ func (k *keeper) check(ctx context.Context, base Base) error {
 	}
 	return nil
 }
-
-// completeBases returns the complete bases in the order of the log, which does
-// not depend on a clock.
-func completeBases(bases []Base) []Base {
-	complete := slices.DeleteFunc(slices.Clone(bases), func(s Base) bool { return !s.Done })
-	slices.SortStableFunc(complete, func(a, b Base) int { return cmp.Compare(a.Index, b.Index) })
-	return complete
-}
-
-// newestBase returns the last complete base, or the zero value.
-func newestBase(bases []Base) Base {
-	if complete := completeBases(bases); len(complete) > 0 {
-		return complete[len(complete)-1]
-	}
-	return Base{}
-}

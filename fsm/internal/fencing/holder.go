@@ -215,10 +215,10 @@ func (b *Bucket) isIntact(ctx context.Context, clusterID string) (bool, error) {
 		return false, err
 	}
 	var prefixes []string
-	err = v.StoredFiles(func(id string) bool {
-		prefixes = append(prefixes, state.FileKeyPrefix+id)
-		return len(prefixes) < maxFilesTried
-	})
+	files, err := v.StoredFiles("", maxFilesTried)
+	for _, f := range files {
+		prefixes = append(prefixes, state.FileKeyPrefix+f.ID)
+	}
 	if err := errors.Join(err, v.Close()); err != nil {
 		return false, err
 	}

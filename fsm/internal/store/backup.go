@@ -66,6 +66,17 @@ func (f *FSM) WriteBase(w io.Writer) (Position, error) {
 	return f.writeRecords(w, func(_, value []byte) ([]byte, error) { return value, nil })
 }
 
+// StoredFiles is [state.View.StoredFiles] for the present state. A check of all
+// files takes long, and must not keep a view open meanwhile.
+func (f *FSM) StoredFiles(after string, limit int) ([]state.StoredFile, error) {
+	v, err := f.View()
+	if err != nil {
+		return nil, err
+	}
+	files, err := v.StoredFiles(after, limit)
+	return files, errors.Join(err, v.Close())
+}
+
 // valueFunc returns the value that is written for a record.
 type valueFunc func(key, value []byte) ([]byte, error)
 
