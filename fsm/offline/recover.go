@@ -296,11 +296,27 @@ func (r *Recovery) checkServers(ctx context.Context, named []string) error {
 	return nil
 }
 
+type dialKey struct{}
+
+// WithDial returns a context with which [Recover] calls the other servers
+// through dial instead of TCP. Use it if the nodes have Options.Dial of package
+// chat. An error that wraps [syscall.ECONNREFUSED] means that no node runs.
+func WithDial(ctx context.Context, dial func(ctx context.Context, addr string) (net.Conn, error)) context.Context {
+	return context.WithValue(ctx, dialKey{}, dial)
+}
+
+func dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	if f, _ := ctx.Value(dialKey{}).(func(context.Context, string) (net.Conn, error)); f != nil {
+		return f(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}
+
 // tryConnect returns nil if an address accepts a connection.
 func tryConnect(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, serverDialTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", nodeinfo.HostPort(addr))
+	conn, err := dial(ctx, "tcp", nodeinfo.HostPort(addr))
 	if err != nil {
 		return err
 	}
@@ -323,7 +339,9 @@ func isOnlyProxy(ctx context.Context, nodeURL string) bool {
 	}
 	// The request has no secret, and a refused connection is not authenticated
 	// either.
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	transport := &http.Transport{
+		DialContext: dial, DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+	}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
 		return ctx.Err() != nil

@@ -89,6 +89,18 @@ func TestRecover_Unreachable(t *testing.T) {
 	}
 }
 
+// TestRecover_WithDial: Recover finds a server that only the dialer of the nodes
+// can reach.
+func TestRecover_WithDial(t *testing.T) {
+	addr, _ := listen(t)
+	dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: "b.invalid:1"})
+	ctx := WithDial(t.Context(), func(ctx context.Context, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", string(addr))
+	})
+	_, err := Recover(ctx, dir, "b")
+	assert.IsError(t, err, ErrQuorumAlive)
+}
+
 // TestRecover_Rejects: the error of a directory that cannot be recovered names
 // the next step.
 func TestRecover_Rejects(t *testing.T) {
