@@ -62,7 +62,7 @@ func checkFailure(t *testing.T, code int, out string, words ...string) {
 func TestRun_ReadOnly(t *testing.T) {
 	dir, advice := t.TempDir(), "run the program as a user with read and write permission"
 	if os.Getuid() == 0 { // root may write to all directories of a writable file system
-		dir, advice = mountSmallDisk(t, "1m"), "choose a directory on a writable file system"
+		dir, advice = mountSmallDisk(t, "1m"), "make the file system writable"
 		assert.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 	} else if err := os.Chmod(dir, 0o500); err != nil {
 		t.Fatal(err)

@@ -208,7 +208,7 @@ func TestRun_Rejects(t *testing.T) {
 		"a port for metrics in use": {[]string{"--id", "a", "--port", port, "--data-dir", filepath.Join(t.TempDir(), "a"), "--metrics", busy.Addr().String()}, "in use", false},
 		"no certificate yet":        {[]string{"--id", "a", "--port", port, "--tls-cert", certificate + ".new", "--tls-key", certificate + ".key"}, "no such file", false},
 		"another node's data":       {[]string{"--id", "a", "--port", port, "--data-dir", otherDir}, `start it with the ID "other"`, false},
-		"data that is in use":       {[]string{"--id", "a", "--port", port, "--data-dir", dirInUse}, "needs a data directory of its own", false},
+		"data that is in use":       {[]string{"--id", "a", "--port", port, "--data-dir", dirInUse}, "stop the process that uses it", false},
 		"an id with a slash":        {[]string{"--id", "a/b", "--port", port, "--data-dir", newDir}, "NodeID", false},
 		"no such secret":            {[]string{"--id", "a", "--port", port, "--secret-file", filepath.Join(t.TempDir(), "none"), "--data-dir", newDir}, "no such file", false},
 	} {

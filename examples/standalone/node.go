@@ -152,7 +152,8 @@ func watchNode(ctx context.Context, node *chat.Node, failed <-chan error, dataDi
 		case isRemoved(s):
 			if !removed {
 				_, _ = fmt.Fprintf(out, "%[1]s was removed from its cluster and rejects clients; "+
-					"stop it and delete %[2]s, or let it join again with the command keep %[1]s\n", s.NodeID, dataDir)
+					"stop it and delete %[2]s if the other nodes have a leader, "+
+					"or let it join again with the command keep %[1]s\n", s.NodeID, dataDir)
 			}
 			ready, removed = false, true
 		case s.Ready && !ready:

@@ -29,7 +29,8 @@ func checkOwner(name string) error {
 		owner := int(info.Sys().(*syscall.Stat_t).Uid)
 		if parent.Mode().Perm()&0o002 != 0 && owner != os.Geteuid() && owner != 0 {
 			return fmt.Errorf("%s belongs to user %d, who could read all data; "+
-				"use a directory in which other users cannot create files", name, owner)
+				"if it has the data of your node, run the node as that user, or use chown -R %d on it; "+
+				"otherwise use a directory in which other users cannot create files", name, owner, os.Geteuid())
 		}
 		if target, err := filepath.EvalSymlinks(name); err == nil && info.Mode().Type() == os.ModeSymlink {
 			if err := checkOwner(target); err != nil {

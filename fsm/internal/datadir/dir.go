@@ -194,8 +194,8 @@ func (d *Dir) initialize(exists bool, nodeID string) error {
 }
 
 func otherNodeError(path, owner, nodeID string) error {
-	return fmt.Errorf("%s: %w; a node cannot be renamed, so start it with the ID %q, or give %q its own directory",
-		path, chaterr.ErrOtherNode, owner, nodeID)
+	return fmt.Errorf("%s: %w; a node cannot be renamed, so start it with the ID %q; "+
+		"only if %q is a further node beside %[3]q, give it its own directory", path, chaterr.ErrOtherNode, owner, nodeID)
 }
 
 // ensureFreeSpace fails if there is less free space than minFreeSpace. Before
@@ -263,7 +263,8 @@ func (d *Dir) CheckPresent() error {
 		return nil
 	}
 	return fmt.Errorf("the data directory %s was deleted, moved or replaced while its node ran; "+
-		"stop the node, and start it with that directory, or let it join with an empty one", d.path)
+		"stop the node, and start it with that directory; "+
+		"let it join with an empty one only if the other nodes have a leader", d.path)
 }
 
 // OnDisk reports whether the directory is on the disk of the machine, where

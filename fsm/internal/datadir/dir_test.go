@@ -2,9 +2,11 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -228,7 +230,7 @@ func TestDataDir_FSGroup(t *testing.T) {
 		}
 		assert.NoError(t, err)
 	}
-	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "use a new directory inside it") {
+	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "has the data of a node") {
 		t.Errorf("the root of the volume: %v", err)
 	}
 	if info, err := os.Stat(volume); err != nil || info.Mode().Perm() != 0o770 {
@@ -293,4 +295,18 @@ func TestOpen_ConcurrentStart(t *testing.T) {
 		t.Errorf("the promise is %q", got)
 	}
 	assert.NoError(t, d.Close())
+}
+
+// TestAdviseDir_KeepsData: a node that follows the advice for a directory that
+// it cannot make private must not start without its data.
+func TestAdviseDir_KeepsData(t *testing.T) {
+	volume := t.TempDir()
+	path := filepath.Join(volume, "chat")
+	d, err := Open(path, "a")
+	assert.NoError(t, err)
+	assert.NoError(t, errors.Join(d.Close(), os.Chmod(volume, 0o755)))
+	assert.Contains(t, adviseDir(path, nil, true), "chown -R")
+	if _, err := Open(volume, "a"); runtime.GOOS != "windows" {
+		assert.Contains(t, fmt.Sprint(err), path+" has the data of a node")
+	}
 }

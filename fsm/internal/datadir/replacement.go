@@ -44,7 +44,7 @@ func CheckNoReplacement(dir string) error {
 	if _, err := os.Lstat(dir + ReplacementSuffix); err != nil {
 		return nil
 	}
-	step := "delete it, and retry the command"
+	step := "delete " + dir + ReplacementSuffix + ", and retry the command"
 	if _, err := os.Lstat(dir + AsideSuffix + "-1"); err == nil {
 		step += fmt.Sprintf("; if the command was a recovery and %s is missing, "+
 			"first give that name to the newest %s-*", dir, dir+AsideSuffix)

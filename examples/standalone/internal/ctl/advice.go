@@ -20,10 +20,11 @@ var advice = []struct {
 	text  string
 }{
 	{syscall.ENOSPC, "free some space there, and retry this command: no acknowledged message is lost"},
-	{syscall.EROFS, "choose a directory on a writable file system"},
+	{syscall.EROFS, "make the file system writable; to use another one, move the data there first"},
 	{fs.ErrPermission, "run the program as a user with read and write permission; " +
-		"after restore or recover as root, use chown -R"},
-	{chat.ErrDataDirInUse, "each node needs a data directory of its own, and tools need that of a stopped node"},
+		"if the user has changed, or after restore or recover as root, use chown -R"},
+	{chat.ErrDataDirInUse, "stop the process that uses it first; " +
+		"only a further node gets a data directory of its own"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
 	{offline.ErrBackupKey, "CHAT_BACKUP_KEY contains the keys, with spaces between them"},
