@@ -15,6 +15,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
@@ -102,14 +103,14 @@ func TestCatalog(t *testing.T) {
 		"two restores":          {"A: 1@1 2-9 B: 4@20 5-25 C! 9@30", "A 1 19.999, B 20 29.999, C 30 now", 0, ErrTimeNotInBackup, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := must.Get(readCatalog(t.Context(), fillBucket(t, tt.objects), nil))
-			ranges := c.ranges()
+			c := must.Get(restore.ReadCatalog(t.Context(), fillBucket(t, tt.objects), nil))
+			ranges := timeRanges(c)
 			if got := describeRanges(ranges); got != tt.ranges {
 				t.Fatalf("got the ranges %q, want %q", got, tt.ranges)
 			}
-			_, _, err := c.find(toMS(second(tt.at)))
+			_, _, err := c.Find(restore.ToMS(second(tt.at)))
 			expectError(t, err, tt.want, tt.text, ranges[0].String())
-			h, _, err := c.find(never)
+			h, _, err := c.Find(backup.Never)
 			if last := ranges[len(ranges)-1]; (err == nil) != strings.HasSuffix(tt.ranges, "now") || err == nil && h.ClusterID != last.ClusterID {
 				t.Errorf("the newest state: got %v", err)
 			}
@@ -141,8 +142,8 @@ func (b *racingBucket) List(ctx context.Context, prefix, after string) iter.Seq2
 func TestCatalog_UploadDuringListing(t *testing.T) {
 	missed := backup.LogObject{ClusterID: "A", First: 4, Last: 5, Time: second(5)}
 	b := &racingBucket{fillBucket(t, "A! 1@1 2-3 4-5 6-7"), missed.Key()}
-	if c := must.Get(readCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.clusters[0].Log,
+	if c := must.Get(restore.ReadCatalog(t.Context(), b, nil)); b.omitted != "none" || !slices.ContainsFunc(c.Clusters[0].Log,
 		func(o backup.LogObject) bool { return o.Key() == missed.Key() }) {
-		t.Errorf("got the log %v", c.clusters[0].Log)
+		t.Errorf("got the log %v", c.Clusters[0].Log)
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 )
 
@@ -27,9 +27,6 @@ type Replayed struct {
 	Hash    uint64   // hash of all changes that the log has made
 	Content [32]byte // SHA-256 of all records
 }
-
-// replayBatch is the number of entries that are applied in one batch.
-const replayBatch = 128
 
 // Replay tests an upgrade before it is rolled out: a new version must get the
 // same state from the raft log as the old version. Make two copies of the data
@@ -102,27 +99,14 @@ func replayLog(ctx context.Context, d *datadir.Dir, f *store.FSM) error {
 		if err := log.GetLog(i, entry); err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
-		if batch = append(batch, entry); len(batch) == replayBatch || i == last {
-			if err := applyEntries(f, batch); err != nil {
+		if batch = append(batch, entry); len(batch) == restore.ApplyBatch || i == last {
+			if err := restore.ApplyEntries(f, batch); err != nil {
 				return err
 			}
 			batch = nil
 		}
 	}
 	return nil
-}
-
-// applyEntries applies entries as raft does, and skips those that the state
-// already contains. It overwrites the slice.
-func applyEntries(f *store.FSM, entries []*raft.Log) error {
-	// Raft passes only these two types to a state machine.
-	entries = slices.DeleteFunc(entries, func(e *raft.Log) bool {
-		return e.Type != raft.LogCommand && e.Type != raft.LogConfiguration
-	})
-	for batch := range slices.Chunk(entries, replayBatch) {
-		f.ApplyBatch(batch)
-	}
-	return f.Err()
 }
 
 // hashRecords returns the SHA-256 of all records in the state.

@@ -14,6 +14,7 @@ import (
 	"example.com/chat/fsm/internal/datadir"
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/raftlog"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
@@ -108,9 +109,9 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 		return err
 	}
 	_, err = o.restore(ctx, dir, lease, func(f *store.FSM) error {
-		content, err := o.keys().decryptFile(progressFunc(o.Progress).stateReader(ctx, backup, fileSize(backup)))
+		content, err := o.keys().decryptFile(progressFunc(o.Progress).StateReader(ctx, backup, fileSize(backup)))
 		if err == nil {
-			err = importState(f, content)
+			err = restore.ImportState(f, content)
 		}
 		return cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	})
@@ -125,14 +126,6 @@ func fileSize(r io.Reader) int64 {
 		}
 	}
 	return 0
-}
-
-// importState fills an empty state from a backup.
-func importState(f *store.FSM, backup io.Reader) error {
-	if err := f.Snapshots().Import(backup); err != nil {
-		return err
-	}
-	return f.InstallNewestSnapshot()
 }
 
 // emptyDir returns the real path of o.DataDir. It fails unless the directory is
@@ -163,9 +156,9 @@ func (o RestoreOptions) awaitLease(ctx context.Context) (fencing.Lease, error) {
 	}
 	total := int64(fencing.LeaseTime / time.Second)
 	var report func(int64)
-	lease, err := fencing.AwaitEnd(ctx, retryingBucket{o.Bucket}, func(left time.Duration) {
+	lease, err := fencing.AwaitEnd(ctx, restore.RetryingBucket{Bucket: o.Bucket}, func(left time.Duration) {
 		if report == nil {
-			report = progressFunc(o.Progress).step("waiting for the end of the owner's lease", "seconds", total)
+			report = progressFunc(o.Progress).Step("waiting for the end of the owner's lease", "seconds", total)
 		}
 		report(total - int64(left/time.Second))
 	})
@@ -266,14 +259,11 @@ func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 	if err := d.Adopt(nodeinfo.Cluster{ID: c.id, Servers: []nodeinfo.Info{self}}); err != nil {
 		return err
 	}
-	index, stateTerm := f.Position()
-	if newest, ok := f.Snapshots().Newest(); ok {
-		index, stateTerm = max(index, newest.Index), max(stateTerm, newest.Term)
-	}
 	cluster := state.NewCluster{
 		ID: c.id, EndSessions: c.endSessions, NowMS: time.Now().UnixMilli(), KeepTime: !c.resetTime,
 	}
-	if err := f.ResetForNewCluster(cluster, d.BootstrapNodes(), index, stateTerm); err != nil {
+	stateTerm, err := restore.Reset(f, cluster, d.BootstrapNodes())
+	if err != nil {
 		return err
 	}
 	return raftlog.SetTerm(d.Log(), max(term, stateTerm))

@@ -3,10 +3,11 @@ package offline
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
+	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 )
 
@@ -67,9 +68,9 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if err := o.validate(); err != nil {
 		return Restored{}, err
 	}
-	timeMS, prefix := int64(never), "chat: restore the newest state"
+	timeMS, prefix := int64(backup.Never), "chat: restore the newest state"
 	if !t.IsZero() {
-		timeMS, prefix = toMS(t), "chat: restore "+formatTime(t)
+		timeMS, prefix = restore.ToMS(t), "chat: restore "+restore.FormatTime(t)
 	}
 	defer addPrefix(&err, prefix)
 	if o.Bucket == nil {
@@ -87,13 +88,13 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if err != nil {
 		return Restored{}, err
 	}
-	c, err := readCatalog(ctx, b, o.Progress)
+	c, err := restore.ReadCatalog(ctx, b, progressFunc(o.Progress))
 	if err != nil {
 		return Restored{}, err
 	}
 	for {
 		r, err := o.restoreFrom(ctx, c, timeMS, dir, lease)
-		if !errors.Is(err, errUnusableBase) {
+		if !errors.Is(err, restore.ErrUnusableBase) {
 			return r, err
 		}
 	}
@@ -103,31 +104,15 @@ var errNoBucket = errors.New("the bucket is nil: want the bucket of the cluster"
 
 // restoreFrom makes one attempt, with the best base that is left.
 func (o RestoreOptions) restoreFrom(
-	ctx context.Context, c *catalog, timeMS int64, dir string, ended fencing.Lease,
+	ctx context.Context, c *restore.Catalog, timeMS int64, dir string, ended fencing.Lease,
 ) (r Restored, err error) {
-	h, s, err := c.find(timeMS)
-	if err != nil {
+	if _, _, err := c.Find(timeMS); err != nil { // before a directory exists
 		return r, err
 	}
 	r.NewClusterID, err = o.restore(ctx, dir, ended, func(f *store.FSM) error {
-		if err := h.load(ctx, f, s, math.MaxUint64, timeMS, func() {}); err != nil {
-			return err
-		}
-		// Corruption may have ended the log before the time.
-		if _, best, err := c.find(timeMS); err != nil {
-			return err
-		} else if best.Base != s.Base {
-			return errUnusableBase
-		}
-		r = Restored{
-			OldClusterID: h.ClusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
-			ConfirmedEntry: f.Consistency().Verified, Newest: h.endsBefore(timeMS),
-			Warnings: c.warnings(h, f.Applied(), timeMS),
-		}
-		for _, corruption := range h.Corruption {
-			r.Corruption = append(r.Corruption, corruption.Error())
-		}
-		return nil
+		loaded, err := c.Load(ctx, f, timeMS)
+		r = Restored(loaded)
+		return err
 	})
 	return r, err
 }

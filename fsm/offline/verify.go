@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/fsm/internal/datadir"
 	"example.com/chat/fsm/internal/diskfs"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 )
 
@@ -36,12 +37,14 @@ type Verified struct {
 type VerifyOption func(*verifyOptions)
 
 type verifyOptions struct {
-	progress progressFunc
+	progress restore.ProgressFunc
 	keys     backupKeys
 }
 
 // WithProgress makes the call report its progress to f.
-func WithProgress(f func(Progress)) VerifyOption { return func(o *verifyOptions) { o.progress = f } }
+func WithProgress(f func(Progress)) VerifyOption {
+	return func(o *verifyOptions) { o.progress = progressFunc(f) }
+}
 
 func newVerifyOptions(options []VerifyOption) (o verifyOptions) {
 	for _, set := range options {
@@ -79,7 +82,7 @@ func Verify(ctx context.Context, path string, options ...VerifyOption) (_ Verifi
 }
 
 // verifyDir reads the data directory of a stopped node.
-func verifyDir(ctx context.Context, dir string, progress progressFunc) (v Verified, err error) {
+func verifyDir(ctx context.Context, dir string, progress restore.ProgressFunc) (v Verified, err error) {
 	report := func(problem error) { err = errors.Join(err, problem) }
 	at := datadir.DiskLocation(dir)
 	at.FS = diskfs.FS{FS: diskfs.NewWatched(at.FS.FS)}
@@ -98,7 +101,7 @@ func verifyDir(ctx context.Context, dir string, progress progressFunc) (v Verifi
 	if e := context.Cause(ctx); e != nil {
 		return v, errors.Join(err, e)
 	}
-	state := store.Check(datadir.StateDir(dir), zap.NewNop(), report, progress.checkStep())
+	state := store.Check(datadir.StateDir(dir), zap.NewNop(), report, progress.CheckStep())
 	v.Applied, v.Snapshots, v.Records = state.Applied, state.Snapshots, state.Records
 	for _, clusterID := range state.Clusters {
 		// After a crash, a state that was never flushed has no cluster ID.
@@ -122,7 +125,7 @@ func verifyBackup(ctx context.Context, name string, o verifyOptions) (v Verified
 		return v, err
 	}
 	defer func() { _ = f.Close() }() // the file was only read
-	content, err := o.keys.decryptFile(o.progress.stateReader(ctx, f, fileSize(f)))
+	content, err := o.keys.decryptFile(o.progress.StateReader(ctx, f, fileSize(f)))
 	if err != nil {
 		return v, fmt.Errorf("%s: %w", name, err)
 	}
@@ -130,7 +133,7 @@ func verifyBackup(ctx context.Context, name string, o verifyOptions) (v Verified
 	if err != nil {
 		return v, err
 	}
-	b, err := store.CheckBackup(content, filepath.Join(temp, "state"), zap.NewNop(), o.progress.checkStep())
+	b, err := store.CheckBackup(content, filepath.Join(temp, "state"), zap.NewNop(), o.progress.CheckStep())
 	v.ClusterID, v.Applied, v.Records = b.ClusterID, b.Applied, b.Records
 	err = cmp.Or(context.Cause(ctx), err) // a canceled read is not corruption
 	if err = errors.Join(err, os.RemoveAll(temp)); err != nil {

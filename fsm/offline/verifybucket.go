@@ -11,8 +11,18 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 )
+
+// TimeRange is a range of times that [RestoreAt] accepts.
+type TimeRange struct {
+	From, To  time.Time // both belong to the range
+	ClusterID string    // the cluster that ran at these times
+}
+
+// String returns both times in RFC 3339, in UTC.
+func (r TimeRange) String() string { return restore.TimeRange(r).String() }
 
 // VerifiedBucket describes the continuous backup that [VerifyBucket] has read.
 type VerifiedBucket struct {
@@ -50,14 +60,14 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	if b, err = newVerifyOptions(options).keys.decryptBucket(b); err != nil {
 		return v, err
 	}
-	c, err := readCatalog(ctx, b, newVerifyOptions(options).progress)
+	c, err := restore.ReadCatalog(ctx, b, newVerifyOptions(options).progress)
 	if err != nil {
 		return v, err
 	}
 	var problems []error
-	for _, h := range c.clusters {
-		check := &historyCheck{history: h, files: b, problems: map[backup.Base][]error{}}
-		if h == c.clusterAt(never) {
+	for _, h := range c.Clusters {
+		check := &historyCheck{History: h, files: b, problems: map[backup.Base][]error{}}
+		if h == c.ClusterAt(backup.Never) {
 			check.result = &v
 		}
 		found, err := check.run(ctx)
@@ -66,20 +76,27 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 		}
 		problems = append(problems, found...)
 	}
-	v.Ranges = c.ranges()
-	if _, _, err := c.find(never); err != nil && len(problems) == 0 {
+	v.Ranges = timeRanges(c)
+	if _, _, err := c.Find(backup.Never); err != nil && len(problems) == 0 {
 		return v, fmt.Errorf("the newest state cannot be restored: %w", err)
 	}
-	if c.isReplaced(c.clusterAt(never)) {
+	if c.IsReplaced(c.ClusterAt(backup.Never)) {
 		problems = append(problems, fmt.Errorf("%w: cluster %s owns the bucket, but has no backup there; "+
-			"start its nodes with a backup window", ErrTimeNotInBackup, c.owner))
+			"start its nodes with a backup window", ErrTimeNotInBackup, c.Owner))
 	}
 	return v, errors.Join(problems...)
 }
 
+func timeRanges(c *restore.Catalog) (ranges []TimeRange) {
+	for _, r := range c.Ranges() {
+		ranges = append(ranges, TimeRange(r))
+	}
+	return ranges
+}
+
 // historyCheck verifies the backup of one cluster, base after base.
 type historyCheck struct {
-	*history
+	*restore.History
 	files  bucket.Bucket   // unlike Bucket, it does not download what it opens
 	result *VerifiedBucket // nil unless the cluster has the newest state
 
@@ -99,7 +116,7 @@ func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
 		s := c.Chains[i].Base
 		err := c.checkBase(ctx, i)
 		c.problems[s], c.Corruption = append(c.problems[s], c.Corruption...), nil
-		if errors.Is(err, errUnusableBase) {
+		if errors.Is(err, restore.ErrUnusableBase) {
 			i = max(i-2, -1) // the base before it has to reach further now
 		} else if err != nil {
 			return nil, err
@@ -133,7 +150,7 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 		last = c.Chains[i+1].Index
 	}
 	corruptionBefore := len(c.Corruption)
-	if err := c.load(ctx, f, s, last, never, func() {
+	if err := c.Load(ctx, f, s, last, backup.Never, func() {
 		if hash, ok := c.hashes[s.Index]; ok && hash != f.Consistency().Hash {
 			c.Corruption = append(c.Corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
 		}
@@ -143,7 +160,7 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 	switch s = c.Chains[i]; { // corruption may have changed it
 	case s.LastEntry >= last:
 		c.hashes[last] = f.Consistency().Hash
-	case s.UntilMS != never && len(c.Corruption) == corruptionBefore:
+	case s.UntilMS != backup.Never && len(c.Corruption) == corruptionBefore:
 		if err := c.ExplainEnd(s.LastEntry, c.LastEntry); errors.Is(err, ErrCorrupt) {
 			c.Corruption = append(c.Corruption, err)
 		}
@@ -163,7 +180,7 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 // meanwhile.
 func (c *historyCheck) checkFiles(ctx context.Context, f *store.FSM) error {
 	var check backup.FileCheck
-	report := c.progress.step("checking the files", "files", 0)
+	report := c.Progress.Step("checking the files", "files", 0)
 	err := check.Run(ctx, c.files, f, func(int) error {
 		report(int64(check.Files))
 		return nil

@@ -1,4 +1,4 @@
-package offline
+package restore
 
 import (
 	"cmp"
@@ -23,20 +23,20 @@ import (
 // bucket limits a restore.
 const parallelDownloads = 32
 
-// history is the continuous backup of one cluster, from which states are loaded.
-type history struct {
+// History is the continuous backup of one cluster, from which states are loaded.
+type History struct {
 	*backup.History
-	progress progressFunc
+	Progress ProgressFunc
 }
 
 // readHistory reads the keys of a cluster.
-func readHistory(ctx context.Context, b bucket.Bucket, clusterID string, progress progressFunc) (*history, error) {
+func readHistory(ctx context.Context, b bucket.Bucket, clusterID string, progress ProgressFunc) (*History, error) {
 	bases, err := backup.ListBases(ctx, b, clusterID)
 	if err != nil {
 		return nil, err
 	}
-	h := &history{History: backup.NewHistory(b, clusterID, bases), progress: progress}
-	report := progress.step("listing the backup", "objects", 0)
+	h := &History{History: backup.NewHistory(b, clusterID, bases), Progress: progress}
+	report := progress.Step("listing the backup", "objects", 0)
 	return h, h.ListLog(ctx, 0, func(objects int) bool {
 		report(int64(objects))
 		return true
@@ -44,19 +44,19 @@ func readHistory(ctx context.Context, b bucket.Bucket, clusterID string, progres
 }
 
 // endsBefore reports whether the backup has no change at a time or later.
-func (h *history) endsBefore(timeMS int64) bool {
+func (h *History) endsBefore(timeMS int64) bool {
 	s, _ := h.ChainFor(timeMS)
 	return s.UntilMS == never &&
 		!slices.ContainsFunc(h.Log, func(o backup.LogObject) bool { return o.Time.UnixMilli() >= timeMS })
 }
 
 // explain returns the reason why no base leads to a time.
-func (h *history) explain(timeMS int64) error {
-	reason := fmt.Errorf("%w: cluster %s has no complete base before that time", ErrTimeNotInBackup, h.ClusterID)
+func (h *History) explain(timeMS int64) error {
+	reason := fmt.Errorf("%w: cluster %s has no complete base before that time", chaterr.ErrTimeNotInBackup, h.ClusterID)
 	for _, s := range h.Chains {
 		if s.Time.UnixMilli() <= timeMS {
 			reason = fmt.Errorf("%w; the last time that can be reached is %s",
-				h.ExplainEnd(s.LastEntry, h.LastEntry), formatTime(time.UnixMilli(s.UntilMS)))
+				h.ExplainEnd(s.LastEntry, h.LastEntry), FormatTime(time.UnixMilli(s.UntilMS)))
 		}
 	}
 	if len(h.Corruption) > 0 {
@@ -65,32 +65,32 @@ func (h *history) explain(timeMS int64) error {
 	return reason
 }
 
-// errUnusableBase means that a base has failed, and that another one may help.
-var errUnusableBase = errors.New("the base is unusable")
+// ErrUnusableBase means that a base has failed, and that another one may help.
+var ErrUnusableBase = errors.New("the base is unusable")
 
-// forgetBase returns errUnusableBase if err says that a base is corrupt, or
+// forgetBase returns ErrUnusableBase if err says that a base is corrupt, or
 // that the log does not lead from it to the hash of the cluster. It returns any
 // other error unchanged.
-func (h *history) forgetBase(s backup.Chain, err error) error {
+func (h *History) forgetBase(s backup.Chain, err error) error {
 	if errors.Is(err, chaterr.ErrDiverged) {
 		err = fmt.Errorf("%w: the log does not lead from base %s to the hash of the cluster: %s",
-			ErrCorrupt, s.Prefix(), err.Error()) // only the backup is corrupt, so ErrDiverged is not wrapped
+			chaterr.ErrCorrupt, s.Prefix(), err.Error()) // only the backup is corrupt, so ErrDiverged is not wrapped
 	}
-	if !errors.Is(err, ErrCorrupt) {
+	if !errors.Is(err, chaterr.ErrCorrupt) {
 		return err
 	}
 	h.ForgetBase(s.Base, err)
-	return errUnusableBase
+	return ErrUnusableBase
 }
 
-// load fills an empty state from a base, and then applies the log up to the
+// Load fills an empty state from a base, and then applies the log up to the
 // entry last, or up to the first entry whose time is not before timeMS. It also
 // stops where the log ends, which corruption can make earlier than expected.
 // loaded is called between the two steps.
-func (h *history) load(ctx context.Context, f *store.FSM, s backup.Chain, last uint64, timeMS int64, loaded func()) error {
+func (h *History) Load(ctx context.Context, f *store.FSM, s backup.Chain, last uint64, timeMS int64, loaded func()) error {
 	next, stop := iter.Pull2(backup.ReadBase(ctx, h.Bucket, s.Base))
 	r := &partReader{next: next}
-	err := importState(f, h.progress.stateReader(ctx, r, s.Size))
+	err := ImportState(f, h.Progress.StateReader(ctx, r, s.Size))
 	stop()
 	// The state takes each stream that ends early for corruption, but the
 	// bucket may only be unreachable.
@@ -102,14 +102,14 @@ func (h *history) load(ctx context.Context, f *store.FSM, s backup.Chain, last u
 }
 
 // replay is the second step of load. The state contains the entry after.
-func (h *history) replay(ctx context.Context, f *store.FSM, after, last uint64, timeMS int64) error {
+func (h *History) replay(ctx context.Context, f *store.FSM, after, last uint64, timeMS int64) error {
 	end := after
 	for o := range h.LogAfter(after) {
 		if end = o.Last; o.Last > last || o.Time.UnixMilli() >= timeMS {
 			break
 		}
 	}
-	report := h.progress.step("applying the log", "entries", int64(end-after))
+	report := h.Progress.Step("applying the log", "entries", int64(end-after))
 	objects := backup.LogRange{After: after, Last: last, TimeMS: timeMS}
 	return h.ReadLog(ctx, objects, parallelDownloads, func(o backup.LogObject, entries []*raft.Log) error {
 		if n := slices.IndexFunc(entries, func(e *raft.Log) bool {
@@ -118,7 +118,7 @@ func (h *history) replay(ctx context.Context, f *store.FSM, after, last uint64, 
 			entries = entries[:n]
 		}
 		report(int64(min(o.Last, end) - after))
-		return applyEntries(f, entries)
+		return ApplyEntries(f, entries)
 	})
 }
 

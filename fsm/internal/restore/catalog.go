@@ -1,4 +1,4 @@
-package offline
+package restore
 
 import (
 	"cmp"
@@ -11,37 +11,39 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/internal/base/chaterr"
 )
 
-// TimeRange is a range of times that [RestoreAt] accepts.
+// TimeRange is a range of times that can be restored; see offline.TimeRange.
 type TimeRange struct {
-	From, To  time.Time // both belong to the range
-	ClusterID string    // the cluster that ran at these times
+	From, To  time.Time
+	ClusterID string
 }
 
 // String returns both times in RFC 3339, in UTC.
-func (r TimeRange) String() string { return formatTime(r.From) + " to " + formatTime(r.To) }
+func (r TimeRange) String() string { return FormatTime(r.From) + " to " + FormatTime(r.To) }
 
-func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+// FormatTime returns a time in RFC 3339, in UTC.
+func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // never is a time after all others. All times of a catalog are milliseconds
 // since 1970. A restore of this time returns the newest state.
 const never = backup.Never
 
-// catalog is what the keys in a bucket say about its continuous backup.
-type catalog struct {
-	clusters []*history // ordered by their starts
-	owner    string     // the cluster that owns the bucket, or empty
+// Catalog is what the keys in a bucket say about its continuous backup.
+type Catalog struct {
+	Clusters []*History // ordered by their starts
+	Owner    string     // the cluster that owns the bucket, or empty
 
 	// nowMS is the latest time that is not in the future, for the clock of this
 	// machine or for that of the cluster.
 	nowMS int64
 }
 
-// readCatalog lists the backups of all clusters in a bucket.
-func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*catalog, error) {
-	b = retryingBucket{b}
-	c := &catalog{nowMS: toMS(time.Now())}
+// ReadCatalog lists the backups of all clusters in a bucket.
+func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*Catalog, error) {
+	b = RetryingBucket{b}
+	c := &Catalog{nowMS: ToMS(time.Now())}
 	ids, err := backup.ListClusters(ctx, b)
 	if err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 	if err != nil {
 		return nil, err
 	}
-	c.owner = lease.Cluster
+	c.Owner = lease.Cluster
 	for _, id := range ids {
 		h, err := readHistory(ctx, b, id, progress)
 		if err != nil {
@@ -59,27 +61,27 @@ func readCatalog(ctx context.Context, b bucket.Bucket, progress progressFunc) (*
 		if h.StartMS == never {
 			continue
 		}
-		c.clusters, c.nowMS = append(c.clusters, h), max(c.nowMS, h.EndMS)
-		if id == c.owner { // an idle cluster uploads nothing, but still runs
+		c.Clusters, c.nowMS = append(c.Clusters, h), max(c.nowMS, h.EndMS)
+		if id == c.Owner { // an idle cluster uploads nothing, but still runs
 			h.EndMS = never
 		}
 	}
-	if len(c.clusters) == 0 {
+	if len(c.Clusters) == 0 {
 		return nil, fmt.Errorf("%w: the bucket has no continuous backup; check its address, "+
-			"and that the cluster had a backup window", ErrTimeNotInBackup)
+			"and that the cluster had a backup window", chaterr.ErrTimeNotInBackup)
 	}
-	slices.SortFunc(c.clusters, func(a, b *history) int { return cmp.Compare(a.StartMS, b.StartMS) })
+	slices.SortFunc(c.Clusters, func(a, b *History) int { return cmp.Compare(a.StartMS, b.StartMS) })
 	return c, nil
 }
 
-// toMS rounds up, so that no change before t is after the result.
-func toMS(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
+// ToMS rounds up, so that no change before t is after the result.
+func ToMS(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
 
-// clusterAt returns the cluster that ran at a time, or else the last one that
+// ClusterAt returns the cluster that ran at a time, or else the last one that
 // had run before, or nil. While two clusters ran, the newer one had replaced
 // the older one.
-func (c *catalog) clusterAt(timeMS int64) (found *history) {
-	for _, h := range c.clusters {
+func (c *Catalog) ClusterAt(timeMS int64) (found *History) {
+	for _, h := range c.Clusters {
 		if h.StartMS <= timeMS && (found == nil || h.EndMS >= min(timeMS, found.EndMS)) {
 			found = h
 		}
@@ -87,15 +89,15 @@ func (c *catalog) clusterAt(timeMS int64) (found *history) {
 	return found
 }
 
-// find returns the newest base from which a time can be restored, and its
+// Find returns the newest base from which a time can be restored, and its
 // cluster. The error says why there is none, and names the possible times.
-func (c *catalog) find(timeMS int64) (*history, backup.Chain, error) {
-	h := c.clusterAt(timeMS)
+func (c *Catalog) Find(timeMS int64) (*History, backup.Chain, error) {
+	h := c.ClusterAt(timeMS)
 	if timeMS != never && timeMS > c.nowMS {
-		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: it is in the future", ErrTimeNotInBackup))
+		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: it is in the future", chaterr.ErrTimeNotInBackup))
 	}
 	if h == nil {
-		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: the backup begins later", ErrTimeNotInBackup))
+		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: the backup begins later", chaterr.ErrTimeNotInBackup))
 	}
 	if s, ok := h.ChainFor(timeMS); ok {
 		return h, s, nil
@@ -103,14 +105,14 @@ func (c *catalog) find(timeMS int64) (*history, backup.Chain, error) {
 	return nil, backup.Chain{}, c.withRanges(h.explain(timeMS))
 }
 
-// isReplaced reports whether another cluster has taken the bucket from a
+// IsReplaced reports whether another cluster has taken the bucket from a
 // cluster.
-func (c *catalog) isReplaced(h *history) bool { return c.owner != "" && c.owner != h.ClusterID }
+func (c *Catalog) IsReplaced(h *History) bool { return c.Owner != "" && c.Owner != h.ClusterID }
 
 // warnings returns the reasons why the state of a cluster after lastEntry may
 // lack changes that were acknowledged before a time.
-func (c *catalog) warnings(h *history, lastEntry uint64, timeMS int64) (texts []string) {
-	if c.isReplaced(h) && h.endsBefore(timeMS) {
+func (c *Catalog) warnings(h *History, lastEntry uint64, timeMS int64) (texts []string) {
+	if c.IsReplaced(h) && h.endsBefore(timeMS) {
 		texts = append(texts, fmt.Sprintf("another cluster has replaced cluster %s, but has no backup of that time; "+
 			"if it already ran, its changes are missing", h.ClusterID))
 	}
@@ -124,9 +126,9 @@ func (c *catalog) warnings(h *history, lastEntry uint64, timeMS int64) (texts []
 }
 
 // withRanges adds the times that can be restored to an error.
-func (c *catalog) withRanges(err error) error {
+func (c *Catalog) withRanges(err error) error {
 	var texts []string
-	for _, r := range c.ranges() {
+	for _, r := range c.Ranges() {
 		texts = append(texts, r.String())
 	}
 	if len(texts) == 0 {
@@ -135,11 +137,11 @@ func (c *catalog) withRanges(err error) error {
 	return fmt.Errorf("%w; these times can be restored: %s", err, strings.Join(texts, ", "))
 }
 
-// ranges returns the times that find accepts, in their order. The result of
+// Ranges returns the times that find accepts, in their order. The result of
 // find changes only at a few times, so ranges tries each of them.
-func (c *catalog) ranges() (ranges []TimeRange) {
+func (c *Catalog) Ranges() (ranges []TimeRange) {
 	changes := []int64{c.nowMS + 1}
-	for _, h := range c.clusters {
+	for _, h := range c.Clusters {
 		changes = append(changes, h.StartMS, min(h.EndMS, c.nowMS)+1)
 		for _, s := range h.Chains {
 			changes = append(changes, s.Time.UnixMilli(), min(s.UntilMS, c.nowMS)+1)
@@ -148,7 +150,7 @@ func (c *catalog) ranges() (ranges []TimeRange) {
 	slices.Sort(changes)
 	changes = slices.Compact(changes)
 	for i, from := range changes[:len(changes)-1] {
-		h := c.clusterAt(from)
+		h := c.ClusterAt(from)
 		if h == nil {
 			continue
 		}

@@ -1,4 +1,4 @@
-package offline
+package restore
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
 )
 
@@ -17,12 +18,12 @@ import (
 // between two attempts doubles from a second up to maxDownloadBackoff.
 const downloadTimeout, maxDownloadBackoff = 5 * time.Minute, 16 * time.Second
 
-// retryingBucket retries downloads that fail or hang, because a restore can
+// RetryingBucket retries downloads that fail or hang, because a restore can
 // take hours and make a million requests.
-type retryingBucket struct{ bucket.Bucket }
+type RetryingBucket struct{ bucket.Bucket }
 
 // Open downloads a whole object of the backup.
-func (b retryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+func (b RetryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
 	for pause := time.Second; ctx.Err() == nil; pause *= 2 {
 		data, err := b.download(ctx, key)
 		if err == nil {
@@ -36,10 +37,10 @@ func (b retryingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser
 }
 
 func isPermanent(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBackupKey) || errors.Is(err, ErrCorrupt)
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, chaterr.ErrBackupKey) || errors.Is(err, chaterr.ErrCorrupt)
 }
 
-func (b retryingBucket) download(ctx context.Context, key string) ([]byte, error) {
+func (b RetryingBucket) download(ctx context.Context, key string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
 	r, err := b.Bucket.Open(ctx, key)
