@@ -23,6 +23,7 @@ import (
 	"example.com/chat/fsm/internal/maintenance"
 	"example.com/chat/fsm/internal/replica"
 	"example.com/chat/fsm/internal/replica/admission"
+	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/backupkey"
 	"example.com/chat/internal/base/chaterr"
@@ -126,6 +127,7 @@ type Options struct {
 	MinFreeDisk            int64
 	Bucket                 bucket.Bucket
 	BackupWindow           time.Duration
+	Restore                bool
 	Rates                  Rates
 	Logger                 *zap.Logger
 
@@ -150,6 +152,7 @@ type Machine struct {
 	Jobs    *maintenance.Services // retention, erasure and consistency checks
 
 	storage    *Storage
+	restorer   membership.Restorer // nil without Options.Restore
 	stopBackup context.CancelFunc
 }
 
@@ -192,15 +195,27 @@ func NewMachine(o Options) *Machine {
 
 	return &Machine{
 		Dir: dir, State: state, Events: o.Storage.events, Replica: raft, Bucket: fenced, Backup: uploader, Jobs: jobs,
-		Keys: keys, storage: o.Storage, stopBackup: func() {},
+		Keys: keys, storage: o.Storage, restorer: newRestorer(o, raft, fenced), stopBackup: func() {},
 	}
+}
+
+// newRestorer returns nil unless the node restores at its start.
+func newRestorer(o Options, raft *replica.Replica, b *fencing.Bucket) membership.Restorer {
+	if !o.Restore {
+		return nil
+	}
+	return restore.NewRestorer(restore.Options{
+		NodeID: o.NodeID, Advertise: o.Advertise, Dir: o.Storage.dir, MaxLevel: o.Storage.state.MaxLevel(),
+		Bucket: backup.WithKeys(b.Unfenced(), o.BackupKeys), Adopt: raft.AdoptRestored,
+		Logger: o.Logger.Named("restore"),
+	})
 }
 
 // NewMembership returns the Membership that makes this machine a server of its
 // cluster. It fills in the options that describe the machine.
 func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
 	o.Self.ServerID, o.Self.Place, o.Self.Level = m.Dir.ServerID(), m.Dir.Place(), m.State.MaxLevel()
-	o.Raft, o.Store = m.Replica, m.Dir
+	o.Raft, o.Store, o.Restorer = m.Replica, m.Dir, m.restorer
 	o.CheckNoCluster, o.LowDisk = m.Bucket.CheckNoOwner, m.Jobs.Disk.UsageLimit
 	o.Backup, o.LeaderBackup, o.Places = m.Backup.Progress, m.Backup.Follow, m.Bucket.SetPlaces
 	return membership.New(o)

@@ -319,8 +319,8 @@ func (n *Node) Kill() {
 func (n *Node) memoryDisk() *memdisk.Disk { return n.knobs.DiskFor(n.Options.DataDir) }
 
 // Wipe deletes all data of a stopped node, as if its disk had been replaced.
-// The bucket remains, so nodes that were all wiped form no new cluster until
-// they get another Options.Bucket.
+// The bucket remains, so nodes that were all wiped wait until they get
+// Options.Restore or another Options.Bucket.
 func (n *Node) Wipe() {
 	n.cluster.t.Helper()
 	if n.memoryDisk() != nil {

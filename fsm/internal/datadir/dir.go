@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,6 +49,8 @@ type Dir struct {
 
 	onDisk bool   // path is on the disk of the machine
 	place  string // see Place
+
+	adoptsRestored atomic.Bool // AdoptRestored was called
 
 	closing sync.Mutex // held while the log is saved; guards closed
 	closed  bool
@@ -180,7 +183,7 @@ func (d *Dir) initialize(exists bool, nodeID string) error {
 		return otherNodeError(d.path, id.NodeID, nodeID)
 	case found:
 		d.id = id
-		return nil
+		return d.finishRestore()
 	case exists:
 		return fmt.Errorf("%s has disappeared: %w", filepath.Join(d.path, identityFile), chaterr.ErrCorrupt)
 	}
@@ -208,6 +211,11 @@ func (d *Dir) ensureFreeSpace() error {
 	}
 	if err := store.RemoveUnfinished(on, d.StateDir()); err != nil {
 		return err
+	}
+	if d.Cluster().ID == "" {
+		if err := d.removeRestoreDir(); err != nil {
+			return err
+		}
 	}
 	return on.CheckFreeSpace(d.path, minFreeSpace)
 }

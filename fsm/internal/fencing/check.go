@@ -139,8 +139,8 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 	} else if !found {
 		return nil
 	}
-	return fmt.Errorf("the bucket %s; join that cluster, or restore its backup "+
-		"if all of its nodes are lost; a new cluster needs an empty bucket", owner)
+	return fmt.Errorf("the bucket %s; start its nodes with their data or, if all data directories are lost, "+
+		"restore its backup: add --restore, or Options.Restore in Go; only a different chat needs another bucket", owner)
 }
 
 // Visit reads the lease once, so that a node of a replaced cluster rejects its

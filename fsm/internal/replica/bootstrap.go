@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,6 +31,40 @@ func (r *Replica) Bootstrap() error {
 	if err := r.restartRaft(); err != nil {
 		r.Fail(fmt.Errorf("bootstrap: %w", err))
 		return r.Err()
+	}
+	return nil
+}
+
+// AdoptRestored makes this node the only server of a restored cluster, whose
+// snapshot is in the restore directory of package datadir. The node must have no
+// cluster and no data. After an error, the replica has failed or is closed.
+func (r *Replica) AdoptRestored(c nodeinfo.Cluster) error {
+	dir, fsm := r.options.Dir, r.options.FSM
+	adopted := false
+	if err := r.restartRaftWith(func() error {
+		last, err := r.storage.LastIndex()
+		if err != nil {
+			return err
+		}
+		if _, ok := fsm.Snapshots().Newest(); ok || last > 0 || fsm.Applied() > 0 || dir.Cluster().ID != "" {
+			return fmt.Errorf("%w: %s has data", chaterr.ErrOtherCluster, dir.Path())
+		}
+		if err := dir.AdoptRestored(c); err != nil {
+			return err
+		}
+		if err := fsm.Snapshots().Reload(); err != nil {
+			return err
+		}
+		err = fsm.InstallNewestSnapshot()
+		r.clock.Restart(fsm.TimeMS())
+		adopted = true
+		return err
+	}); err != nil {
+		r.Fail(fmt.Errorf("restore: %w", err))
+		return r.Err()
+	}
+	if !adopted {
+		return cmp.Or(r.Err(), chaterr.ErrClosed)
 	}
 	return nil
 }
@@ -133,6 +168,10 @@ func (r *Replica) bootstrapCluster(logs raft.LogStore, snapshots raft.SnapshotSt
 	c := r.options.Dir.BootstrapNodes()
 	if !slices.ContainsFunc(c.Servers, func(s raft.Server) bool { return s.ID == r.raftConfig.LocalID }) {
 		return nil
+	}
+	if _, ok := r.options.FSM.Snapshots().Newest(); !ok && r.options.Dir.IsRestoredHere() {
+		// A bootstrap would give the bucket to an empty cluster.
+		return fmt.Errorf("%s lacks the snapshot of the restored cluster: %w", r.options.Dir.StateDir(), chaterr.ErrCorrupt)
 	}
 	err := raft.BootstrapCluster(r.raftConfig, logs, r.storage, snapshots, t, c)
 	if err == nil || errors.Is(err, raft.ErrCantBootstrap) {

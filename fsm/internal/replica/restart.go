@@ -120,7 +120,11 @@ func (r *Replica) restartLoop() {
 	}
 }
 
-func (r *Replica) restartRaft() error {
+func (r *Replica) restartRaft() error { return r.restartRaftWith(r.options.FSM.InstallNewestSnapshot) }
+
+// restartRaftWith stops raft, calls install, and starts raft again. It does
+// nothing if the replica has failed or was closed.
+func (r *Replica) restartRaftWith(install func() error) error {
 	r.lifecycle <- struct{}{}
 	defer func() { <-r.lifecycle }()
 	if r.ctx.Err() != nil || r.failure.isSet() {
@@ -137,7 +141,7 @@ func (r *Replica) restartRaft() error {
 		if !r.replaceState() {
 			return nil // the replica has failed or was closed
 		}
-	} else if err := r.options.FSM.InstallNewestSnapshot(); err != nil {
+	} else if err := install(); err != nil {
 		return err
 	}
 	return r.startRaft()

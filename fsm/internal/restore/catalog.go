@@ -62,7 +62,7 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 			continue
 		}
 		c.Clusters, c.nowMS = append(c.Clusters, h), max(c.nowMS, h.EndMS)
-		if id == c.Owner { // an idle cluster uploads nothing, but still runs
+		if h.lastUpload = time.UnixMilli(h.EndMS); id == c.Owner { // an idle cluster uploads nothing, but still runs
 			h.EndMS = never
 		}
 	}

@@ -26,7 +26,8 @@ const parallelDownloads = 32
 // History is the continuous backup of one cluster, from which states are loaded.
 type History struct {
 	*backup.History
-	Progress ProgressFunc
+	Progress   ProgressFunc
+	lastUpload time.Time // unlike EndMS, also for the owner
 }
 
 // readHistory reads the keys of a cluster.

@@ -102,6 +102,29 @@ func CopyDir(from, to string, skip ...string) error {
 	})
 }
 
+// MoveSnapshots durably moves the complete snapshots from the directory of a
+// closed FSM to that of another FSM on the same file system. It can be retried
+// after a crash.
+func MoveSnapshots(fs diskfs.FS, from, to string) error {
+	from, to = filepath.Join(from, "snapshots"), filepath.Join(to, "snapshots")
+	names, err := fs.SortedNames(from)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err := errors.Join(err, fs.MakeDir(to)); err != nil {
+		return err
+	}
+	for _, name := range names {
+		// After a power loss, a snapshot can have both names.
+		if _, err := fs.Stat(filepath.Join(to, name)); err == nil || strings.HasSuffix(name, tempSuffix) {
+			continue
+		}
+		if err := fs.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return err
+		}
+	}
+	return errors.Join(fs.SyncDir(to), fs.SyncDir(from))
+}
+
 // CheckResult describes what [Check] could read in the directory of an FSM.
 type CheckResult struct {
 	Clusters   []string // cluster IDs in the state and in the snapshots

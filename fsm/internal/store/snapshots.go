@@ -95,33 +95,44 @@ func openSnapshots(fs diskfs.FS, o Options, onFault func(error)) (*Snapshots, er
 	if err := fs.MakeDir(dir); err != nil {
 		return nil, err
 	}
-	names, err := fs.SortedNames(dir) // sorted; names start with term and index in fixed width
-	if err != nil {
-		return nil, err
-	}
 	s := &Snapshots{
 		dir: dir, fs: fs, log: o.Logger, maxLevel: o.MaxLevel, rate: maxSendRate, onFault: onFault,
 		keptSlot: make(chan struct{}, 1),
 	}
+	return s, s.Reload()
+}
+
+// Reload reads the list of snapshots again, after [MoveSnapshots]. No snapshot
+// may be in use, and raft must not be running.
+func (s *Snapshots) Reload() error {
+	names, err := s.fs.SortedNames(s.dir) // sorted; names start with term and index in fixed width
+	if err != nil {
+		return err
+	}
+	var list []*storedSnapshot
+	var lastNumber uint64
 	for _, name := range names {
-		path := filepath.Join(dir, name)
+		path := filepath.Join(s.dir, name)
 		if strings.HasSuffix(path, tempSuffix) {
-			if err := fs.RemoveAll(path); err != nil {
-				return nil, err
+			if err := s.fs.RemoveAll(path); err != nil {
+				return err
 			}
 			continue
 		}
-		snap, err := openStoredSnapshot(fs, path)
+		snap, err := openStoredSnapshot(s.fs, path)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		var term, index, number uint64
 		if _, err := fmt.Sscanf(name, nameFormat, &term, &index, &number); err != nil {
-			return nil, fmt.Errorf("%s: %w: it is not the name of a snapshot", path, chaterr.ErrCorrupt)
+			return fmt.Errorf("%s: %w: it is not the name of a snapshot", path, chaterr.ErrCorrupt)
 		}
-		s.list, s.lastNumber = append(s.list, snap), max(s.lastNumber, number)
+		list, lastNumber = append(list, snap), max(lastNumber, number)
 	}
-	return s, s.prune(nil)
+	s.mu.Lock()
+	s.list, s.lastNumber = list, lastNumber
+	s.mu.Unlock()
+	return s.prune(nil)
 }
 
 func openStoredSnapshot(fs diskfs.FS, dir string) (*storedSnapshot, error) {

@@ -14,6 +14,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -78,13 +79,18 @@ type Options struct {
 // that time. Until its first measurement, a node counts from the wall clock of
 // its start. A Clock is safe for concurrent use.
 type Clock struct {
-	options      Options
-	started      time.Time     // monotonic time of New
-	startLogTime time.Time     // of the last entry from before this start
-	measuring    chan struct{} // one slot; held during a measurement
+	options   Options
+	start     atomic.Pointer[start]
+	measuring chan struct{} // one slot; held during a measurement
 
 	mu   sync.Mutex // guards last
 	last measurement
+}
+
+// start is the moment at which the node has started with its data.
+type start struct {
+	at        time.Time // monotonic
+	logTimeMS int64     // of the last entry from before, or 0
 }
 
 // measurement is the time of the cluster at one moment.
@@ -114,14 +120,20 @@ func New(o Options) *Clock {
 		o.StartLogTimeMS = ms
 	}
 	now, wall := time.Now(), o.Wall()
-	return &Clock{
-		options:      o,
-		started:      now,
-		startLogTime: time.UnixMilli(o.StartLogTimeMS),
-		measuring:    make(chan struct{}, 1),
-		last:         measurement{time: wall, wall: wall, at: now},
+	c := &Clock{
+		options:   o,
+		measuring: make(chan struct{}, 1),
+		last:      measurement{time: wall, wall: wall, at: now},
 	}
+	c.Restart(o.StartLogTimeMS)
+	return c
 }
+
+// Restart makes the clock behave as if the node had just started with a log that
+// ends at a time. Call it after a restore, before raft starts.
+func (c *Clock) Restart(logTimeMS int64) { c.start.Store(&start{time.Now(), logTimeMS}) }
+
+func (c *Clock) startLogTime() time.Time { return time.UnixMilli(c.start.Load().logTimeMS) }
 
 // Run repeats the measurement while the node leads, until ctx ends. It also
 // logs when the wall clock departs from the time of the cluster.
@@ -197,7 +209,7 @@ func (c *Clock) ExpiryTime(ctx context.Context) (time.Time, error) {
 	last := c.lastMeasurement()
 	now := last.now().Add(-last.expiryLag)
 	if c.isUnconfirmed(now) {
-		return c.startLogTime, nil
+		return c.startLogTime(), nil
 	}
 	return now, nil
 }
@@ -205,7 +217,7 @@ func (c *Clock) ExpiryTime(ctx context.Context) (time.Time, error) {
 // isUnconfirmed reports whether the time now is unconfirmed; see
 // [Clock.ExpiryTime].
 func (c *Clock) isUnconfirmed(now time.Time) bool {
-	if !c.hasJustRestarted() || now.Sub(c.startLogTime) <= maxStartGap {
+	if !c.hasJustRestarted() || now.Sub(c.startLogTime()) <= maxStartGap {
 		return false
 	}
 	_, voters := c.otherVoters()
@@ -215,7 +227,8 @@ func (c *Clock) isUnconfirmed(now time.Time) bool {
 // hasJustRestarted reports whether the node has started with a log less than
 // expiryDelay ago.
 func (c *Clock) hasJustRestarted() bool {
-	return c.options.StartLogTimeMS > 0 && time.Since(c.started) < expiryDelay
+	s := c.start.Load()
+	return s.logTimeMS > 0 && time.Since(s.at) < expiryDelay
 }
 
 // Findings returns LOG_TIME_AHEAD and CLOCK_UNCONFIRMED. Only the leader has
@@ -237,7 +250,7 @@ func (c *Clock) Findings() (findings []cluster.Finding) {
 	if c.isUnconfirmed(now) {
 		findings = append(findings, cluster.Warning(cluster.ClockUnconfirmed, id,
 			fmt.Sprintf("the clock of %s has %s, and its log ended at %s: "+
-				"expired data is deleted only an hour after its start", id, format(now), format(c.startLogTime)),
+				"expired data is deleted only an hour after its start", id, format(now), format(c.startLogTime())),
 			"if the clock is wrong, stop the node and correct it; otherwise do nothing"))
 	}
 	return findings

@@ -76,7 +76,7 @@ func (c *Clock) timeOfOnlyVoter(wall time.Time) (_ time.Time, expiryLag time.Dur
 		// NTP may have corrected a clock that was ahead at the start. The
 		// entries since the start have the time of that clock, so they do not
 		// prove the correction wrong.
-		logTime = c.startLogTime
+		logTime = c.startLogTime()
 	}
 	clocks := []time.Time{wall, monotonic}
 	slices.SortFunc(clocks, time.Time.Compare)
@@ -168,7 +168,7 @@ func withinMaxError(a, b time.Time) bool { return a.Sub(b).Abs() <= nodeinfo.Max
 func (c *Clock) storeExpiryLimit(now time.Time) {
 	var ms int64
 	if c.isUnconfirmed(now) {
-		ms = c.options.StartLogTimeMS
+		ms = c.start.Load().logTimeMS
 	}
 	if err := c.options.Store.SetExpiryLimitMS(ms); err != nil {
 		c.options.Logger.Warn("cannot store whether the clock is confirmed; check the disk and the clock",

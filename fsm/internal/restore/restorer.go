@@ -1,0 +1,185 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/fsm/internal/store"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/state"
+)
+
+const (
+	// maxLoss is how long the owner of the bucket may have run after the end of
+	// the backup. A greater loss needs the decision of an operator.
+	maxLoss = 5 * time.Minute
+	// reportInterval is the shortest time between two reports of one step.
+	reportInterval = 5 * time.Second
+)
+
+// Options configure a [Restorer]. All fields are required.
+type Options struct {
+	NodeID, Advertise string
+	Dir               *datadir.Dir
+	MaxLevel          uint32 // the highest feature level that the node supports
+	Logger            *zap.Logger
+
+	// Bucket has the lease and the backup. Its errors are those of package
+	// fencing.
+	Bucket bucket.Bucket
+
+	// Adopt is replica.Replica.AdoptRestored.
+	Adopt func(nodeinfo.Cluster) error
+}
+
+// Restorer restores the newest state in a node that runs, and has no cluster.
+// It implements membership.Restorer, and is not safe for concurrent use.
+type Restorer struct {
+	options Options
+
+	ended  fencing.Lease // the last lease whose end was seen
+	result Result        // of the last Prepare
+}
+
+// NewRestorer returns a Restorer. It calls nothing.
+func NewRestorer(o Options) *Restorer { return &Restorer{options: o} }
+
+// Prepare waits for the end of the lease, and then creates the snapshot of the
+// new cluster in the restore directory. It only reads the bucket.
+func (r *Restorer) Prepare(ctx context.Context, report func(string)) (err error) {
+	defer func() { err = explain(err) }()
+	if err := r.awaitLease(ctx, report); err != nil {
+		return err
+	}
+	var step string
+	var reported time.Time
+	c, err := ReadCatalog(ctx, r.options.Bucket, func(p Progress) {
+		if p.Step != step || time.Since(reported) >= reportInterval {
+			step, reported = p.Step, time.Now()
+			report("restoring the backup: " + p.String())
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for err = ErrUnusableBase; errors.Is(err, ErrUnusableBase); {
+		if err = r.checkCurrent(c); err == nil {
+			err = r.load(ctx, c)
+		}
+	}
+	return err
+}
+
+// awaitLease sets r.ended. It waits for as long as the owner renews its lease.
+func (r *Restorer) awaitLease(ctx context.Context, report func(string)) error {
+	// This read has no retries, so that the operator soon sees its error.
+	l, err := fencing.ReadLease(ctx, r.options.Bucket)
+	if err != nil || l.Version != "" && l.Version == r.ended.Version {
+		return err
+	}
+	waiting := func(left time.Duration) {
+		seconds := (left + reportInterval - 1).Truncate(reportInterval).Seconds()
+		report(fmt.Sprintf("waiting up to %.0f s for the lease of the bucket to end, "+
+			"because its cluster may still run; then this node restores the backup", max(seconds, 1)))
+	}
+	for {
+		r.ended, err = fencing.AwaitEnd(ctx, RetryingBucket{r.options.Bucket}, waiting)
+		if !errors.Is(err, chaterr.ErrBucketInUse) {
+			return err
+		}
+		report(fmt.Sprintf("waiting to restore the backup: %v; stop that cluster to replace it, "+
+			"or give this node its addresses to join it", err))
+		waiting = nil
+	}
+}
+
+// checkCurrent returns an error unless the newest state can be restored, and is
+// about the last state of the owner.
+func (r *Restorer) checkCurrent(c *Catalog) error {
+	h, _, err := c.Find(never)
+	if err != nil || len(r.ended.Servers) == 0 { // no owner has run since it took the bucket
+		return err
+	}
+	end := h.lastUpload
+	if h.ClusterID == r.ended.Cluster && r.ended.Complete.After(end) {
+		end = r.ended.Complete
+	}
+	if r.ended.Time.Sub(end) > maxLoss {
+		return fmt.Errorf("%w: cluster %q ran until %s, but the backup ends at %s",
+			chaterr.ErrTimeNotInBackup, r.ended.Cluster, FormatTime(r.ended.Time), FormatTime(end))
+	}
+	return nil
+}
+
+// load makes one attempt, with the best base that is left.
+func (r *Restorer) load(ctx context.Context, c *Catalog) (err error) {
+	o := r.options
+	dir, err := o.Dir.NewRestoreDir()
+	if err != nil {
+		return err
+	}
+	f, err := store.Open(store.Options{
+		Dir: dir, FS: o.Dir.FS(), MaxLevel: o.MaxLevel, Logger: zap.NewNop(),
+		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if r.result, err = c.Load(ctx, f, never); err != nil {
+		return err
+	}
+	r.result.NewClusterID = nodeinfo.NewRestoredID(f.ClusterID())
+	self := raft.Server{ID: raft.ServerID(o.Dir.ServerID()), Address: raft.ServerAddress(o.Advertise)}
+	_, err = Reset(f, state.NewCluster{ID: r.result.NewClusterID, NowMS: time.Now().UnixMilli(), KeepTime: true},
+		raft.Configuration{Servers: []raft.Server{self}})
+	return err
+}
+
+// Commit takes the lease, and only then gives the prepared state to raft.
+func (r *Restorer) Commit(ctx context.Context) error {
+	o, result := r.options, r.result
+	if err := fencing.Take(ctx, o.Bucket, result.NewClusterID, r.ended); err != nil {
+		return explain(err)
+	}
+	self := nodeinfo.Info{ID: o.NodeID, Address: o.Advertise, ServerID: o.Dir.ServerID()}
+	if err := o.Adopt(nodeinfo.Cluster{ID: result.NewClusterID, Servers: []nodeinfo.Info{self}}); err != nil {
+		return err
+	}
+	// Changes may be lost, so this is more than information.
+	o.Logger.Warn("restored the newest state from the bucket",
+		zap.String("from", result.OldClusterID), zap.String("cluster", result.NewClusterID),
+		zap.Time("last change", result.LastTime), zap.Bool("clean shutdown", r.ended.Released),
+		zap.Strings("warnings", append(result.Warnings, result.Corruption...)))
+	return nil
+}
+
+// Discard removes a prepared state that was not committed.
+func (r *Restorer) Discard() {
+	if err := r.options.Dir.DiscardRestoreDir(); err != nil {
+		r.options.Logger.Warn("cannot remove an unfinished restore", zap.Error(err))
+	}
+}
+
+// explain adds the cause and the next step to an error, for operators.
+func explain(err error) error {
+	switch {
+	case errors.Is(err, chaterr.ErrBucketUnavailable):
+		return fmt.Errorf("%w: %.500w; check its address and the credentials",
+			chaterr.ErrBucketUnavailable, fencing.Cause(err))
+	case errors.Is(err, chaterr.ErrTimeNotInBackup), errors.Is(err, chaterr.ErrCorrupt):
+		return fmt.Errorf("%.2000w; start the nodes with their data if it still exists; otherwise stop this node, and "+
+			"accept the loss with the command restore --take-bucket, or package offline in Go, "+
+			"which can also restore an earlier time or a file", err)
+	}
+	return err
+}
