@@ -58,3 +58,21 @@ func renameDir(from, to string) error {
 	}
 	return diskfs.FS{FS: diskfs.Disk}.SyncDir(filepath.Dir(filepath.Clean(to)))
 }
+
+// replaceUnused gives newDir the name dir. It fails unless dir is missing or
+// empty, or has only the files of a node that has waited for a cluster.
+func replaceUnused(dir, newDir string) error {
+	const unused = "unused"
+	err := os.Remove(dir)
+	if err != nil && datadir.IsUnused(dir) {
+		// Unlike a removal, a rename leaves no part of the directory after a crash.
+		err = os.Rename(dir, filepath.Join(newDir, unused))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(newDir, unused)); err != nil {
+		return err
+	}
+	return renameDir(newDir, dir)
+}

@@ -75,8 +75,8 @@ func (o RestoreOptions) validate() (err error) {
 }
 
 // Restore creates a new cluster of one node from a backup. It creates the data
-// directory of this node, which must not exist or must be empty. If Restore
-// fails, the directory is still missing or empty. It fails with
+// directory of this node, which must be missing, empty, or that of a node that
+// has only waited for a cluster. If Restore fails, nothing is lost. It fails with
 // [ErrDataDirInUse] if a node runs in the directory, and with [ErrCorrupt] if
 // the backup is corrupt. ctx cannot interrupt a call of backup.Read.
 //
@@ -108,7 +108,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 	if err != nil {
 		return err
 	}
-	_, err = o.restore(ctx, dir, lease, func(f *store.FSM) error {
+	_, err = o.restore(ctx, dir, lease, true, func(f *store.FSM) error {
 		content, err := o.keys().decryptFile(progressFunc(o.Progress).StateReader(ctx, backup, fileSize(backup)))
 		if err == nil {
 			err = restore.ImportState(f, content)
@@ -129,7 +129,7 @@ func fileSize(r io.Reader) int64 {
 }
 
 // emptyDir returns the real path of o.DataDir. It fails unless the directory is
-// missing or empty.
+// missing or empty, or belongs to a node that has never had a cluster.
 func (o RestoreOptions) emptyDir() (string, error) {
 	dir, err := datadir.ResolvePath(o.DataDir)
 	if err != nil {
@@ -139,8 +139,12 @@ func (o RestoreOptions) emptyDir() (string, error) {
 		if datadir.DiskLocation(dir).IsLocked() {
 			return "", fmt.Errorf("%s: %w; do not move it before its node has stopped", dir, ErrDataDirInUse)
 		}
+		if datadir.IsUnused(dir) {
+			return dir, nil
+		}
 		return "", fmt.Errorf(
-			"%s: %w: not empty; stop its node first and then move it away, or choose another directory",
+			"%s: %w: not empty, and may have newer data than the backup; "+
+				"move it away and keep it until the restored cluster works, or choose another directory",
 			dir, fs.ErrExist)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
@@ -171,10 +175,10 @@ func (o RestoreOptions) awaitLease(ctx context.Context) (fencing.Lease, error) {
 // restore creates a new cluster in dir, with the state that fill has loaded,
 // and returns its ID. ended is the result of awaitLease.
 func (o RestoreOptions) restore(
-	ctx context.Context, dir string, ended fencing.Lease, fill func(*store.FSM) error,
+	ctx context.Context, dir string, ended fencing.Lease, endSessions bool, fill func(*store.FSM) error,
 ) (id string, err error) {
 	c := &newCluster{
-		nodeID: o.NodeID, addr: nodeinfo.NormalizeAddress(o.Advertise), endSessions: true, resetTime: o.ResetTime,
+		nodeID: o.NodeID, addr: nodeinfo.NormalizeAddress(o.Advertise), endSessions: endSessions, resetTime: o.ResetTime,
 		fillState: func(f *store.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)
@@ -182,9 +186,7 @@ func (o RestoreOptions) restore(
 		return "", err
 	}
 	if err = context.Cause(ctx); err == nil {
-		if err = os.Remove(dir); err == nil || errors.Is(err, fs.ErrNotExist) {
-			err = renameDir(newDir, dir)
-		}
+		err = replaceUnused(dir, newDir)
 	}
 	if err != nil {
 		return "", errors.Join(err, os.RemoveAll(newDir))

@@ -42,10 +42,10 @@ type Restored struct {
 
 // RestoreAt creates a new cluster of one node from the continuous backup in
 // [RestoreOptions.Bucket], as the state was at the time t (point-in-time
-// recovery). The zero time restores the newest state. In all other respects
-// RestoreAt is [Restore], so read its comment. The directory needs up to twice
-// the space of the state, and the call up to 400 MiB of memory besides that of
-// a node.
+// recovery). The zero time restores the newest state and keeps the sessions, as
+// Options.Restore of package chat does. In all other respects RestoreAt is
+// [Restore], so read its comment. The directory needs up to twice the space of
+// the state, and the call up to 400 MiB of memory besides that of a node.
 //
 // The new cluster has each change that was acknowledged before t, and none that
 // was sent at t or later. The clock of the old cluster counts, in whole
@@ -109,7 +109,7 @@ func (o RestoreOptions) restoreFrom(
 	if _, _, err := c.Find(timeMS); err != nil { // before a directory exists
 		return r, err
 	}
-	r.NewClusterID, err = o.restore(ctx, dir, ended, func(f *store.FSM) error {
+	r.NewClusterID, err = o.restore(ctx, dir, ended, timeMS != backup.Never, func(f *store.FSM) error {
 		loaded, err := c.Load(ctx, f, timeMS)
 		r = Restored(loaded)
 		return err

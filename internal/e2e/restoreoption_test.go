@@ -1,0 +1,302 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/fsm/offline"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// startRestoring starts nodes with Options.Restore, on a network of their own.
+func startRestoring(t *testing.T, nodes int, b *buckettest.Memory) *chattest.Cluster {
+	return chattest.Start(t, nodes, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Bucket, o.BackupWindow, o.Restore = b, time.Hour, true
+	}))
+}
+
+// sendBackedUp sends a note of alice, and waits until the backup has it.
+func sendBackedUp(t *testing.T, c *chattest.Cluster, alice *client.Client, text string) {
+	must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: text}))
+	time.Sleep(3 * time.Second)
+	untilBackedUp(c)
+}
+
+func expectNotes(t *testing.T, alice *client.Client, want ...string) {
+	t.Helper()
+	var got []string
+	for _, m := range collect(t, alice.History(t.Context(), client.ToUser("alice"), client.Query{OldestFirst: true})) {
+		got = append(got, m.Text)
+	}
+	assert.Equal(t, want, got)
+}
+
+func expectWaiting(t *testing.T, n *chattest.Node, text string) {
+	t.Helper()
+	s := n.Status()
+	assert.Equal(t, "", s.ClusterID)
+	assert.Contains(t, s.Detail, text)
+}
+
+// TestRestoreOption loses all disks twice, after a shutdown and after a crash.
+// The same options must bring back the messages and the session each time.
+func TestRestoreOption(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			b := buckettest.NewMemory()
+			c := startRestoring(t, nodes, b)
+			c.WaitStable()
+			alice := c.Client("alice")
+			var texts []string
+			for i, stop := range []func(*chattest.Node){(*chattest.Node).Stop, (*chattest.Node).Kill} {
+				texts = append(texts, fmt.Sprint(i))
+				sendBackedUp(t, c, alice, texts[i])
+				for _, n := range c.Nodes {
+					stop(n)
+					n.Wipe()
+				}
+				for _, n := range slices.Backward(c.Nodes) {
+					n.Restart()
+					time.Sleep(time.Second)
+				}
+				must.Do(c.Nodes[0].Ready(within(t, 2*time.Minute)))
+				c.Until("all nodes vote", func() bool { return c.Nodes[0].Status().Voters == nodes })
+				c.WaitStable()
+				expectNotes(t, alice, texts...)
+			}
+
+			// A node with data ignores the option, and an empty one joins.
+			n := c.Nodes[0]
+			id := n.Status().ClusterID
+			if n.Kill(); nodes > 1 {
+				n.Wipe()
+			}
+			n.Restart()
+			must.Do(n.Ready(within(t, time.Minute)))
+			assert.Equal(t, id, n.Status().ClusterID)
+		})
+	}
+}
+
+// TestRestoreOption_Missing: each waiting node names the option.
+func TestRestoreOption_Missing(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		old, b := startWithBackup(t, 1, time.Hour)
+		old.Nodes[0].Stop()
+		c := chattest.Start(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = b }))
+		time.Sleep(10 * time.Second)
+		for _, n := range c.Nodes {
+			expectWaiting(t, n, "--restore, or Options.Restore")
+		}
+	})
+}
+
+// TestRestoreOption_FindsCluster: a node that waits for the lease joins the
+// owner as soon as it can reach it.
+func TestRestoreOption_FindsCluster(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 1, time.Hour)
+		c.Cut("n1", "n2")
+		c.Cut("n1", "n3")
+		for range 2 {
+			c.Add(func(o *chat.Options) {
+				o.Bucket, o.BackupWindow, o.Restore, o.BootstrapExpect = b, time.Hour, true, 2
+				o.Seeds = []string{"n1.sim:8443", "n2.sim:8443", "n3.sim:8443"}
+			})
+		}
+		time.Sleep(30 * time.Second)
+		expectWaiting(t, c.Nodes[1], "renews its lease")
+		c.Heal()
+		must.Do(c.Nodes[1].Ready(within(t, time.Minute)))
+		assert.Equal(t, c.Nodes[0].Status().ClusterID, c.Nodes[1].Status().ClusterID)
+	})
+}
+
+// TestRestoreOption_Overlap starts the new node while the old one serves. It
+// must change nothing until that one stops, and then have every message.
+func TestRestoreOption_Overlap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, b := startWithBackup(t, 1, time.Hour)
+		alice := old.Client("alice")
+		next := startRestoring(t, 1, b)
+		time.Sleep(70 * time.Second)
+		n := next.Nodes[0]
+		expectWaiting(t, n, "renews its lease")
+		n.Stop() // interrupts the wait
+		n.Restart()
+		time.Sleep(time.Second)
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))
+		old.Nodes[0].Stop()
+		must.Do(n.Ready(within(t, 10*time.Second)))
+		alice = next.Dial(n)
+		must.Get(alice.Login(t.Context(), "alice", chattest.Password))
+		expectNotes(t, alice, "last")
+	})
+}
+
+// TestRestoreOption_NeverEmpty gives an empty node buckets that it must not
+// restore. It has to wait, say why, and change nothing.
+func TestRestoreOption_NeverEmpty(t *testing.T) {
+	heavy.Only(t)
+	deleteAll := func(b *buckettest.Memory, prefix string) {
+		for key := range b.Objects(prefix) {
+			must.Do(b.Delete(context.Background(), key))
+		}
+	}
+	for want, spoil := range map[string]func(*chattest.Node, *buckettest.Memory){
+		"no continuous backup": func(_ *chattest.Node, b *buckettest.Memory) { deleteAll(b, "backup/") },
+		"access denied":        func(_ *chattest.Node, b *buckettest.Memory) { b.Fail(errors.New("access denied")) },
+		"bucket":               func(_ *chattest.Node, b *buckettest.Memory) { b.Hang() },
+		"corrupt": func(_ *chattest.Node, b *buckettest.Memory) {
+			for key := range b.Objects("backup/") {
+				must.Do(b.Put(context.Background(), key, strings.NewReader("junk"), 4))
+			}
+		},
+		"but the backup ends at": func(n *chattest.Node, b *buckettest.Memory) {
+			b.Intercept(func(_ context.Context, call buckettest.Call) error {
+				if strings.HasPrefix(call.Key, "backup/") {
+					return errors.New("access denied")
+				}
+				return nil
+			})
+			n.Restart()
+			must.Do(must.Get(n.Client(context.Background(), "bob")).Close())
+			time.Sleep(6 * time.Minute)
+			n.Stop()
+			b.Heal()
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, b := startWithBackup(t, 1, time.Hour)
+				n := c.Nodes[0]
+				n.Stop()
+				n.Options.Restore = true
+				spoil(n, b)
+				before := b.Objects("")
+				n.Wipe()
+				n.Restart()
+				time.Sleep(2 * time.Minute)
+				expectWaiting(t, n, want)
+				assert.True(t, reflect.DeepEqual(before, b.Objects("")), "the node has changed the bucket")
+			})
+		})
+	}
+}
+
+// TestRestoreOption_Random lets two groups that cannot reach each other race for
+// one backup. Nodes crash at random moments, and the bucket is slow and fails.
+// No two clusters may serve at once, and one must serve the data in the end.
+func TestRestoreOption_Random(t *testing.T) {
+	heavy.Only(t)
+	for range heavy.Choose(2, 100) {
+		seed := rand.Uint64()
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { raceRestores(t, seed) })
+		})
+	}
+}
+
+func raceRestores(t *testing.T, seed uint64) {
+	old, b := startWithBackup(t, 1, time.Hour)
+	sendBackedUp(t, old, old.Client("alice"), "old")
+	old.Nodes[0].Stop()
+	var mu sync.Mutex
+	rng, faults := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
+	b.Intercept(func(context.Context, buckettest.Call) error {
+		mu.Lock()
+		delay, fails := time.Duration(faults.IntN(200))*time.Millisecond, faults.IntN(30) == 0
+		mu.Unlock()
+		if time.Sleep(delay); fails {
+			return errors.New("try again")
+		}
+		return nil
+	})
+	groups := []*chattest.Cluster{startRestoring(t, 3, b), startRestoring(t, 1+2*rng.IntN(2), b)}
+	served := map[string]bool{}
+	watch := func(d time.Duration) (serving *chattest.Cluster) {
+		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+			ids := map[string]bool{}
+			for _, c := range groups {
+				for _, n := range c.Nodes {
+					s := n.Status()
+					if assert.NoError(t, n.Err()); s.Ready {
+						ids[s.ClusterID], served[s.ClusterID], serving = true, true, c
+						assert.Contains(t, string(b.Objects("owner")["owner"]), `"cluster": "`+s.ClusterID)
+					}
+				}
+			}
+			assert.True(t, len(ids) <= 1, "these clusters serve: %v", ids)
+		}
+		return serving
+	}
+	for range 8 {
+		watch(time.Duration(rng.IntN(3000)) * time.Millisecond)
+		c := groups[rng.IntN(2)]
+		n := c.Nodes[rng.IntN(len(c.Nodes))*rng.IntN(2)] // mostly the one that restores
+		n.Kill()
+		n.Restart()
+	}
+	b.Heal()
+	var winner *chattest.Cluster
+	for i := 0; winner == nil; i++ {
+		assert.True(t, i < 30, "no cluster serves: %v", groups)
+		winner = watch(5 * time.Second)
+	}
+	winner.WaitStable()
+	watch(time.Minute) // longer than a lease
+	assert.Equal(t, 1, len(served))
+	alice := winner.Dial(winner.Nodes...)
+	must.Get(alice.Login(t.Context(), "alice", chattest.Password))
+	sendBackedUp(t, winner, alice, "new")
+	expectNotes(t, alice, "old", "new")
+	assert.Equal(t, winner.Nodes[0].Status().ClusterID, must.Get(offline.VerifyBucket(t.Context(), b)).ClusterID)
+}
+
+// TestRestoreAt_Sessions restores into the directory of a node that has waited.
+// Sessions survive a restore of the newest state, but not of a time.
+func TestRestoreAt_Sessions(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.OnDisk(),
+			chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupWindow = time.Hour }))
+		n, alice := c.Nodes[0], c.Client("alice")
+		for _, newest := range []bool{true, false} {
+			sendBackedUp(t, c, alice, "note")
+			at, want := time.Now(), client.ErrUnauthenticated
+			if newest {
+				at, want = time.Time{}, nil
+			}
+			n.Stop()
+			n.Wipe()
+			n.Restart()
+			time.Sleep(time.Second)
+			n.Stop()
+			must.Get(offline.RestoreAt(t.Context(), at, offline.RestoreOptions{
+				Bucket: c.Bucket, NodeID: n.Name, DataDir: n.Options.DataDir, Advertise: n.Addr, TakeBucket: true,
+			}))
+			n.Restart()
+			must.Do(n.Ready(within(t, time.Minute)))
+			_, err := alice.OwnAccount(t.Context())
+			expectError(t, err, want)
+		}
+	})
+}
