@@ -19,6 +19,9 @@ func (f flags) setBucket(o *chat.Options) (err error) {
 	if o.BackupWindow = f.backupWindow; location == "" && o.BackupWindow != 0 {
 		return config.UsageErrorf("--backup-window needs --bucket, with an S3 URL or a directory that all nodes share")
 	}
+	if o.Restore = f.restore; location == "" && o.Restore {
+		return config.UsageErrorf("--restore needs --bucket, with the S3 URL or the directory that has the backup")
+	}
 	if location != "" {
 		o.Bucket, err = bucketurl.Open(location)
 	}

@@ -27,7 +27,7 @@ type flags struct {
 	port, expect                    int
 	bucket                          string
 	heartbeat, backupWindow         time.Duration
-	leave, readReplica              bool
+	leave, readReplica, restore     bool
 	verbose, stopWithStdin          bool
 	tls                             config.TLS
 	servers                         map[string]string // addresses by node ID, from --config-file
@@ -89,7 +89,7 @@ func (f *flags) newCommand(serve func(*cobra.Command, []string) error) *cobra.Co
 	node.GroupID, client.GroupID = "chat", "chat"
 	root.AddGroup(&cobra.Group{ID: "chat", Title: "Serve and chat:"})
 	root.AddCommand(node, client)
-	ctl.AddCommands(root)
+	ctl.AddCommands(root, node.Flags())
 	return root
 }
 
@@ -121,6 +121,8 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 		f.backupWindow, err = config.ParseDuration(text)
 		return err
 	})
+	s.BoolVar(&f.restore, "restore", false, "if all nodes have empty data directories, continue from the backup in "+
+		"the bucket as soon as its cluster has stopped; a node with data ignores this flag")
 	s.StringVar(&f.origins, "origins", "", "the `origins` of further web pages that may call this node, such as "+
 		"https://app.example, and of this node behind a proxy; separate several origins with commas")
 	s.StringVar(&f.proxies, "proxies", "", "the `addresses` of proxies that end TLS and set X-Forwarded-For, such as "+

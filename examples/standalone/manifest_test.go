@@ -47,7 +47,7 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 		if string(m[1]) == "CHAT_BUCKET" { // there is no S3
 			m[2] = []byte(filepath.Join(c.dir, "bucket"))
 		}
-		c.env = append(c.env, fmt.Sprintf("%s=%s", m[1], m[2]))
+		c.env = append(c.env, fmt.Sprintf("%s=%s", m[1], strings.Trim(string(m[2]), `"`)))
 	}
 	for _, m := range regexp.MustCompile(`(\w+)Probe: {httpGet: {path: ([^,]+),`).FindAllSubmatch(text, -1) {
 		c.probes[string(m[1])] = string(m[2])

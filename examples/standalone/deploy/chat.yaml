@@ -58,6 +58,7 @@ spec:
             # - {name: CHAT_PROXIES, value: 10.0.0.0/24} # the addresses of your Ingress
             # - {name: CHAT_BUCKET, value: "s3://my-bucket/chat?region=eu-west-1"} # for files
             # - {name: CHAT_BACKUP_WINDOW, value: 7d} # for a continuous backup in the bucket
+            # - {name: CHAT_RESTORE, value: "true"} # restores that backup after the loss of all volumes
             - {name: CHAT_SERVERS, value: "localhost:8443"} # for kubectl exec chat-0 -- /standalone status
           envFrom: [{secretRef: {name: chat-bucket, optional: true}}] # the credentials for the bucket
           ports: [{name: chat, containerPort: 8443}, {name: metrics, containerPort: 9100}]

@@ -1,4 +1,4 @@
-# A pod with the volume of a stopped node, for restore and recover. examples/docs/howto/deploy.md has the steps. Set the image first.
+# A pod with the volume of a stopped node, for recover and other offline tools. examples/docs/howto/deploy.md has the steps. Set the image first.
 # Do not use this file with kubectl delete, which would delete the volume, too.
 apiVersion: v1
 kind: PersistentVolumeClaim # if it exists, kubectl create reports that and still creates the pod

@@ -55,30 +55,34 @@ var onlineTools = []tool{
 	{"keep", "ID...", "Cancel the removal of servers", keepServers},
 	{"transfer", "[ID]", "Make a voter the leader; without an ID, select one", transferLeadership},
 	{"backup", "--to FILE", "Write a backup", writeBackup},
-	{"take-bucket", "--bucket URL [--yes]", "Make this cluster the owner of a bucket", takeBucket},
+	{"take-bucket", "--bucket URL [--config-file] [--yes]", "Make this cluster the owner of a bucket", takeBucket},
 	{"import", "FILE [--dry-run] [--skip-errors] [--users] [--public]",
 		"Import messages from JSON Lines or from a Slack export", importHistory},
 }
 
 // offlineTools work on files, buckets and the data of stopped nodes.
 var offlineTools = []tool{
-	{"verify", "[PATH] [--bucket]", "Check a backup (- is stdin), a bucket, or a stopped node's data", verifyData},
-	{"restore", "--id ID --port PORT --data-dir DIR [--host] [--from] [--bucket] [--time] [--take-bucket] [--reset-time]",
+	{"verify", "[PATH] [--bucket] [--config-file]", "Check a backup (- is stdin), a bucket, or a stopped node's data", verifyData},
+	{"restore", "--id ID --port PORT --data-dir DIR [--host] [--from] [--bucket] [--time] [--take-bucket] " +
+		"[--reset-time] [--config-file]",
 		"Create the first node of a new cluster from a file or a bucket", restoreBackup},
-	{"recover", "--data-dir DIR [--lost]", "Continue with one node after a permanent loss of quorum", recoverNode},
+	{"recover", "--data-dir DIR [--lost] [--config-file]",
+		"Continue with one node after a permanent loss of quorum", recoverNode},
 	{"replay", "--data-dir COPY", "Test an upgrade on a copy of a stopped node's data directory", replayLog},
 }
 
-// AddCommands adds the tools to root, in two groups.
-func AddCommands(root *cobra.Command) {
+// AddCommands adds the tools to root, in two groups. nodeFlags are the flags of
+// a node, which the tools with --config-file accept as well.
+func AddCommands(root *cobra.Command, nodeFlags *pflag.FlagSet) {
 	root.AddGroup(&cobra.Group{ID: "online", Title: "Operate a running cluster:"},
 		&cobra.Group{ID: "offline", Title: "Work on backups and stopped nodes:"})
-	c := new(call) // a program executes only one command
+	c := &call{node: nodeSettings{flags: nodeFlags}} // a program executes only one command
 	all, connection := c.defineFlags()
 	for _, t := range onlineTools {
 		cmd := c.newCommand(t, all)
 		cmd.GroupID, cmd.Long = "online", t.description+".\n\n"+connectionHelp
 		cmd.Flags().AddFlagSet(connection)
+		c.acceptNodeSettings(cmd, t)
 		root.AddCommand(cmd)
 	}
 	root.AddCommand(c.newAdminCommand(all, connection))
@@ -86,6 +90,7 @@ func AddCommands(root *cobra.Command) {
 		cmd := c.newCommand(t, all)
 		cmd.GroupID = "offline"
 		cmd.Flags().AddFlag(connection.Lookup("json"))
+		c.acceptNodeSettings(cmd, t)
 		root.AddCommand(cmd)
 	}
 	for _, cmd := range root.Commands() {
@@ -99,6 +104,7 @@ func AddCommands(root *cobra.Command) {
 type call struct {
 	tool
 	flags
+	node     nodeSettings
 	in       io.Reader
 	out      io.Writer
 	progress progress

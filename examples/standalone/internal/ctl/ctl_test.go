@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/fsm/offline"
@@ -33,10 +34,20 @@ func TestShellCommand(t *testing.T) {
 	}
 }
 
+// newNodeFlags returns some of the flags of a node.
+func newNodeFlags() *pflag.FlagSet {
+	s := pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, name := range []string{"id", "host", "port", "data-dir", "bucket", "config-file", "expect"} {
+		s.String(name, "", "")
+	}
+	s.Bool("leave", false, "")
+	return s
+}
+
 // runTool runs a command line with a tool, and returns its error.
 func runTool(t *testing.T, line string) error {
 	root := &cobra.Command{Use: "standalone"}
-	AddCommands(root)
+	AddCommands(root, newNodeFlags())
 	return cli.Execute(t.Context(), root, strings.Fields(line), io.Discard, io.Discard)
 }
 

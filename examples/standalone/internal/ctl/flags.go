@@ -55,6 +55,7 @@ func (c *call) defineFlags() (all, connection *pflag.FlagSet) {
 	all.StringVar(&c.host, "host", "localhost", "the `host` name or IP address of the node")
 	all.IntVar(&c.port, "port", 0, "the `port` of the node")
 	all.StringVar(&c.dataDir, "data-dir", "", "the data `directory` of the node")
+	all.String("config-file", "", "the JSON `file` with the settings of the node")
 	all.StringVar(&c.lost, "lost", "", "the `names` of all other servers, separated by commas; name them only "+
 		"if they can never run again with their data; if the directory is corrupt, also name its node")
 	all.BoolVar(&c.ready, "ready", false,

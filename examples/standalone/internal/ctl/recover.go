@@ -77,7 +77,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 		"done": false, "node": r.NodeID, "last_entry": r.LastEntry, "last_time": r.LastTime,
 		"old_cluster": r.OldClusterID, "last_term": r.LastTerm, "removed": ids,
 		"unreachable": append([]string{}, r.Unreachable...), "corruption": append([]string{}, r.Corruption...),
-	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), c.dataDir, strings.Join(lost, ","))
+	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), quoteForShell(c.dataDir), strings.Join(lost, ","))
 }
 
 // replayLog applies the log in a copy of a data directory, and prints hashes of

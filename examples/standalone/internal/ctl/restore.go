@@ -132,28 +132,29 @@ func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 
 // stepsAfterRestore returns what the operator has to do next.
 func (c *call) stepsAfterRestore(o offline.RestoreOptions) string {
-	first, flags, others := "Stop all old nodes. Start it with", "", ""
-	bucket := "If the old cluster had a bucket, give it to the new nodes, and run take-bucket; " +
-		"until then, users cannot send files.\n"
-	if c.bucket != "" {
-		flags, others = " --bucket "+quoteForShell(c.bucket), " the same --bucket,"
-		first, bucket = "Start it with", "The old cluster still owns the bucket, as it should during a test: "+
+	isDrill := c.bucket != "" && !c.takeBucket
+	first, others := "Stop all old nodes. Start it with", " the same --bucket,"
+	bucket := "The new cluster owns the bucket.\n"
+	if isDrill {
+		first, bucket = "Start it with", "The old cluster still owns the bucket, as it should during a drill: "+
 			"the new one can read files,\nbut stores no files and no backup. "+
 			"To replace the old cluster, stop it, and run take-bucket on the new one.\n"
+	} else if c.bucket == "" {
+		others, bucket = "", "If the old cluster had a bucket, give it to the new nodes, and run take-bucket; "+
+			"until then, users cannot send files.\n"
 	}
-	if c.takeBucket {
-		first, bucket = "Stop all old nodes. Start it with", "The new cluster owns the bucket.\n"
+	sessions := "All users must log in again. Repeat the erasures, deletions and bans since the backup."
+	if c.from == "" && c.time == "" {
+		sessions = "Sessions stay valid. Repeat any logouts, erasures, deletions and bans after the last change."
 	}
-	return fmt.Sprintf("%s now contains node %s of a new cluster. %s\n"+
-		"  standalone --id %s --host %s --port %d --data-dir %s%s\n"+
-		"and other nodes with empty directories,%s and --join %s.\n%s"+
-		"All users must log in again. Repeat the erasures, deletions and bans since the backup.",
-		c.dataDir, c.id, first, c.id, c.host, c.port, c.dataDir, flags, others, o.Advertise, bucket)
+	return fmt.Sprintf("%s now contains node %s of a new cluster. %s\n  %s\n"+
+		"and other nodes with empty directories,%s and --join %s.\n%s%s",
+		c.dataDir, c.id, first, c.nodeCommand(o.Advertise, isDrill), others, o.Advertise, bucket, sessions)
 }
 
 // quoteForShell quotes a word that a shell would change, such as most S3 URLs.
 func quoteForShell(word string) string {
-	if !strings.ContainsAny(word, "?&;*$ '\"") {
+	if !strings.ContainsAny(word, "?&;*$ '\"<>|()[]{}#`!\t\n") {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

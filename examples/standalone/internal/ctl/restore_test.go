@@ -1,9 +1,15 @@
 package ctl
 
 import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 func TestParseTime(t *testing.T) {
@@ -42,4 +48,24 @@ func TestRestore_Rejects(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
+}
+
+// TestNodeSettings checks that a tool reads the settings of a node with the
+// priorities of a node, and that restore prints a command that has them all.
+func TestNodeSettings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("CHAT_BUCKET", "my bucket")
+	assert.NoError(t, os.WriteFile("n.json", []byte(`{"id":"a", "servers":{"a":"h:1"}, "bucket":"b", "expect":3}`), 0o600))
+	c := &call{node: nodeSettings{flags: newNodeFlags()}}
+	all, _ := c.defineFlags()
+	restore := offlineTools[slices.IndexFunc(offlineTools, func(t tool) bool { return t.name == "restore" })]
+	restore.run = func(context.Context, *call) error { return nil }
+	cmd := c.newCommand(restore, all)
+	c.acceptNodeSettings(cmd, restore)
+	cmd.SetArgs([]string{"--config-file", "n.json", "--leave"})
+	assert.NoError(t, cmd.Execute())
+	flags := " --id a --host h --port 1 --data-dir " + filepath.Join("data", "a") + " --bucket 'my bucket'"
+	program := ShellCommand(os.Args[0])
+	assert.Equal(t, program+" node"+flags+" --config-file n.json --leave=true", c.nodeCommand("h:1", false))
+	assert.Equal(t, program+flags, c.nodeCommand("h:1", true))
 }

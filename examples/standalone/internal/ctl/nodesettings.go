@@ -1,0 +1,154 @@
+package ctl
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/standalone/internal/bucketurl"
+)
+
+const nodeSettingsHelp = `The command accepts the flags, the variables and the --config-file of a node,
+and ignores the settings that it does not need.`
+
+// nodeSettings are the settings of a node, as a tool for emergencies has
+// received them.
+type nodeSettings struct {
+	flags   *pflag.FlagSet    // all flags of a node; only their definitions are used
+	typed   []string          // the names of those on the command line
+	servers map[string]string // from --config-file
+}
+
+// ignoredValue is the value of a flag that only a node needs.
+type ignoredValue struct{ text string }
+
+func (v *ignoredValue) String() string        { return v.text }
+func (v *ignoredValue) Set(text string) error { v.text = text; return nil }
+func (v *ignoredValue) Type() string          { return "string" }
+
+// acceptNodeSettings makes a tool with --config-file accept all settings of a
+// node, so that nobody has to retype them during an outage.
+func (c *call) acceptNodeSettings(cmd *cobra.Command, t tool) {
+	if cmd.Flags().Lookup("config-file") == nil {
+		return
+	}
+	cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + nodeSettingsHelp
+	c.node.flags.VisitAll(func(f *pflag.Flag) {
+		if cmd.Flags().Lookup(f.Name) == nil {
+			cmd.Flags().AddFlag(&pflag.Flag{
+				Name: f.Name, Usage: f.Usage, Value: new(ignoredValue), NoOptDefVal: f.NoOptDefVal, Hidden: true,
+			})
+		}
+	})
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 { // "verify PATH" needs no bucket
+			if err := c.node.read(cmd.Flags()); err != nil {
+				return err
+			}
+			if err := c.node.setDefaults(cmd.Flags()); err != nil {
+				return err
+			}
+		}
+		return t.checkUsage(cmd, args)
+	}
+}
+
+// read completes the flags in s from the environment and from --config-file,
+// with the priorities of a node.
+func (n *nodeSettings) read(s *pflag.FlagSet) error {
+	var names []string
+	n.flags.VisitAll(func(f *pflag.Flag) {
+		if names = append(names, f.Name); s.Changed(f.Name) {
+			n.typed = append(n.typed, f.Name)
+		}
+	})
+	if err := config.SetFromEnvironment(s, names...); err != nil || valueOf(s, "config-file") == "" {
+		return err
+	}
+	name := valueOf(s, "config-file")
+	file, err := config.Read(name)
+	if err != nil {
+		return err
+	}
+	n.servers = file.Servers
+	if err := file.SetFlags(s, names); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// setDefaults gives the flags that are still unset the values that the node
+// would use.
+func (n *nodeSettings) setDefaults(s *pflag.FlagSet) error {
+	id := valueOf(s, "id")
+	if id == "" {
+		return nil
+	}
+	host, port, _ := net.SplitHostPort(n.servers[id]) // both are empty without an address
+	dataDir := cmp.Or(valueOf(s, "data-dir"), filepath.Join("data", id))
+	defaults := map[string]string{"host": host, "port": port, "data-dir": dataDir}
+	if dir := bucketurl.Default(dataDir); exists(dir) && (valueOf(s, "from") == "" || valueOf(s, "take-bucket") == "true") {
+		defaults["bucket"] = dir
+	}
+	if s.Lookup("servers") != nil {
+		if port = cmp.Or(valueOf(s, "port"), port); port != "" && os.Getenv("CHAT_SERVERS") == "" {
+			defaults["servers"] = net.JoinHostPort(cmp.Or(valueOf(s, "host"), host, "localhost"), port)
+		}
+		if file := filepath.Join(dataDir, "..", config.SecretName); exists(file) && os.Getenv("CHAT_CLUSTER_SECRET") == "" {
+			defaults["secret-file"] = file
+		}
+	}
+	for name, value := range defaults {
+		if value != "" && !s.Changed(name) {
+			if err := s.Set(name, value); err != nil {
+				return fmt.Errorf("--%s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// nodeCommand returns the command that starts the node which restore has
+// created. The node of a drill gets no other settings, because they could
+// connect it to the real cluster.
+func (c *call) nodeCommand(address string, isDrill bool) string {
+	words, names := []string{ShellCommand(os.Args[0])}, []string{"id", "host", "port", "data-dir", "bucket"}
+	if !isDrill {
+		words, names = append(words, "node"), append(names, c.node.typed...)
+		if names = append(names, "config-file"); c.node.servers != nil && c.node.servers[c.id] != address {
+			// The node would reject a file that has another address for it.
+			names = slices.DeleteFunc(names, func(name string) bool { return name == "config-file" })
+		}
+	}
+	for i, name := range names {
+		switch value := valueOf(c.set, name); {
+		case value == "" || slices.Contains(names[:i], name):
+		case c.set.Lookup(name).NoOptDefVal != "":
+			words = append(words, "--"+name+"="+quoteForShell(value))
+		default:
+			words = append(words, "--"+name, quoteForShell(value))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// valueOf returns the value of a flag, or "" if s has no such flag.
+func valueOf(s *pflag.FlagSet, name string) string {
+	if f := s.Lookup(name); f != nil {
+		return f.Value.String()
+	}
+	return ""
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
