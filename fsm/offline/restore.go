@@ -76,9 +76,9 @@ func (o RestoreOptions) validate() (err error) {
 
 // Restore creates a new cluster of one node from a backup. It creates the data
 // directory of this node, which must be missing, empty, or that of a node that
-// has only waited for a cluster. If Restore fails, nothing is lost. It fails with
-// [ErrDataDirInUse] if a node runs in the directory, and with [ErrCorrupt] if
-// the backup is corrupt. ctx cannot interrupt a call of backup.Read.
+// has only waited for a cluster. If Restore fails, nothing is lost. It fails
+// with [ErrDataDirInUse] if a node runs in the directory, and with [ErrCorrupt]
+// if the backup is corrupt. ctx cannot interrupt a call of backup.Read.
 //
 // Stop all nodes of the old cluster first, and restore only one node. Then
 // start that node, and let the other nodes join it with empty directories. If
