@@ -35,7 +35,7 @@ func startWithBackup(t *testing.T, nodes int, window time.Duration) (*chattest.C
 func untilBackedUp(c *chattest.Cluster) {
 	c.Until("all nodes report a complete backup", func() bool {
 		for _, n := range c.Nodes {
-			if n.Node != nil && (n.Status().Backup.Age > 0 || n.Status().Backup.Oldest.IsZero()) {
+			if n.Node != nil && (n.Status().Backup.Age > 0 || n.Status().Backup.ReadBack.IsZero()) {
 				return false
 			}
 		}
@@ -111,6 +111,59 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 		}
 		if bases = slices.Compact(bases); len(bases) != 1 {
 			t.Errorf("got the bases %v, want only the first", bases)
+		}
+	})
+}
+
+// A new leader finds a flipped bit. All nodes report it until a new base has been
+// read back, and they name a file that has lost its bytes.
+func TestContinuousBackup_Repair(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c, b := startWithBackup(t, 3, 7*24*time.Hour)
+		alice := c.Client("alice")
+		for _, text := range []string{"kept", "emptied"} {
+			file := must.Get(alice.Upload(ctx, strings.NewReader(text), client.UploadOptions{Name: "note.txt"}))
+			must.Get(alice.Send(ctx, client.ToUser("alice"), client.Draft{Attachments: []client.Attachment{file}}))
+		}
+		time.Sleep(10 * time.Second)
+		for key, data := range b.Objects("") {
+			if data = slices.Clone(data); strings.Contains(key, "/part-") {
+				data[len(data)/2] ^= 1
+			} else if string(data) == "emptied" {
+				data = nil
+			}
+			must.Do(b.Put(ctx, key, bytes.NewReader(data), int64(len(data))))
+		}
+		b.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call.Method == "Put" && strings.Contains(call.Key, "/part-") {
+				time.Sleep(20 * time.Second)
+			}
+			return nil
+		})
+		expect := func(code cluster.Code, severity string, restorable float64) {
+			t.Helper()
+			for _, n := range c.Nodes {
+				registry := prometheus.NewRegistry()
+				registry.MustRegister(n.Collector())
+				if values, _ := gatherMetrics(t, registry); values["chat_backup_restorable "+n.Name] != restorable ||
+					values["chat_findings "+string(code)+" "+n.Name+" "+severity] != 1 {
+					t.Errorf("%s has the backup %+v and the findings %v", n.Name, n.Status().Backup, n.Status().Findings)
+				}
+			}
+		}
+		old := c.Leader()
+		old.Stop()
+		old.Restart()
+		time.Sleep(15 * time.Second)
+		expect(cluster.BackupUnusable, "critical", 0)
+		time.Sleep(20 * time.Second)
+		expect(cluster.FilesMissing, "warning", 1)
+		v, err := offline.VerifyBucket(ctx, b)
+		if err == nil || !strings.Contains(err.Error(), "1 of the 2 files") ||
+			!strings.Contains(err.Error(), "has 0 instead of 7 bytes") || len(v.Ranges) != 1 {
+			t.Errorf("got %+v and %v, want the times after the new base, and an empty file", v, err)
 		}
 	})
 }

@@ -173,6 +173,13 @@ const (
 	// BackupKeyMissing means that a node lacks the key that encrypts the
 	// backups of its cluster. The node writes no backups and deletes none.
 	BackupKeyMissing Code = "BACKUP_KEY_MISSING"
+	// BackupUnusable means that the cluster has a backup window, but that its
+	// present state cannot be restored: the backup is corrupt, has failed for
+	// long, or has no bucket of its own.
+	BackupUnusable Code = "BACKUP_UNUSABLE"
+	// FilesMissing means that files of users are missing from the bucket, or have
+	// a wrong size there. No backup has their bytes.
+	FilesMissing Code = "FILES_MISSING"
 )
 
 // Findings about the sinks of the application.

@@ -334,15 +334,17 @@ type BackupStatus struct {
 	// A restore from the bucket has all changes that are older. It is 0 if the
 	// bucket has every change, and about a second in a busy cluster.
 	Age *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
-	// The time of the oldest base, which is a copy of the whole state. No earlier
-	// time of this cluster can be restored. Unset until the leader has found or
-	// written a base.
+	// The time of the oldest base that has been read back. A base is a copy of the
+	// whole state, with which a restore begins. Unset if there is none.
 	OldestTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=oldest_time,json=oldestTime,proto3" json:"oldest_time,omitempty"`
 	// The size that the base in progress has reached.
 	BaseBytes int64 `protobuf:"varint,4,opt,name=base_bytes,json=baseBytes,proto3" json:"base_bytes,omitempty"`
 	// The size of the state on disk, which is roughly the final size of the base
 	// in progress. It is 0 unless the leader is writing a base.
-	StateBytes    int64 `protobuf:"varint,5,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	StateBytes int64 `protobuf:"varint,5,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// When the leader last read all objects that a restore of the present needs.
+	// While it is unset, nothing shows that a restore would work.
+	ReadBackTime  *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=read_back_time,json=readBackTime,proto3" json:"read_back_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -410,6 +412,13 @@ func (x *BackupStatus) GetStateBytes() int64 {
 		return x.StateBytes
 	}
 	return 0
+}
+
+func (x *BackupStatus) GetReadBackTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ReadBackTime
+	}
+	return nil
 }
 
 // Server is the entry of a node in the raft configuration of a cluster.
@@ -1110,7 +1119,7 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x12failures_tolerated\x18\r \x01(\x05R\x11failuresTolerated\x123\n" +
 	"\aservers\x18\x0e \x03(\v2\x19.raftchat.admin.v1.ServerR\aservers\x126\n" +
 	"\bfindings\x18\x0f \x03(\v2\x1a.raftchat.admin.v1.FindingR\bfindings\x127\n" +
-	"\x06backup\x18\x10 \x01(\v2\x1f.raftchat.admin.v1.BackupStatusR\x06backup\"\xeb\x01\n" +
+	"\x06backup\x18\x10 \x01(\v2\x1f.raftchat.admin.v1.BackupStatusR\x06backup\"\xad\x02\n" +
 	"\fBackupStatus\x121\n" +
 	"\x06window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x06window\x12+\n" +
 	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12;\n" +
@@ -1119,7 +1128,8 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
 	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
-	"stateBytes\"\xf1\x01\n" +
+	"stateBytes\x12@\n" +
+	"\x0eread_back_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\freadBackTime\"\xf1\x01\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x121\n" +
@@ -1219,27 +1229,28 @@ var file_raftchat_admin_v1_cluster_proto_depIdxs = []int32{
 	18, // 4: raftchat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
 	18, // 5: raftchat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
 	19, // 6: raftchat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
-	0,  // 7: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
-	19, // 8: raftchat.admin.v1.Server.last_response_time:type_name -> google.protobuf.Timestamp
-	1,  // 9: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
-	2,  // 10: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
-	2,  // 11: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
-	6,  // 12: raftchat.admin.v1.RemoveServersResponse.steps:type_name -> raftchat.admin.v1.Step
-	7,  // 13: raftchat.admin.v1.ClusterService.GetStatus:input_type -> raftchat.admin.v1.GetStatusRequest
-	9,  // 14: raftchat.admin.v1.ClusterService.Diagnose:input_type -> raftchat.admin.v1.DiagnoseRequest
-	11, // 15: raftchat.admin.v1.ClusterService.RemoveServers:input_type -> raftchat.admin.v1.RemoveServersRequest
-	13, // 16: raftchat.admin.v1.ClusterService.KeepServers:input_type -> raftchat.admin.v1.KeepServersRequest
-	15, // 17: raftchat.admin.v1.ClusterService.TransferLeadership:input_type -> raftchat.admin.v1.TransferLeadershipRequest
-	8,  // 18: raftchat.admin.v1.ClusterService.GetStatus:output_type -> raftchat.admin.v1.GetStatusResponse
-	10, // 19: raftchat.admin.v1.ClusterService.Diagnose:output_type -> raftchat.admin.v1.DiagnoseResponse
-	12, // 20: raftchat.admin.v1.ClusterService.RemoveServers:output_type -> raftchat.admin.v1.RemoveServersResponse
-	14, // 21: raftchat.admin.v1.ClusterService.KeepServers:output_type -> raftchat.admin.v1.KeepServersResponse
-	16, // 22: raftchat.admin.v1.ClusterService.TransferLeadership:output_type -> raftchat.admin.v1.TransferLeadershipResponse
-	18, // [18:23] is the sub-list for method output_type
-	13, // [13:18] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	19, // 7: raftchat.admin.v1.BackupStatus.read_back_time:type_name -> google.protobuf.Timestamp
+	0,  // 8: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
+	19, // 9: raftchat.admin.v1.Server.last_response_time:type_name -> google.protobuf.Timestamp
+	1,  // 10: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
+	2,  // 11: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	2,  // 12: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	6,  // 13: raftchat.admin.v1.RemoveServersResponse.steps:type_name -> raftchat.admin.v1.Step
+	7,  // 14: raftchat.admin.v1.ClusterService.GetStatus:input_type -> raftchat.admin.v1.GetStatusRequest
+	9,  // 15: raftchat.admin.v1.ClusterService.Diagnose:input_type -> raftchat.admin.v1.DiagnoseRequest
+	11, // 16: raftchat.admin.v1.ClusterService.RemoveServers:input_type -> raftchat.admin.v1.RemoveServersRequest
+	13, // 17: raftchat.admin.v1.ClusterService.KeepServers:input_type -> raftchat.admin.v1.KeepServersRequest
+	15, // 18: raftchat.admin.v1.ClusterService.TransferLeadership:input_type -> raftchat.admin.v1.TransferLeadershipRequest
+	8,  // 19: raftchat.admin.v1.ClusterService.GetStatus:output_type -> raftchat.admin.v1.GetStatusResponse
+	10, // 20: raftchat.admin.v1.ClusterService.Diagnose:output_type -> raftchat.admin.v1.DiagnoseResponse
+	12, // 21: raftchat.admin.v1.ClusterService.RemoveServers:output_type -> raftchat.admin.v1.RemoveServersResponse
+	14, // 22: raftchat.admin.v1.ClusterService.KeepServers:output_type -> raftchat.admin.v1.KeepServersResponse
+	16, // 23: raftchat.admin.v1.ClusterService.TransferLeadership:output_type -> raftchat.admin.v1.TransferLeadershipResponse
+	19, // [19:24] is the sub-list for method output_type
+	14, // [14:19] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_cluster_proto_init() }

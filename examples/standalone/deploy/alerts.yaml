@@ -28,6 +28,13 @@ groups:
         annotations:
           summary: "{{ $labels.code }}"
           description: Run "standalone diagnose" to see the reason and the next step.
+      - alert: ChatBackupUnusable
+        expr: min by (cluster, namespace, job) (chat_backup_restorable and chat_leader == 1) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The present state cannot be restored from the continuous backup
+          description: Run "standalone status" to see the reason, and "standalone backup" to have a copy meanwhile.
       - alert: ChatBackupBehind
         expr: max by (cluster, namespace, job) (chat_backup_age_seconds and chat_leader == 1) > 300
         labels: {severity: warning}

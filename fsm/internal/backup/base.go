@@ -126,13 +126,21 @@ func (w *partWriter) flush() error {
 // the output of [store.FSM.WriteBase]. Its errors are those of [ReadLog].
 func ReadBase(ctx context.Context, b bucket.Bucket, s Base) iter.Seq2[[]byte, error] {
 	return Prefetch(ctx, s.parts(), parallelParts, func(ctx context.Context, i int) ([]byte, error) {
-		if i == 0 { // the checksum of this object confirms the fields of s
-			if _, err := getObject(ctx, b, s.doneKey()); err != nil {
-				return nil, err
-			}
-		}
-		return getObject(ctx, b, s.partKey(i))
+		return readPart(ctx, b, s, i)
 	})
+}
+
+func readPart(ctx context.Context, b bucket.Bucket, s Base, i int) ([]byte, error) {
+	if i == 0 { // the checksum of this object confirms the fields of s
+		if _, err := getObject(ctx, b, s.doneKey()); err != nil {
+			return nil, err
+		}
+	}
+	part, err := getObject(ctx, b, s.partKey(i))
+	if err == nil && int64(len(part)) != min(s.Size-int64(i)*partSize, partSize) {
+		return nil, newCorruption(s.partKey(i), "does not have the size that its base names")
+	}
+	return part, err
 }
 
 // ListBases returns the complete and the incomplete bases of a cluster, ordered
@@ -164,6 +172,20 @@ func parseBaseKey(clusterID, key string) (s Base, ok bool) {
 		return done, true
 	}
 	return s, true
+}
+
+// confirmUnfinished fails if a base is complete, although its first key says
+// otherwise. A listing in the wrong order must not cause a deletion.
+func confirmUnfinished(ctx context.Context, b bucket.Bucket, s Base) error {
+	for o, err := range b.List(ctx, s.Prefix(), "") {
+		if err != nil {
+			return err
+		}
+		if listed, _ := parseBaseKey(s.ClusterID, o.Key); listed.Done {
+			return fmt.Errorf("the bucket does not list the objects below %s in the order of their keys", s.Prefix())
+		}
+	}
+	return nil
 }
 
 // DeleteBase deletes all objects of a base. The first deletion makes the base

@@ -36,18 +36,21 @@ type fakeCluster struct {
 	id     string
 	bucket *buckettest.Memory
 
-	mu      sync.Mutex // guards the fields below
-	nodes   []*fakeNode
-	leader  *fakeNode
-	term    uint64
-	entries []raft.Log // from the index 1
-	first   uint64     // the nodes have deleted the entries before this one
-	texts   []string
-	window  state.BackupWindow
-	isOwner bool
-	clock   time.Duration // how far the clock is ahead, without effect on expiry
-	pending uint64        // the last entries, of which the nodes lack the commit
-	lowDisk bool          // which fails each snapshot
+	mu       sync.Mutex // guards the fields below
+	nodes    []*fakeNode
+	leader   *fakeNode
+	term     uint64
+	entries  []raft.Log // from the index 1
+	first    uint64     // the nodes have deleted the entries before this one
+	texts    []string
+	files    []state.StoredFile
+	window   state.BackupWindow
+	isOwner  bool
+	newLease bool          // which allows no deletions yet
+	reverses bool          // the order of listings
+	clock    time.Duration // how far the clock is ahead, without effect on expiry
+	pending  uint64        // the last entries, of which the nodes lack the commit
+	lowDisk  bool          // which fails each snapshot
 }
 
 // fakeNode implements Replica, State and OwnedBucket.
@@ -186,7 +189,7 @@ func (c *fakeCluster) expectComplete() {
 		c.t.Errorf("the base %+v leads to entry %d, want %d", base, c.reach(base), c.applied())
 	}
 	for i, n := range c.nodes {
-		if s, f := n.uploader.Status(), n.uploader.Findings(); s.Age != 0 || s.Oldest.IsZero() || len(f) > 0 {
+		if s, f := n.uploader.Status(), n.uploader.Findings(); s.Age != 0 || s.Oldest.IsZero() || s.ReadBack.IsZero() || len(f) > 0 {
 			c.t.Errorf("node %d has the status %+v and the findings %v", i, s, f)
 		}
 	}
@@ -204,9 +207,33 @@ func (c *fakeCluster) has(text string) bool {
 
 func (n *fakeNode) expectBehind(text string) {
 	n.cluster.t.Helper()
-	if f := n.uploader.Findings(); len(f) != 1 || f[0].Code != cluster.BackupBehind || !strings.Contains(f[0].Text, text) {
-		n.cluster.t.Errorf("got the findings %v, want BACKUP_BEHIND with %q", f, text)
+	n.expectFinding(cluster.BackupBehind, text)
+}
+
+func (n *fakeNode) expectFinding(code cluster.Code, text string) {
+	n.cluster.t.Helper()
+	if f := n.uploader.Findings(); len(f) != 1 || f[0].Code != code || !strings.Contains(f[0].Text, text) {
+		n.cluster.t.Errorf("got the findings %v, want %s with %q", f, code, text)
 	}
+}
+
+// expectUnusable expects the critical finding on all nodes.
+func (c *fakeCluster) expectUnusable(text string) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		n.expectFinding(cluster.BackupUnusable, text)
+	}
+}
+
+func (n *fakeNode) StoredFiles(after string, limit int) (files []state.StoredFile, _ error) {
+	n.cluster.change(func() {
+		for _, f := range n.cluster.files {
+			if f.ID > after && len(files) < limit {
+				files = append(files, f)
+			}
+		}
+	})
+	return files, nil
 }
 
 func (n *fakeNode) Leader() string {
@@ -223,7 +250,6 @@ func (n *fakeNode) Linearizable(context.Context) error            { return nil }
 func (n *fakeNode) ExpiryTime(context.Context) (time.Time, error) { return time.Now(), nil }
 func (n *fakeNode) ClusterID() string                             { return n.cluster.id }
 func (n *fakeNode) SnapshotSpace() (total, replaced uint64)       { return 1 << 20, 0 }
-func (n *fakeNode) MayDelete() bool                               { return true }
 func (n *fakeNode) Exists() error                                 { return nil }
 
 func (n *fakeNode) BackupWindow() state.BackupWindow {
@@ -237,6 +263,10 @@ func (n *fakeNode) ProposeInternal(_ context.Context, c proto.Message) (*state.R
 
 func (n *fakeNode) Committed() uint64 {
 	return locked(n.cluster, func() uint64 { return uint64(len(n.cluster.entries)) - n.cluster.pending })
+}
+
+func (n *fakeNode) MayDelete() bool {
+	return !locked(n.cluster, func() bool { return n.cluster.newLease })
 }
 
 func (n *fakeNode) lowDisk() bool { return locked(n.cluster, func() bool { return n.cluster.lowDisk }) }

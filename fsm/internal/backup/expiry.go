@@ -35,6 +35,10 @@ func (k *keeper) expire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	record := &k.reader.record
+	record.Good = slices.DeleteFunc(record.Good, func(prefix string) bool {
+		return !slices.ContainsFunc(all, func(s Base) bool { return s.Prefix() == prefix })
+	})
 	for _, id := range ids {
 		p := k.planExpiry(all, id, now)
 		if id == k.clusterID {
@@ -43,7 +47,13 @@ func (k *keeper) expire(ctx context.Context) error {
 		// A base goes before its log, so that an interrupted expiry leaves no
 		// base without its log.
 		for _, s := range p.expired {
-			if err := DeleteBase(ctx, k.Bucket, s); err != nil {
+			if !s.Done {
+				err = confirmUnfinished(ctx, k.Bucket, s)
+			}
+			if err == nil {
+				err = DeleteBase(ctx, k.Bucket, s)
+			}
+			if err != nil {
 				return err
 			}
 			k.Logger.Info("deleted a base", zap.String("base", s.Prefix()), zap.Bool("complete", s.Done))
@@ -72,12 +82,14 @@ type expiryPlan struct {
 	lastExpired   uint64 // log objects expire unless they have a later entry
 }
 
-// planExpiry keeps the newest base that is older than the window, and all that
-// follows it. all has the bases of all clusters. The backup of a former owner
-// ends where a base of another cluster follows it.
+// planExpiry keeps the newest base that is older than the window and has been
+// read back, and all that follows it. all has the bases of all clusters. The
+// backup of a former owner ends where such a base of another cluster follows it.
 func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expiryPlan) {
 	bases := slices.DeleteFunc(slices.Clone(all), func(s Base) bool { return s.ClusterID != clusterID })
-	isOld := func(s Base) bool { return s.Done && !s.Start.After(now.Add(-k.Window)) }
+	isOld := func(s Base) bool {
+		return s.Done && !s.Start.After(now.Add(-k.Window)) && k.reader.record.isGood(s)
+	}
 	newest := newestBase(bases)
 	// A restore is the cure for a clock that was far ahead. The bases of the
 	// restored cluster then seem older than those of its predecessor.
@@ -102,6 +114,9 @@ func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expi
 
 // deleteLog deletes the log objects of a cluster that have no entry after last.
 func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64) error {
+	if last == 0 {
+		return nil
+	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var deletes sync.WaitGroup

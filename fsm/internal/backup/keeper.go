@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -25,20 +26,23 @@ const (
 	reserveDivisor = 8
 
 	// A keeper makes passesPerWindow passes in a window, but at least one in
-	// maxPassInterval. One of passesPerCheck passes checks the objects.
-	passesPerWindow, passesPerCheck = 32, 12
-	maxPassInterval                 = 5 * time.Minute
+	// maxPassInterval. Each pass costs about ten requests.
+	passesPerWindow = 32
+	maxPassInterval = time.Hour
 
-	// The backoff after a failure doubles from firstBackoff. A part of a base
-	// gets partAttempts attempts, which bridge two minutes.
-	firstBackoff, partAttempts = time.Second, 8
+	// The backoff after a failure doubles from firstBackoff up to maxBackoff. A
+	// part of a base gets partAttempts attempts, which bridge two minutes.
+	firstBackoff, maxBackoff, partAttempts = time.Second, 5 * time.Minute, 8
+	// If a new base is corrupt too, the backoff before the next one doubles from
+	// firstRepairBackoff up to a day. Corrupt bases stay until they expire.
+	firstRepairBackoff = time.Minute
 
 	// progressInterval is the time between two log lines about a base.
 	progressInterval = time.Minute
 )
 
-// keeper writes bases, checks objects and deletes old ones, for one term of the
-// leader. It works beside logLoop, so that nothing of this delays the log.
+// keeper writes bases, reads them back and deletes old objects, for one term of
+// the leader. It works beside logLoop, so that nothing of this delays the log.
 type keeper struct {
 	Options
 	Window    time.Duration // the setting when the keeper began
@@ -46,8 +50,14 @@ type keeper struct {
 	clusterID string
 	term      uint64
 
-	passes  int    // so far
-	checked uint64 // check has read the log objects up to this entry
+	reader    *reader // nil before the first pass
+	readFails bool    // the last pass could not read the backup back
+	// hasNewBase is true if the last pass has written a base.
+	hasNewBase bool
+
+	// No base replaces a corrupt one before nextRepair.
+	nextRepair    time.Time
+	repairBackoff time.Duration
 }
 
 func (k *keeper) leads() bool {
@@ -69,35 +79,58 @@ func (k *keeper) run(ctx context.Context) {
 	defer k.progress.update(reset)
 	interval := min(k.Window/passesPerWindow, maxPassInterval)
 	var next time.Time
+	var mayDelete bool
 	for pause := firstBackoff; wait.Sleep(ctx, pollInterval); {
 		s := k.progress.get()
-		if s.position == 0 || time.Now().Before(next) && (!s.needsBase || s.baseErr != nil) {
+		if s.position == 0 { // another cluster may be using the bucket
+			k.reader, next = nil, time.Time{}
 			continue
 		}
-		k.checked = cmp.Or(k.checked, s.position)
+		// If the lease was interrupted, the bucket may have been emptied, replaced
+		// or taken. When the lease holds again, expiry can continue.
+		if k.Bucket.MayDelete() != mayDelete {
+			mayDelete, next = !mayDelete, time.Time{}
+		}
+		if time.Now().Before(next) && (s.baseErr != nil || !s.needsBase && !k.hasNewBase) {
+			continue
+		}
 		err := fencing.Cause(k.pass(ctx))
 		if ctx.Err() != nil {
 			return
 		}
-		k.progress.update(func(s *progressState) {
-			if s.baseErr == nil {
-				s.baseErrSince = time.Now()
-			}
-			s.baseErr = err
-		})
-		if err == nil {
+		if k.recordPass(err); err == nil {
 			next, pause = time.Now().Add(interval), firstBackoff
+			if k.reader != nil {
+				next = time.Now().Add(min(interval, max(k.reader.nextRead(k.Window), firstBackoff)))
+			}
 			continue
 		}
-		k.Logger.Warn("cannot write a base or delete old objects; trying again",
+		k.Logger.Warn("cannot write, read back or expire the backup; trying again",
 			zap.Duration("in", pause), zap.Error(err))
-		next, pause = time.Now().Add(pause), min(2*pause, max(interval, firstBackoff))
+		next, pause = time.Now().Add(pause), min(2*pause, max(interval, firstBackoff), maxBackoff)
 	}
 }
 
+// recordPass stores the result of a pass. A backup that cannot be read back for
+// long counts as unusable, and so does, sooner, one that has never been.
+func (k *keeper) recordPass(err error) {
+	k.progress.update(func(s *progressState) {
+		if s.baseErr == nil {
+			s.baseErrSince = time.Now()
+		}
+		s.baseErr = err
+		failing := time.Since(s.baseErrSince)
+		if err != nil && s.failure == "" &&
+			(s.readBack.IsZero() && failing >= maxAge || k.readFails && failing >= maxFailure) {
+			s.fail(fmt.Sprintf("the leader cannot write it or read it back: %.500v", err))
+		}
+	})
+}
+
 func (k *keeper) pass(ctx context.Context) error {
+	k.hasNewBase = false
 	if err := k.Bucket.Check(ctx); errors.Is(err, chaterr.ErrNoBucket) {
-		k.progress.update((*progressState).turnOff)
+		k.progress.update((*progressState).disown)
 		return nil
 	} else if err != nil {
 		return err
@@ -106,39 +139,81 @@ func (k *keeper) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	k.reportOldest(bases)
-	// An unfinished base may be the only trace of a gap.
-	unfinished := slices.ContainsFunc(bases, func(s Base) bool { return !s.Done })
 	newest := newestBase(bases)
-	if !newest.Done || newest.Index < k.KeySince() {
-		k.progress.update((*progressState).requireBase)
-	} else if (unfinished || k.passes%passesPerCheck == 0) && !k.progress.get().needsBase {
-		if err := k.check(ctx, newest); err != nil {
-			return err
-		}
+	if k.reader == nil {
+		k.reader = newReader(ctx, k.Options, k.progress, newest)
 	}
+	k.reportOldest(bases)
+	readErr := k.readBack(ctx, bases)
+	k.reportOldest(bases)
+	k.readFails = readErr != nil
 	// Expiry comes first, because a full bucket rejects the base. But a bucket
 	// that rejects deletions must still get its bases.
 	err = k.expire(ctx)
 	if k.isBaseDue(newest) {
 		err = cmp.Or(k.writeBase(ctx), err)
 	}
-	k.passes++
-	return err
+	if readErr == nil {
+		err = cmp.Or(err, k.reader.checkFiles(ctx))
+	}
+	return cmp.Or(readErr, err)
 }
 
+// readBack requires a new base if the newest one and the log after it do not lead
+// to the present. Otherwise one lost object would spoil all times until the next
+// base. It returns an error unless the backup is usable or a base follows.
+func (k *keeper) readBack(ctx context.Context, bases []Base) (err error) {
+	// The record may be old, and its base may have expired in favor of newest.
+	newest, last := newestBase(bases), k.reader.record.Base
+	isMissing := last > newest.Prefix() &&
+		!slices.ContainsFunc(bases, func(s Base) bool { return s.Done && s.Prefix() == last })
+	switch {
+	case k.progress.get().needsBase:
+		return nil
+	case strings.HasPrefix(last, basePrefix(k.clusterID)) && (!newest.Done || isMissing):
+		err = fmt.Errorf("%w: the bucket does not list the base %s as complete", chaterr.ErrCorrupt, last)
+	case !newest.Done, newest.Index < k.KeySince():
+		k.progress.update((*progressState).requireBase)
+		return nil
+	default:
+		err = k.reader.readIfDue(ctx, newest, k.Window)
+	}
+	if err == nil && !k.progress.get().readBack.IsZero() {
+		k.repairBackoff, k.nextRepair = 0, time.Time{}
+	}
+	// A node that lacks the key of its cluster fails the check. If it has that key,
+	// an object that needs another one is not from this cluster.
+	isForeign := errors.Is(err, chaterr.ErrBackupKey) && k.Bucket.Check(ctx) == nil
+	if !errors.Is(err, chaterr.ErrCorrupt) && !isForeign {
+		return err
+	}
+	k.progress.update(func(s *progressState) { s.fail(fmt.Sprintf("%.500v", err)) })
+	k.reader.record.Time = time.Time{}
+	if errors.Is(err, errForeignEntries) || time.Now().Before(k.nextRepair) {
+		return err
+	}
+	k.Logger.Error("the backup is corrupt; writing a new base", zap.Error(err))
+	k.progress.update((*progressState).requireBase)
+	k.repairBackoff = min(max(2*k.repairBackoff, firstRepairBackoff), maxReadInterval)
+	k.nextRepair = time.Now().Add(k.repairBackoff)
+	return nil
+}
+
+// isBaseDue reports whether a base is needed, or the newest one is old. A base
+// that the bucket does not list is a case for readBack.
 func (k *keeper) isBaseDue(newest Base) bool {
 	_, now := k.Replica.Clock()
 	// The base may be from a clock that was far ahead.
 	isOld := now.Sub(newest.Start).Abs() >= k.Window-k.Window/reserveDivisor
-	return k.progress.get().needsBase || isOld && k.Replica.Applied() > newest.Index
+	return k.progress.get().needsBase || newest.Done && isOld && k.Replica.Applied() > newest.Index
 }
 
 // reportOldest updates the oldest time in the status.
 func (k *keeper) reportOldest(bases []Base) {
 	var oldest time.Time
-	if complete := completeBases(bases); len(complete) > 0 {
-		oldest = complete[0].Time
+	complete := completeBases(bases)
+	if i := slices.IndexFunc(complete, k.reader.record.isGood); i >= 0 {
+		oldest = complete[i].Time
 	}
 	k.progress.update(func(s *progressState) { s.oldest = oldest })
 }
@@ -172,8 +247,13 @@ func (k *keeper) writeBase(ctx context.Context) error {
 		return err
 	}
 	k.progress.update(func(s *progressState) {
-		s.needsBase, s.oldest = s.needsBase && s.breaks != breaks, cmp.Or(s.oldest, base.Time)
+		if s.readBack.IsZero() {
+			k.reader.record.Time = time.Time{}
+		}
+		s.needsBase = s.needsBase && s.breaks != breaks
 	})
+	k.hasNewBase = true
+	k.reader.begin(base)
 	k.Logger.Info("wrote a base",
 		zap.Uint64("entry", base.Index), zap.Int64("bytes", base.Size), zap.Duration("took", time.Since(start)))
 	return nil
@@ -208,42 +288,6 @@ func (b *baseBucket) Put(ctx context.Context, key string, r io.Reader, size int6
 	if s := k.progress.get(); time.Since(b.lastLog) >= progressInterval {
 		b.lastLog = time.Now()
 		k.Logger.Info("writing a base", zap.Int64("bytes", s.baseBytes), zap.Int64("state_bytes", s.stateBytes))
-	}
-	return nil
-}
-
-// check requires a new base if the newest base and the log after it do not lead
-// to the present. Otherwise one lost object would spoil all times until the
-// next base. check lists all these objects, and reads each new log object once.
-func (k *keeper) check(ctx context.Context, base Base) error {
-	objects := 0
-	for _, err := range k.Bucket.List(ctx, base.Prefix(), "") {
-		if objects++; err != nil {
-			return err
-		}
-	}
-	position, reached := k.progress.get().position, base.Index
-	for o, err := range ListLog(ctx, k.Bucket, k.clusterID, base.Index) {
-		if err == nil && o.Last > k.checked {
-			_, err = ReadLog(ctx, k.Bucket, o)
-		}
-		if errors.Is(err, chaterr.ErrCorrupt) {
-			continue // an object of another leader may have the same entries
-		} else if err != nil {
-			return err
-		}
-		if o.First <= reached+1 {
-			reached = o.Last
-		}
-		if reached >= position {
-			break
-		}
-	}
-	k.checked = position
-	if missing := base.parts() + 1 - objects; missing > 0 || reached < position {
-		k.Logger.Error("objects of the backup are missing or corrupt; writing a new base",
-			zap.String("base", base.Prefix()), zap.Int("missing_parts", missing), zap.Uint64("log_ends", reached))
-		k.progress.update((*progressState).requireBase)
 	}
 	return nil
 }

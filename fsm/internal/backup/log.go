@@ -129,7 +129,7 @@ func ListLog(ctx context.Context, b bucket.Bucket, clusterID string, after uint6
 				yield(LogObject{}, err)
 				return
 			}
-			if o, ok := parseLogKey(clusterID, listed.Key); ok && !yield(o, nil) {
+			if o, ok := parseLogKey(clusterID, listed.Key); ok && o.Last > after && !yield(o, nil) {
 				return
 			}
 		}

@@ -68,6 +68,9 @@ func firstKeys(ctx context.Context, b bucket.Bucket, prefix string) iter.Seq2[st
 					yield("", err)
 					return
 				}
+				if o.Key <= after { // a bucket that ignores after must not cause an endless loop
+					continue
+				}
 				var dir string
 				if dir, _, found = strings.Cut(strings.TrimPrefix(o.Key, prefix), "/"); found {
 					if !yield(o.Key, nil) {

@@ -35,6 +35,13 @@ type progressState struct {
 	oldest                time.Time // see cluster.Backup
 	baseBytes, stateBytes int64     // see cluster.Backup
 
+	// readBack is zero while needsBase or failure is set; see cluster.Backup.
+	readBack time.Time
+	// failure says why the present cannot be restored, until a read-back succeeds.
+	failure string
+	// fileProblem describes the bad files that the last read-back has found.
+	fileProblem string
+
 	// logErr and baseErr are the causes for which the last attempts of logLoop
 	// and of the keeper have failed, or nil.
 	logErr, baseErr error
@@ -56,7 +63,25 @@ func (p *progress) update(change func(*progressState)) {
 }
 
 // requireBase records that the present cannot be restored without a new base.
-func (s *progressState) requireBase() { s.needsBase, s.breaks = true, s.breaks+1 }
+func (s *progressState) requireBase() {
+	s.needsBase, s.breaks, s.readBack = true, s.breaks+1, time.Time{}
+}
+
+// fail records why the present cannot be restored.
+func (s *progressState) fail(reason string) { s.failure, s.readBack = reason, time.Time{} }
+
+// disown records that the bucket belongs to another cluster.
+func (s *progressState) disown() {
+	s.turnOff()
+	s.fail("the bucket belongs to another cluster, so this cluster writes no backup")
+}
+
+// turnOn reverses turnOff and disown.
+func (s *progressState) turnOn() {
+	if s.off {
+		s.off, s.failure = false, ""
+	}
+}
 
 // turnOff forgets the position, because the log may be gone when the backup is
 // turned on again.
@@ -83,12 +108,15 @@ func (p *progress) markComplete(at time.Time, applied uint64) {
 func (p *progress) describe(window time.Duration, applied uint64) nodeinfo.Backup {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.off || window == 0 {
+	if window == 0 {
 		return nodeinfo.Backup{}
+	} else if p.off {
+		return nodeinfo.Backup{Failure: p.failure}
 	}
 	b := nodeinfo.Backup{
 		Window: window, Oldest: p.oldest, BaseBytes: p.baseBytes, StateBytes: p.stateBytes,
 		Position: p.position, AfterGap: p.afterGap, NeedsBase: p.needsBase,
+		ReadBack: p.readBack, Failure: p.failure, FileProblem: p.fileProblem,
 	}
 	if p.position < applied || p.needsBase {
 		b.Age = max(time.Since(p.completeAt), time.Millisecond)
@@ -102,10 +130,12 @@ func (p *progress) follow(leader nodeinfo.Backup) {
 	defer p.mu.Unlock()
 	if p.completeAt = time.Now().Add(-leader.Age); leader.Window == 0 {
 		p.turnOff()
+		p.failure = leader.Failure
 		return
 	}
 	p.off, p.logErr = false, nil
 	p.oldest, p.baseBytes, p.stateBytes = leader.Oldest, leader.BaseBytes, leader.StateBytes
+	p.readBack, p.failure, p.fileProblem = leader.ReadBack, leader.Failure, leader.FileProblem
 	if leader.Position > 0 {
 		p.position, p.afterGap, p.needsBase = leader.Position, leader.AfterGap, leader.NeedsBase
 	}

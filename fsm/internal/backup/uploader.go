@@ -31,9 +31,12 @@ const (
 	closeTimeout = 5 * time.Second
 	// maxAge is the age from which the backup is reported as behind.
 	maxAge = time.Minute
-	// maxKeeperFailure is how long bases and expiry may fail without a finding,
-	// if the log is uploaded meanwhile.
-	maxKeeperFailure = 10 * time.Minute
+	// maxFailure is the age from which the backup counts as unusable. Bases,
+	// read-backs and expiry may fail for as long without a finding.
+	maxFailure = 10 * time.Minute
+	// minBaseRate is the rate in bytes per second at which a first base is still
+	// taken for healthy.
+	minBaseRate = 1 << 20
 )
 
 // Replica has the methods of replica.Replica that an [Uploader] uses.
@@ -55,6 +58,7 @@ type Replica interface {
 
 // State has the methods of [store.FSM] that an [Uploader] uses.
 type State interface {
+	FileSource
 	ClusterID() string
 	BackupWindow() state.BackupWindow
 	SnapshotSpace() (total, replaced uint64)
@@ -185,13 +189,39 @@ func (u *Uploader) Hold() (first uint64, ok bool) {
 // Status returns the state of the backup. It does not block.
 func (u *Uploader) Status() cluster.Backup {
 	p := u.Progress()
-	return cluster.Backup{Window: p.Window, Age: p.Age, Oldest: p.Oldest, BaseBytes: p.BaseBytes, StateBytes: p.StateBytes}
+	return cluster.Backup{
+		Window: p.Window, Age: p.Age, Oldest: p.Oldest, ReadBack: p.ReadBack,
+		BaseBytes: p.BaseBytes, StateBytes: p.StateBytes,
+	}
 }
 
 // Progress returns what followers need from the leader, for [Uploader.Follow].
 // It does not block.
 func (u *Uploader) Progress() nodeinfo.Backup {
-	return u.progress.describe(u.window(), u.options.Replica.Applied())
+	p := u.progress.describe(u.window(), u.options.Replica.Applied())
+	if p.Window > 0 && p.Failure == "" && u.options.Replica.Leading() {
+		p.Failure = u.explainStall(p)
+	}
+	return p
+}
+
+// explainStall returns why the backup counts as unusable although nothing is
+// known to be corrupt, or the empty text.
+func (u *Uploader) explainStall(p nodeinfo.Backup) string {
+	if u.options.Bucket.Exists() != nil {
+		return "the leader has no bucket"
+	}
+	s, limit := u.progress.get(), maxFailure
+	if p.ReadBack.IsZero() && s.logErr != nil {
+		limit = maxAge
+	} else if p.Oldest.IsZero() {
+		limit += time.Duration(p.StateBytes/minBaseRate) * time.Second
+	}
+	if p.Age < limit {
+		return ""
+	}
+	text, _ := u.explainAge(p.Age)
+	return "it " + text
 }
 
 // Follow passes the result of the leader's [Uploader.Progress] to a follower.
@@ -202,16 +232,35 @@ func (u *Uploader) Follow(leader nodeinfo.Backup) {
 	}
 }
 
-// Findings returns BACKUP_BEHIND if the backup is more than a minute old, if
-// the node has no bucket, or if old parts cannot expire. It does not block.
-func (u *Uploader) Findings() []cluster.Finding {
+// Findings returns the problems of the backup and of the files, as the leader
+// knows them. It does not block.
+func (u *Uploader) Findings() (findings []cluster.Finding) {
+	p := u.Progress()
+	if p.Failure == "" {
+		findings = u.findDelay()
+	} else {
+		findings = append(findings, cluster.Critical(cluster.BackupUnusable, "",
+			"the present cannot be restored from the continuous backup: "+p.Failure,
+			"write a backup file now, and fix the other findings about the bucket; the leader replaces corrupt "+
+				"objects by a new base, so if that repeats, look for a lifecycle rule or another writer"))
+	}
+	if p.FileProblem != "" {
+		findings = append(findings, cluster.Warning(cluster.FilesMissing, "", p.FileProblem,
+			"copy these objects back from a copy of the bucket, and look for a lifecycle rule or another writer"))
+	}
+	return findings
+}
+
+// findDelay returns BACKUP_BEHIND if the backup is more than a minute old, if
+// the node has no bucket, or if old parts cannot expire.
+func (u *Uploader) findDelay() []cluster.Finding {
 	if u.window() > 0 && !u.isOn() {
 		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
 			"the cluster has a backup window, but this node has no bucket, so it cannot continue the backup",
 			"give all nodes the bucket of the cluster")}
 	}
 	status, s := u.Status(), u.progress.get()
-	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxKeeperFailure {
+	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxFailure {
 		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
 			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
 				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
@@ -220,19 +269,24 @@ func (u *Uploader) Findings() []cluster.Finding {
 	if status.Age < maxAge || u.options.Replica.Leader() == "" {
 		return nil
 	}
-	text := fmt.Sprintf("the continuous backup lacks the changes of the last %v", status.Age.Round(time.Second))
-	fix := "check the bucket, and the link from the leader to it"
-	switch {
+	text, fix := u.explainAge(status.Age)
+	return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "", "the continuous backup "+text, fix)}
+}
+
+// explainAge returns what the backup lacks and why, and the next step.
+func (u *Uploader) explainAge(age time.Duration) (text, fix string) {
+	text = fmt.Sprintf("lacks the changes of the last %v", age.Round(time.Second))
+	fix = "check the bucket, and the link from the leader to it"
+	switch s := u.progress.get(); {
 	case s.logErr != nil && u.options.Replica.Leading():
 		text += fmt.Sprintf(": %.500v", s.logErr)
-	case status.StateBytes > 0 && s.needsBase:
-		text += fmt.Sprintf(": it needs a new base, which has %d of about %d MiB",
-			status.BaseBytes>>20, status.StateBytes>>20)
+	case s.stateBytes > 0 && s.needsBase:
+		text += fmt.Sprintf(": it needs a new base, which has %d of about %d MiB", s.baseBytes>>20, s.stateBytes>>20)
 		fix = "wait for the base, and do not restart the leader meanwhile"
 	case s.baseErr != nil:
 		text += fmt.Sprintf(": %.500v", s.baseErr)
 	}
-	return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "", text, fix)}
+	return text, fix
 }
 
 // termLoop runs a keeper during each term in which this node leads, and starts

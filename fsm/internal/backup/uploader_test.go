@@ -49,7 +49,7 @@ func (c *fakeCluster) keys(part string) []string {
 
 func TestUploader_Idle(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
-		c.onPut("", func(context.Context) error {
+		c.onPut(ClusterPrefix(c.id), func(context.Context) error {
 			t.Error("an idle cluster has stored an object")
 			return nil
 		})
@@ -267,7 +267,7 @@ func TestUploader_BasesFail(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.change(func() { c.lowDisk = true })
 		c.apply("message")
-		time.Sleep(testWindow + maxKeeperFailure)
+		time.Sleep(testWindow + maxFailure)
 		c.nodes[0].expectBehind("keeps deleted text")
 		c.change(func() { c.lowDisk = false })
 		time.Sleep(10 * time.Second)
@@ -288,26 +288,6 @@ func TestUploader_StateAheadOfLog(t *testing.T) {
 	})
 }
 
-func TestUploader_Corruption(t *testing.T) {
-	for name, corruption := range map[string]func(*fakeCluster) error{
-		"missing log":  func(c *fakeCluster) error { return c.bucket.Delete(c.t.Context(), c.keys("log")[1]) },
-		"missing part": func(c *fakeCluster) error { return c.bucket.Delete(c.t.Context(), c.keys("base")[1]) },
-		"missing base": func(c *fakeCluster) error { return DeleteBase(c.t.Context(), c.bucket, c.bases()[0]) },
-		"damaged log": func(c *fakeCluster) error {
-			return c.bucket.Put(c.t.Context(), c.keys("log")[1], strings.NewReader("x"), 1)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withCluster(t, func(t *testing.T, c *fakeCluster) {
-				c.work(3 * time.Second)
-				must.Get(0, corruption(c))
-				time.Sleep(testWindow / 2)
-				c.expectComplete()
-			})
-		})
-	}
-}
-
 // A cluster that has started from old copies of its directories must neither
 // overwrite the entries that it has lost, nor continue them.
 func TestUploader_LostEntries(t *testing.T) {
@@ -317,8 +297,8 @@ func TestUploader_LostEntries(t *testing.T) {
 		before := c.keys("")
 		c.entries = c.entries[:2]
 		c.restart()
-		time.Sleep(maxAge + time.Second)
-		if c.nodes[0].expectBehind("old copies"); !slices.Equal(c.keys(""), before) {
+		time.Sleep(maxAge + 2*time.Second)
+		if c.expectUnusable("old copies"); !slices.Equal(c.keys(""), before) {
 			t.Errorf("got the objects %q, want %q", c.keys(""), before)
 		}
 		c.work(15 * time.Second)
@@ -335,11 +315,11 @@ func TestUploader_OtherOwner(t *testing.T) {
 		before := c.keys("")
 		c.work(2 * maxAge)
 		for _, n := range c.nodes {
-			_, holds := n.uploader.Hold()
-			if s, f := n.uploader.Status(), n.uploader.Findings(); holds || s != (cluster.Backup{}) || len(f) > 0 {
-				t.Errorf("got a hold %t, the status %+v and the findings %v", holds, s, f)
+			if _, holds := n.uploader.Hold(); holds || n.uploader.Status() != (cluster.Backup{}) {
+				t.Errorf("got a hold %t and the status %+v", holds, n.uploader.Status())
 			}
 		}
+		c.expectUnusable("belongs to another cluster")
 		if !slices.Equal(c.keys(""), before) {
 			t.Errorf("got the objects %q, want %q", c.keys(""), before)
 		}

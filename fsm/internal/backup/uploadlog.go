@@ -63,13 +63,16 @@ func (u *Uploader) logLoop(ctx context.Context) {
 // of failures.
 func (u *Uploader) recordUpload(err error) {
 	if errors.Is(err, chaterr.ErrNoBucket) { // package fencing reports the other owner
-		u.progress.update((*progressState).turnOff)
+		u.progress.update((*progressState).disown)
 		return
 	}
 	if err = fencing.Cause(err); err != nil && u.progress.get().logErr == nil {
 		u.options.Logger.Warn("cannot upload the log; trying again", zap.Error(err))
 	}
-	u.progress.update(func(s *progressState) { s.off, s.logErr = false, err })
+	u.progress.update(func(s *progressState) {
+		s.turnOn()
+		s.logErr = err
+	})
 }
 
 // uploadLog uploads the entries up to last. It stores one object after the
@@ -165,7 +168,8 @@ func (u *Uploader) findPosition(ctx context.Context) error {
 		}
 	}
 	u.progress.update(func(s *progressState) {
-		if s.off, s.position, s.afterGap = false, position, position != end.Last; needsBase {
+		s.turnOn()
+		if s.position, s.afterGap = position, position != end.Last; needsBase {
 			s.requireBase()
 		}
 	})

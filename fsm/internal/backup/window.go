@@ -178,6 +178,9 @@ func (k *keeper) deleteBackup(ctx context.Context) (done bool, _ error) {
 	if err := k.confirmLeadership(ctx); err != nil || k.State.BackupWindow().Duration > 0 {
 		return false, err
 	}
+	if err := k.Bucket.Delete(ctx, recordKey); err != nil { // or a later backup would miss its base
+		return false, err
+	}
 	for _, base := range all {
 		if err := DeleteBase(ctx, k.Bucket, base); err != nil {
 			return false, err

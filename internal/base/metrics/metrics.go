@@ -27,6 +27,7 @@ type State struct {
 	FreeDisk                         float64           // bytes; NaN if it is unknown
 	CertificateExpiry                float64           // seconds since 1970; NaN if it is unknown
 	BackupAge                        float64           // seconds; NaN without a continuous backup
+	BackupRestorable                 float64           // 1 or 0; NaN if neither is known
 	Lag                              map[string]uint64 // entries by node ID; only on the leader
 	Findings                         []Finding
 }
@@ -145,6 +146,9 @@ func New(nodeID string) *Metrics {
 	add(prometheus.GaugeValue, "chat_backup_age_seconds",
 		"Age of the oldest change that the continuous backup lacks; 0 if it lacks none, NaN if it is off.",
 		func(s State) float64 { return s.BackupAge })
+	add(prometheus.GaugeValue, "chat_backup_restorable",
+		"1 if the continuous backup has been read back, 0 if the present cannot be restored from it, otherwise NaN.",
+		func(s State) float64 { return s.BackupRestorable })
 	add(prometheus.CounterValue, "chat_backups_total", "Number of complete backups that the node has written.",
 		func(s State) float64 { return float64(s.Backups) })
 	add(prometheus.CounterValue, "chat_leader_changes_total", "Number of new leaders that the node has seen.",

@@ -92,7 +92,7 @@ type Info struct {
 type Backup struct {
 	// cluster.Backup describes the fields of this group.
 	Window, Age           time.Duration
-	Oldest                time.Time
+	Oldest, ReadBack      time.Time
 	BaseBytes, StateBytes int64
 
 	// Position is the index of the log entry after which the upload continues,
@@ -102,6 +102,12 @@ type Backup struct {
 	AfterGap bool
 	// NeedsBase is true if no complete base leads to the entry at Position.
 	NeedsBase bool
+
+	// Failure says why the present cannot be restored, or is empty. It is the
+	// only field that is set while the bucket belongs to another cluster.
+	Failure string
+	// FileProblem describes the files that the bucket lacks, or is empty.
+	FileProblem string
 }
 
 // MaxClockError is the largest difference between two clocks that agree.

@@ -1349,7 +1349,13 @@ type BackupProgress struct {
 	// True if no complete base leads to that entry.
 	NeedsBase bool `protobuf:"varint,7,opt,name=needs_base,json=needsBase,proto3" json:"needs_base,omitempty"`
 	// True if the log in the bucket ends before that entry.
-	AfterGap      bool `protobuf:"varint,8,opt,name=after_gap,json=afterGap,proto3" json:"after_gap,omitempty"`
+	AfterGap bool `protobuf:"varint,8,opt,name=after_gap,json=afterGap,proto3" json:"after_gap,omitempty"`
+	// 0 if the backup has not been read back.
+	ReadBackMs int64 `protobuf:"varint,9,opt,name=read_back_ms,json=readBackMs,proto3" json:"read_back_ms,omitempty"`
+	// Why the present cannot be restored; empty if it can.
+	Failure string `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Describes the files that the bucket lacks; empty if it has all.
+	FileProblem   string `protobuf:"bytes,11,opt,name=file_problem,json=fileProblem,proto3" json:"file_problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1438,6 +1444,27 @@ func (x *BackupProgress) GetAfterGap() bool {
 		return x.AfterGap
 	}
 	return false
+}
+
+func (x *BackupProgress) GetReadBackMs() int64 {
+	if x != nil {
+		return x.ReadBackMs
+	}
+	return 0
+}
+
+func (x *BackupProgress) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *BackupProgress) GetFileProblem() string {
+	if x != nil {
+		return x.FileProblem
+	}
+	return ""
 }
 
 type SendSignalsRequest struct {
@@ -1706,7 +1733,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\vusage_limit\x18\x10 \x01(\x03R\n" +
 	"usageLimit\x128\n" +
 	"\x06backup\x18\x11 \x01(\v2 .raftchat.peer.v1.BackupProgressR\x06backup\x12\x14\n" +
-	"\x05place\x18\x12 \x01(\tR\x05place\"\xf9\x01\n" +
+	"\x05place\x18\x12 \x01(\tR\x05place\"\xd8\x02\n" +
 	"\x0eBackupProgress\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +
@@ -1718,7 +1745,12 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x06 \x01(\x04R\bposition\x12\x1d\n" +
 	"\n" +
 	"needs_base\x18\a \x01(\bR\tneedsBase\x12\x1b\n" +
-	"\tafter_gap\x18\b \x01(\bR\bafterGap\"\xfe\x01\n" +
+	"\tafter_gap\x18\b \x01(\bR\bafterGap\x12 \n" +
+	"\fread_back_ms\x18\t \x01(\x03R\n" +
+	"readBackMs\x12\x18\n" +
+	"\afailure\x18\n" +
+	" \x01(\tR\afailure\x12!\n" +
+	"\ffile_problem\x18\v \x01(\tR\vfileProblem\"\xfe\x01\n" +
 	"\x12SendSignalsRequest\x12Q\n" +
 	"\tpresences\x18\x01 \x03(\v23.raftchat.peer.v1.SendSignalsRequest.PresencesEntryR\tpresences\x122\n" +
 	"\asignals\x18\x02 \x03(\v2\x18.raftchat.peer.v1.SignalR\asignals\x12#\n" +

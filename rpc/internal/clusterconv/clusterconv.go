@@ -80,6 +80,9 @@ func backupToProto(b cluster.Backup) *adminpb.BackupStatus {
 	p := &adminpb.BackupStatus{
 		Window: durationpb.New(b.Window), Age: durationpb.New(b.Age), BaseBytes: b.BaseBytes, StateBytes: b.StateBytes,
 	}
+	if !b.ReadBack.IsZero() {
+		p.ReadBackTime = timestamppb.New(b.ReadBack)
+	}
 	if !b.Oldest.IsZero() {
 		p.OldestTime = timestamppb.New(b.Oldest)
 	}
@@ -90,6 +93,9 @@ func backupFromProto(p *adminpb.BackupStatus) cluster.Backup {
 	b := cluster.Backup{
 		Window: p.GetWindow().AsDuration(), Age: p.GetAge().AsDuration(),
 		BaseBytes: p.GetBaseBytes(), StateBytes: p.GetStateBytes(),
+	}
+	if p.GetReadBackTime() != nil {
+		b.ReadBack = p.ReadBackTime.AsTime().Local()
 	}
 	if p.GetOldestTime() != nil {
 		b.Oldest = p.OldestTime.AsTime().Local()

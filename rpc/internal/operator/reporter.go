@@ -178,8 +178,15 @@ func (r *Reporter) Gauges() metrics.State {
 		PendingProposals: o.Machine.Replica.Pending(), Backups: o.Machine.Replica.Backups(),
 		LeaderChanges: r.monitor.LeaderChanges(), FreeDisk: r.monitor.FreeDisk(),
 		CertificateExpiry: r.monitor.CertificateExpiry(), Lag: map[string]uint64{}, BackupAge: math.NaN(),
+		BackupRestorable: math.NaN(),
+	}
+	if !s.Backup.ReadBack.IsZero() {
+		state.BackupRestorable = 1
 	}
 	for _, f := range s.Findings {
+		if f.Code == cluster.BackupUnusable {
+			state.BackupRestorable = 0
+		}
 		state.Findings = append(state.Findings, metrics.Finding{Code: string(f.Code), Critical: f.Critical})
 	}
 	if s.Backup.Window > 0 {

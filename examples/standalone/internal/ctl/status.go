@@ -32,6 +32,7 @@ type backupObject struct {
 	WindowSeconds float64   `json:"window_seconds"`
 	AgeSeconds    float64   `json:"age_seconds"`
 	Oldest        time.Time `json:"oldest,omitzero"`
+	ReadBack      time.Time `json:"read_back,omitzero"`
 	BaseBytes     int64     `json:"base_bytes,omitempty"`
 	StateBytes    int64     `json:"state_bytes,omitempty"`
 }
@@ -119,7 +120,7 @@ func toStatusObject(s cluster.Status) statusObject {
 	b := s.Backup
 	o := statusObject{
 		s.ClusterID, s.Level, s.Leader, s.FailuresTolerated, toServerObjects(s), []findingObject{},
-		backupObject{b.Window.Seconds(), b.Age.Seconds(), b.Oldest, b.BaseBytes, b.StateBytes},
+		backupObject{b.Window.Seconds(), b.Age.Seconds(), b.Oldest, b.ReadBack, b.BaseBytes, b.StateBytes},
 	}
 	for _, f := range s.Findings {
 		o.Findings = append(o.Findings, findingObject(f))
@@ -178,6 +179,11 @@ func describeBackup(b cluster.Backup) string {
 	}
 	if !b.Oldest.IsZero() {
 		text += ", and goes back to " + b.Oldest.Format(time.RFC3339)
+	}
+	if b.ReadBack.IsZero() {
+		text = "the backup is not confirmed: the leader has not read it back successfully yet"
+	} else {
+		text += "; it was read back at " + b.ReadBack.Format(time.RFC3339)
 	}
 	if b.StateBytes > 0 {
 		text += fmt.Sprintf("; a new base has %d of about %d MiB", b.BaseBytes>>20, b.StateBytes>>20)

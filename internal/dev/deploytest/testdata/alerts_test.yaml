@@ -74,7 +74,17 @@ tests:
       - {series: 'chat_backup_age_seconds{cluster="good",node_id="n2"}', values: 0+60x10}
       - {series: 'chat_leader{cluster="bad",node_id="n1"}', values: 1x10}
       - {series: 'chat_backup_age_seconds{cluster="bad",node_id="n1"}', values: 0+60x10}
+      - {series: 'chat_backup_restorable{cluster="good",node_id="n1"}', values: NaN NaN NaN 1x7}
+      - {series: 'chat_backup_restorable{cluster="good",node_id="n2"}', values: 0x10}
+      - {series: 'chat_backup_restorable{cluster="bad",node_id="n1"}', values: 1x5 0x4}
     alert_rule_test:
+      - alertname: ChatBackupUnusable
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: bad}
+            exp_annotations:
+              summary: The present state cannot be restored from the continuous backup
+              description: Run "standalone status" to see the reason, and "standalone backup" to have a copy meanwhile.
       - alertname: ChatBackupBehind
         eval_time: 10m
         exp_alerts:
