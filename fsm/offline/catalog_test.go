@@ -1,20 +1,26 @@
 package offline
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"io"
 	"iter"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/restore"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/dev/must"
@@ -25,7 +31,7 @@ import (
 // the time of the second with its index. The words of objects are:
 //
 //	A:      the next words are for cluster A
-//	A!      the same, and A is the owner
+//	A!      the same, and A is the owner and has shut down cleanly
 //	5@7     a base with entry 5 that was written at second 7
 //	5@7?    the same, but incomplete
 //	6-8     a log object
@@ -58,11 +64,17 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 			must.Get(backup.WriteLog(ctx, b, cluster, end, entries))
 		default:
 			if cluster = word[:1]; suffix == '!' {
-				setOwner(b, cluster)
+				putLease(t, b, fencing.Lease{Cluster: cluster, Time: second(0), Complete: second(0), Released: true})
 			}
 		}
 	}
 	return b
+}
+
+func putLease(t *testing.T, b bucket.Bucket, l fencing.Lease) {
+	l.Version, l.Mark = rand.Text(), rand.Text()
+	data := must.Get(json.Marshal(l))
+	must.Do(b.Put(t.Context(), "owner", bytes.NewReader(data), int64(len(data))))
 }
 
 // describeRanges returns ranges in seconds, such as "A 1 5.001, B 7 now".
@@ -118,6 +130,63 @@ func TestCatalog(t *testing.T) {
 	}
 	_, err := RestoreAt(t.Context(), time.Time{}, RestoreOptions{Bucket: fillBucket(t, "A!"), NodeID: "a", Advertise: "a:1", DataDir: t.TempDir()})
 	expectError(t, err, ErrTimeNotInBackup, "no continuous backup")
+}
+
+func TestCatalog_End(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lease fencing.Lease // at second 60
+		end   string
+		want  error // for second 70
+	}{
+		"idle":             {fencing.Lease{Entry: 3, Complete: second(60)}, "60", ErrTimeNotInBackup},
+		"busy":             {fencing.Lease{Entry: 2, Complete: second(1)}, "3.001", ErrTimeNotInBackup},
+		"without a backup": {fencing.Lease{Released: true}, "3.001", ErrTimeNotInBackup},
+		"released":         {fencing.Lease{Entry: 3, Complete: second(60), Released: true}, "now", nil},
+		"released behind":  {fencing.Lease{Entry: 3, Complete: second(45), Released: true}, "45", ErrTimeNotInBackup},
+		"lost objects":     {fencing.Lease{Entry: 5, Complete: second(60), Released: true}, "3.001", ErrCorrupt},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := fillBucket(t, "A: 1@1 2-3")
+			tt.lease.Cluster, tt.lease.Time = "A", second(60)
+			putLease(t, b, tt.lease)
+			c := must.Get(restore.ReadCatalogFor(t.Context(), b, nil, restore.ToMS(second(70))))
+			assert.Equal(t, "A 1 "+tt.end, describeRanges(timeRanges(c)))
+			h, _, err := c.Find(backup.Never)
+			assert.NoError(t, err)
+			warnings := c.Warnings(h, 3, backup.Never)
+			if _, _, err = c.Find(restore.ToMS(second(70))); tt.want == nil {
+				assert.NoError(t, err)
+				assert.Zero(t, warnings)
+				return
+			}
+			end := "ends at " + restore.FormatTime(c.Ranges()[0].To)
+			expectError(t, err, tt.want, end, "restore the newest state")
+			assert.Contains(t, fmt.Sprint(warnings), end)
+		})
+	}
+}
+
+// The last second can be restored after the next renewal, unless the owner has
+// died or cannot upload.
+func TestCatalog_AwaitsRenewal(t *testing.T) {
+	for _, owner := range []string{"idle", "dead", "behind"} {
+		synctest.Test(t, func(t *testing.T) {
+			b, start := fillBucket(t, "A: 1@1 2-3"), time.Now()
+			l := fencing.Lease{Cluster: "A", Entry: 3, Time: start, Complete: start}
+			putLease(t, b, l)
+			for i := 1; i <= 2 && owner != "dead"; i++ {
+				if l.Time = l.Time.Add(fencing.RenewInterval); owner == "idle" {
+					l.Complete = l.Time
+				}
+				renewal := l
+				defer time.AfterFunc(time.Until(l.Time), func() { putLease(t, b, renewal) }).Stop()
+			}
+			time.Sleep(5 * time.Second)
+			at := restore.ToMS(time.Now().Add(-time.Second))
+			_, _, err := must.Get(restore.ReadCatalogFor(t.Context(), b, nil, at)).Find(at)
+			assert.Equal(t, owner == "idle", err == nil, "%s: got %v", owner, err)
+		})
+	}
 }
 
 // racingBucket omits a key from the first listing that would have it, as if the

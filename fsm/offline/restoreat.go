@@ -27,12 +27,12 @@ type Restored struct {
 	ConfirmedEntry uint64
 
 	// Newest reports that the backup of the old cluster has no later change.
-	// Either the cluster was idle after LastTime, or it uploaded nothing more.
 	Newest bool
 
 	// Warnings are reasons why the result may lack changes from before the
-	// time: a later cluster had uploaded nothing yet, or the clock of the old
-	// cluster has gone back. Show them to the operator.
+	// time: the backup ends without a clean shutdown, a later cluster had
+	// uploaded nothing yet, or the clock of the old cluster has gone back. Show
+	// them to the operator.
 	Warnings []string
 
 	// Corruption describes the corrupt objects that other objects have
@@ -50,8 +50,10 @@ type Restored struct {
 // The new cluster has each change that was acknowledged before t, and none that
 // was sent at t or later. The clock of the old cluster counts, in whole
 // milliseconds. So the time of a message restores the moment before this
-// message. An idle cluster uploads nothing, so each time between the last
-// upload and now restores the newest state; see [Restored.Newest].
+// message. A running cluster confirms every 15 seconds that its backup is
+// complete, so RestoreAt may wait for that. A time after the end of the backup
+// fails. The newest state can still be restored, with a warning that names the
+// end.
 //
 // After earlier restores, a bucket has the backups of several clusters.
 // RestoreAt takes the cluster that ran at t. If a restore was a mistake, you
@@ -88,7 +90,7 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if err != nil {
 		return Restored{}, err
 	}
-	c, err := restore.ReadCatalog(ctx, b, progressFunc(o.Progress))
+	c, err := restore.ReadCatalogFor(ctx, b, progressFunc(o.Progress), timeMS)
 	if err != nil {
 		return Restored{}, err
 	}

@@ -55,7 +55,9 @@ func newFakeCluster(t *testing.T) (*fakeCluster, backup.Base) {
 
 // setOwner stores the lease of a cluster that has shut down.
 func setOwner(b *buckettest.Memory, clusterID string) {
-	data := must.Get(json.Marshal(fencing.Lease{Version: clusterID, Cluster: clusterID, Released: true}))
+	data := must.Get(json.Marshal(fencing.Lease{
+		Version: clusterID, Cluster: clusterID, Mark: clusterID, Time: second(0), Complete: second(0), Released: true,
+	}))
 	must.Do(b.Put(context.Background(), "owner", bytes.NewReader(data), int64(len(data))))
 }
 
@@ -182,6 +184,9 @@ func TestRestoreAt(t *testing.T) {
 	next := c.change(9)
 	c.upload()
 	c.expectRestore(second(8.5), last)
+	putLease(t, c.bucket, fencing.Lease{Cluster: "old", Time: second(3600), Complete: second(1), Released: true})
+	c.expectFailure(t.Context(), second(3600), ErrTimeNotInBackup, "ends at 1999-01-01T00:00:09.001Z")
+	putLease(t, c.bucket, fencing.Lease{Cluster: "old", Time: second(3600), Complete: second(3600)})
 	if r := c.expectRestore(second(3600), next); !r.Newest {
 		t.Errorf("got %+v, want the newest state", r)
 	}
@@ -265,7 +270,7 @@ func TestRestoreAt_Corruption(t *testing.T) {
 	}
 	must.Get(0, backup.DeleteBase(t.Context(), c.bucket, newer))
 	c.expectFailure(t.Context(), time.Time{}, ErrCorrupt, c.corruption(tail.Key()), "can be reached is 1999-01-01T00:00:05.001Z")
-	c.expectFailure(t.Context(), second(7), ErrCorrupt, c.corruption(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
+	c.expectFailure(t.Context(), second(6), ErrCorrupt, c.corruption(middle.Key()), "can be reached is 1999-01-01T00:00:04.001Z")
 	c.expectRestore(second(4.001), reachable)
 	last = c.change(7)
 	c.uploadFrom(middle.First)

@@ -49,9 +49,10 @@ type VerifiedBucket struct {
 //
 // The error lists all problems. It wraps [ErrCorrupt] if objects are corrupt or
 // missing, and [ErrTimeNotInBackup] if the newest state cannot be restored for
-// another reason, such as an owner of the bucket that has uploaded nothing. In
-// both cases, [VerifiedBucket.Ranges] has the times that are left. An earlier
-// gap in the backup is no error, and only divides the ranges.
+// another reason, such as an owner of the bucket that has uploaded nothing, or
+// whose backup ended more than a minute ago without a clean shutdown. In both
+// cases, [VerifiedBucket.Ranges] has the times that are left. An earlier gap
+// in the backup is no error, and only divides the ranges.
 func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption) (v VerifiedBucket, err error) {
 	defer addPrefix(&err, "chat: verify the bucket")
 	if b == nil {
@@ -80,9 +81,21 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	if _, _, err := c.Find(backup.Never); err != nil && len(problems) == 0 {
 		return v, fmt.Errorf("the newest state cannot be restored: %w", err)
 	}
+	if _, _, err := c.Find(backup.Never); err != nil {
+		problems = append(problems, errors.New("the newest state cannot be restored; a running cluster writes a new base "+
+			"after its next read-back, which a change of the leader or a restart begins"))
+	} else if len(problems) > 0 {
+		problems = append(problems, errors.New("the newest state can still be restored"))
+	}
 	if c.IsReplaced(c.ClusterAt(backup.Never)) {
 		problems = append(problems, fmt.Errorf("%w: cluster %s owns the bucket, but has no backup there; "+
 			"start its nodes with a backup window", ErrTimeNotInBackup, c.Owner))
+	}
+	if c.End.Loss != nil {
+		problems = append(problems, c.End.Explain())
+	} else if c.IsStale() {
+		problems = append(problems, fmt.Errorf("%w: %w; if the cluster runs, its status has the reason, "+
+			"and otherwise you can still restore the newest state", ErrTimeNotInBackup, c.End.Explain()))
 	}
 	return v, errors.Join(problems...)
 }

@@ -10,6 +10,7 @@ import (
 
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 )
@@ -29,6 +30,8 @@ func TestVerifyBucket(t *testing.T) {
 	c.writeBase(8)
 	mark := c.compare(9)
 	c.uploadFrom(mark)
+	lease := fencing.Lease{Cluster: "old", Time: second(9), Entry: mark + 1, Complete: second(9), Released: true}
+	putLease(t, c.bucket, lease)
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	expect := func(ranges string, want error, texts ...string) VerifiedBucket {
@@ -58,6 +61,13 @@ func TestVerifyBucket(t *testing.T) {
 		return nil
 	})
 	expect("old 8 now", nil)
+
+	lease.Released = false
+	putLease(t, c.bucket, lease)
+	expect("old 8 9.001", ErrTimeNotInBackup, "ends at 1999-01-01T00:00:09.001Z")
+	lease.Released, lease.Entry = true, mark+2
+	putLease(t, c.bucket, lease)
+	expect("old 8 9.001", ErrCorrupt, "which were the newest ones")
 
 	setOwner(c.bucket, "new")
 	expect("old 8 now", ErrTimeNotInBackup, "cluster new owns the bucket, but has no backup")

@@ -34,7 +34,9 @@ const never = backup.Never
 type Catalog struct {
 	Clusters []*History // ordered by their starts
 	Owner    string     // the cluster that owns the bucket, or empty
+	End      backup.End // of the cluster that has the newest state
 
+	lease fencing.Lease
 	// nowMS is the latest time that is not in the future, for the clock of this
 	// machine or for that of the cluster.
 	nowMS int64
@@ -43,7 +45,7 @@ type Catalog struct {
 // ReadCatalog lists the backups of all clusters in a bucket.
 func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*Catalog, error) {
 	b = RetryingBucket{b}
-	c := &Catalog{nowMS: ToMS(time.Now())}
+	c := &Catalog{nowMS: ToMS(time.Now()), End: backup.End{TimeMS: never}}
 	ids, err := backup.ListClusters(ctx, b)
 	if err != nil {
 		return nil, err
@@ -52,7 +54,7 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 	if err != nil {
 		return nil, err
 	}
-	c.Owner = lease.Cluster
+	c.Owner, c.lease = lease.Cluster, lease
 	for _, id := range ids {
 		h, err := readHistory(ctx, b, id, progress)
 		if err != nil {
@@ -63,6 +65,7 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 		}
 		c.Clusters, c.nowMS = append(c.Clusters, h), max(c.nowMS, h.EndMS)
 		if h.lastUpload = time.UnixMilli(h.EndMS); id == c.Owner { // an idle cluster uploads nothing, but still runs
+			c.End, c.nowMS = backup.FindEnd(h.History, lease), max(c.nowMS, lease.Complete.UnixMilli())
 			h.EndMS = never
 		}
 	}
@@ -71,8 +74,36 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 			"and that the cluster had a backup window", chaterr.ErrTimeNotInBackup)
 	}
 	slices.SortFunc(c.Clusters, func(a, b *History) int { return cmp.Compare(a.StartMS, b.StartMS) })
+	if c.Owner == "" {
+		c.End = backup.FindEnd(c.ClusterAt(never).History, lease)
+	}
 	return c, nil
 }
+
+// ReadCatalogFor is [ReadCatalog] for the restore of a time. An idle owner confirms
+// the last seconds only with its next renewal, and may be uploading just then.
+// So ReadCatalogFor waits for up to two renewals.
+func ReadCatalogFor(ctx context.Context, b bucket.Bucket, progress ProgressFunc, timeMS int64) (*Catalog, error) {
+	for renewals := 0; ; renewals++ {
+		c, err := ReadCatalog(ctx, b, progress)
+		if err != nil || renewals == 2 || timeMS > c.nowMS || !c.isAfterEnd(c.ClusterAt(timeMS), timeMS) {
+			return c, err
+		}
+		if renewed, err := backup.AwaitRenewal(ctx, b, c.lease); !renewed {
+			return c, err
+		}
+	}
+}
+
+// isAfterEnd reports whether the backup of a cluster may lack changes from
+// before a time, because it ends earlier.
+func (c *Catalog) isAfterEnd(h *History, timeMS int64) bool {
+	return timeMS > c.End.TimeMS && h == c.ClusterAt(never)
+}
+
+// IsStale reports whether the lease says that the backup ended more than a
+// minute ago.
+func (c *Catalog) IsStale() bool { return c.Owner != "" && c.End.IsStale(c.nowMS) }
 
 // ToMS rounds up, so that no change before t is after the result.
 func ToMS(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
@@ -99,19 +130,27 @@ func (c *Catalog) Find(timeMS int64) (*History, backup.Chain, error) {
 	if h == nil {
 		return nil, backup.Chain{}, c.withRanges(fmt.Errorf("%w: the backup begins later", chaterr.ErrTimeNotInBackup))
 	}
-	if s, ok := h.ChainFor(timeMS); ok {
-		return h, s, nil
+	s, ok := h.ChainFor(timeMS)
+	if !ok {
+		return nil, backup.Chain{}, c.withRanges(h.explain(timeMS))
 	}
-	return nil, backup.Chain{}, c.withRanges(h.explain(timeMS))
+	if timeMS != never && c.isAfterEnd(h, timeMS) {
+		return nil, backup.Chain{}, c.withRanges(fmt.Errorf(
+			"%w: %w; omit the time to restore the newest state", chaterr.ErrTimeNotInBackup, c.End.Explain()))
+	}
+	return h, s, nil
 }
 
 // IsReplaced reports whether another cluster has taken the bucket from a
 // cluster.
 func (c *Catalog) IsReplaced(h *History) bool { return c.Owner != "" && c.Owner != h.ClusterID }
 
-// warnings returns the reasons why the state of a cluster after lastEntry may
+// Warnings returns the reasons why the state of a cluster after lastEntry may
 // lack changes that were acknowledged before a time.
-func (c *Catalog) warnings(h *History, lastEntry uint64, timeMS int64) (texts []string) {
+func (c *Catalog) Warnings(h *History, lastEntry uint64, timeMS int64) (texts []string) {
+	if c.isAfterEnd(h, timeMS) {
+		texts = append(texts, c.End.Explain().Error())
+	}
 	if c.IsReplaced(h) && h.endsBefore(timeMS) {
 		texts = append(texts, fmt.Sprintf("another cluster has replaced cluster %s, but has no backup of that time; "+
 			"if it already ran, its changes are missing", h.ClusterID))
@@ -140,7 +179,7 @@ func (c *Catalog) withRanges(err error) error {
 // Ranges returns the times that find accepts, in their order. The result of
 // find changes only at a few times, so ranges tries each of them.
 func (c *Catalog) Ranges() (ranges []TimeRange) {
-	changes := []int64{c.nowMS + 1}
+	changes := []int64{c.nowMS + 1, min(c.End.TimeMS, c.nowMS) + 1}
 	for _, h := range c.Clusters {
 		changes = append(changes, h.StartMS, min(h.EndMS, c.nowMS)+1)
 		for _, s := range h.Chains {
@@ -154,7 +193,7 @@ func (c *Catalog) Ranges() (ranges []TimeRange) {
 		if h == nil {
 			continue
 		}
-		if _, ok := h.ChainFor(from); !ok {
+		if _, ok := h.ChainFor(from); !ok || c.isAfterEnd(h, from) {
 			continue
 		}
 		r := TimeRange{From: time.UnixMilli(from), To: time.UnixMilli(changes[i+1] - 1), ClusterID: h.ClusterID}

@@ -48,7 +48,7 @@ func (c *Catalog) Load(ctx context.Context, f *store.FSM, timeMS int64) (Result,
 	r := Result{
 		OldClusterID: h.ClusterID, LastEntry: f.Applied(), LastTime: time.UnixMilli(f.TimeMS()),
 		ConfirmedEntry: f.Consistency().Verified, Newest: h.endsBefore(timeMS),
-		Warnings: c.warnings(h, f.Applied(), timeMS),
+		Warnings: c.Warnings(h, f.Applied(), timeMS),
 	}
 	for _, corruption := range h.Corruption {
 		r.Corruption = append(r.Corruption, corruption.Error())

@@ -109,7 +109,7 @@ func describeRestored(r offline.Restored, at time.Time) string {
 	}
 	fmt.Fprintf(&text, "  %s\n", describeState(r.LastTime, r.LastEntry, r.ConfirmedEntry))
 	if r.Newest && !at.IsZero() {
-		text.WriteString("  the backup has no later change: the cluster was idle then, or could not upload\n")
+		text.WriteString("  the backup has no later change\n")
 	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&text, "  warning: %s\n", warning)
