@@ -41,6 +41,12 @@ const (
 	progressInterval = time.Minute
 )
 
+// PassInterval returns how often the leader looks for objects that have left a
+// window.
+func PassInterval(window time.Duration) time.Duration {
+	return min(window/passesPerWindow, maxPassInterval)
+}
+
 // keeper writes bases, reads them back and deletes old objects, for one term of
 // the leader. It works beside logLoop, so that nothing of this delays the log.
 type keeper struct {
@@ -77,7 +83,7 @@ func (k *keeper) run(ctx context.Context) {
 	reset := func(s *progressState) { s.baseBytes, s.stateBytes, s.baseErr = 0, 0, nil }
 	k.progress.update(reset) // the former leader may have been writing a base
 	defer k.progress.update(reset)
-	interval := min(k.Window/passesPerWindow, maxPassInterval)
+	interval := PassInterval(k.Window)
 	var next time.Time
 	var mayDelete bool
 	for pause := firstBackoff; wait.Sleep(ctx, pollInterval); {

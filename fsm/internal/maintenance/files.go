@@ -63,6 +63,9 @@ type Files struct {
 
 	lastListed  string // key after which an interrupted listing continues
 	nextListing time.Time
+
+	// heldBy is the last result of limitByBases, and heldAt its time.
+	heldBy, heldAt time.Time
 }
 
 // Run makes a pass every minute while this node leads, until ctx ends.
@@ -127,7 +130,7 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 	ids, err := readState(f.cleanup, readDeletable)
 	// The bases count also without a window, which a restore may have lost.
 	if err == nil && len(ids) > 0 {
-		if oldest, err = f.limitByBases(ctx, oldest); err == nil {
+		if oldest, err = f.limitByBases(ctx, oldest, now); err == nil {
 			ids, err = readState(f.cleanup, readDeletable)
 		}
 	}
@@ -154,7 +157,13 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 // limitByBases returns the start of the oldest complete base in the bucket, if
 // that is before a time. The backup keeps one base from before its window, and
 // those of earlier clusters can be restored, too.
-func (f *Files) limitByBases(ctx context.Context, oldest time.Time) (time.Time, error) {
+//
+// A file can wait for a base for a whole window. So that result is reused for as
+// long as the backup takes between two of its passes.
+func (f *Files) limitByBases(ctx context.Context, oldest, now time.Time) (time.Time, error) {
+	if now.Sub(f.heldAt).Abs() < backup.PassInterval(now.Sub(oldest)) && f.heldBy.Before(oldest) {
+		return f.heldBy, nil
+	}
 	clusters, err := backup.ListClusters(ctx, f.bucket)
 	if err != nil {
 		return oldest, err
@@ -170,6 +179,7 @@ func (f *Files) limitByBases(ctx context.Context, oldest time.Time) (time.Time, 
 			}
 		}
 	}
+	f.heldBy, f.heldAt = oldest, now
 	return oldest, nil
 }
 

@@ -147,11 +147,15 @@ func TestFiles_BackupWindow(t *testing.T) {
 
 	older := []backup.Base{writeBase("present", -time.Hour), writeBase("earlier", -2*time.Hour)}
 	writeBase("present", time.Hour)
-	for _, base := range older {
-		f.expectObjects(30*day, 1, nil)
+	for i, base := range older {
+		after := time.Duration(30+i) * day
+		f.expectObjects(after, 1, nil)
+		listings := f.listings
+		f.expectObjects(after+time.Minute, 1, nil)
+		assert.Equal(t, listings, f.listings)
 		assert.NoError(t, backup.DeleteBase(t.Context(), f, base))
 	}
-	f.expectObjects(30*day, 0, nil)
+	f.expectObjects(32*day, 0, nil)
 }
 
 // TestFiles_Orphans lists more objects than one pass examines, with one call.
