@@ -116,6 +116,12 @@ func (b *Bucket) SetPlaces(places map[string]string) {
 	b.reported = places
 }
 
+func (b *Bucket) knowsPlaces() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reported != nil
+}
+
 // CheckNoOwner returns nil if the node has no bucket, or if no cluster has used
 // it. Nodes that have all lost their disks look like new ones, and only the
 // bucket still knows of their cluster. The error is for operators.

@@ -336,6 +336,11 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 // lead is the part of update for the leader. If again is true, the caller must
 // look once more.
 func (b *Bucket) lead(ctx context.Context, s sight, p purpose, now time.Time) (again bool, err error) {
+	// If the first lease named only this node, its successor would have to wait.
+	if !b.holds(s) && !b.knowsPlaces() && !b.isAlone() {
+		wait.Sleep(ctx, pollInterval)
+		return true, context.Cause(ctx)
+	}
 	h, next := &b.holder, s.lease
 	// An owner that was seen alive may only be restarting.
 	unchangedFor := h.unchangedFor(s.readAt)

@@ -84,6 +84,20 @@ func TestLease_Restarts(t *testing.T) {
 	}
 }
 
+// TestLease_FirstLeader: the first lease names all nodes, because its writer may
+// fail before its first renewal.
+func TestLease_FirstLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := buckettest.NewMemory()
+		b := newCluster(t, "a", host, 3).newBucket(0)
+		places := b.reported
+		b.SetPlaces(nil)
+		time.AfterFunc(time.Second, func() { b.SetPlaces(places) })
+		want(t, b.Check(t.Context()), nil)
+		assert.Equal(t, places, must.Get(ReadLease(t.Context(), host)).Servers)
+	})
+}
+
 // TestLease_Copies: a copy that has once run beside the owner never takes the
 // bucket, not even after the owner has shut down.
 func TestLease_Copies(t *testing.T) {
