@@ -57,6 +57,9 @@ type RestoreOptions struct {
 
 	// Progress receives the progress of the call. It may be nil.
 	Progress func(Progress)
+
+	// replacesData lets the restore move the directory of the same node aside.
+	replacesData bool
 }
 
 // takeTimeout limits how long a restore tries to take the bucket.
@@ -129,7 +132,8 @@ func fileSize(r io.Reader) int64 {
 }
 
 // emptyDir returns the real path of o.DataDir. It fails unless the directory is
-// missing or empty, or belongs to a node that has never had a cluster.
+// missing or empty, belongs to a node that has never had a cluster, or may be
+// moved aside.
 func (o RestoreOptions) emptyDir() (string, error) {
 	dir, err := datadir.ResolvePath(o.DataDir)
 	if err != nil {
@@ -139,7 +143,7 @@ func (o RestoreOptions) emptyDir() (string, error) {
 		if datadir.DiskLocation(dir).IsLocked() {
 			return "", fmt.Errorf("%s: %w; do not move it before its node has stopped", dir, ErrDataDirInUse)
 		}
-		if datadir.IsUnused(dir) {
+		if datadir.IsUnused(dir) || o.mayMoveAside(dir) {
 			return dir, nil
 		}
 		return "", fmt.Errorf(
@@ -150,6 +154,16 @@ func (o RestoreOptions) emptyDir() (string, error) {
 		return "", err
 	}
 	return dir, nil
+}
+
+// mayMoveAside reports whether dir has the data that the restore replaces, and
+// no node runs in it.
+func (o RestoreOptions) mayMoveAside(dir string) bool {
+	if !o.replacesData {
+		return false
+	}
+	id, err := datadir.ReadIdentity(dir)
+	return err == nil && id.NodeID == o.NodeID && id.ClusterID != "" && !datadir.DiskLocation(dir).IsLocked()
 }
 
 // awaitLease waits for the end of the lease, if the restore takes the bucket.
@@ -185,7 +199,10 @@ func (o RestoreOptions) restore(
 	if err != nil {
 		return "", err
 	}
-	if err = context.Cause(ctx); err == nil {
+	if err = context.Cause(ctx); err == nil && o.mayMoveAside(dir) {
+		err = os.Rename(dir, unusedName(dir+datadir.AsideSuffix)) // replaceUnused makes both names durable
+	}
+	if err == nil {
 		err = replaceUnused(dir, newDir)
 	}
 	if err != nil {

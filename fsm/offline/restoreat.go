@@ -63,6 +63,10 @@ type Restored struct {
 // can read it in any case, and change it with [RestoreOptions.TakeBucket].
 // Without that option, RestoreAt only reads, and the old cluster may continue.
 //
+// With that option and a time, the later changes are dropped on purpose. The
+// data directory may then still have the data of the same, stopped node.
+// RestoreAt keeps that directory as DataDir.before-recover-N, as [Recover] does.
+//
 // RestoreAt fails with [ErrTimeNotInBackup], or with [ErrCorrupt] if an object
 // that it needs is corrupt or missing. Both errors name the times that can be
 // restored. If ctx ends, RestoreAt removes what it has created.
@@ -78,6 +82,7 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	if o.Bucket == nil {
 		return Restored{}, errNoBucket
 	}
+	o.replacesData = o.TakeBucket && !t.IsZero()
 	dir, err := o.emptyDir()
 	if err != nil {
 		return Restored{}, err

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -248,6 +249,33 @@ func TestRestoreAt_TakeBucket(t *testing.T) {
 	must.Get(0, Restore(t.Context(), strings.NewReader(file.String()), o))
 	if owner := must.Get(fencing.ReadLease(t.Context(), c.bucket)).Cluster; owner != must.Get(Verify(t.Context(), o.DataDir)).ClusterID {
 		t.Errorf("after Restore: got the owner %q", owner)
+	}
+}
+
+// TestRestoreAt_OverData checks that only a point-in-time recovery that replaces
+// the cluster accepts a directory with data, and only that of the same node.
+func TestRestoreAt_OverData(t *testing.T) {
+	heavy.Only(t)
+	c, _ := newFakeCluster(t)
+	c.change(2, 3)
+	c.upload()
+	o := c.options()
+	old := must.Get(RestoreAt(t.Context(), time.Time{}, o))
+	_, err := RestoreAt(t.Context(), second(3), o)
+	expectError(t, err, fs.ErrExist)
+	o.TakeBucket = true
+	_, err = RestoreAt(t.Context(), time.Time{}, o)
+	expectError(t, err, fs.ErrExist)
+	other := o
+	other.NodeID = "b"
+	_, err = RestoreAt(t.Context(), second(3), other)
+	expectError(t, err, fs.ErrExist)
+
+	r := must.Get(RestoreAt(t.Context(), second(3), o))
+	for dir, want := range map[string]string{o.DataDir: r.NewClusterID, o.DataDir + ".before-recover-1": old.NewClusterID} {
+		if got := must.Get(Verify(t.Context(), dir)).ClusterID; got != want {
+			t.Errorf("%s has cluster %q, want %q", dir, got, want)
+		}
 	}
 }
 

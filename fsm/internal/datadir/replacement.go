@@ -14,7 +14,7 @@ const (
 	// ReplacementSuffix marks the new directory while it is being filled.
 	ReplacementSuffix = ".unfinished"
 	// AsideSuffix, followed by a dash and a number, marks the old directory
-	// after a recovery.
+	// after a recovery, also a point-in-time recovery.
 	AsideSuffix = ".before-recover"
 )
 
@@ -46,7 +46,7 @@ func CheckNoReplacement(dir string) error {
 	}
 	step := "delete " + dir + ReplacementSuffix + ", and retry the command"
 	if _, err := os.Lstat(dir + AsideSuffix + "-1"); err == nil {
-		step += fmt.Sprintf("; if the command was a recovery and %s is missing, "+
+		step += fmt.Sprintf("; if %s had data before the command and is missing, "+
 			"first give that name to the newest %s-*", dir, dir+AsideSuffix)
 	}
 	return fmt.Errorf("%s: %w: a restore or a recovery is not finished; wait for its end or, if it was interrupted, %s",
