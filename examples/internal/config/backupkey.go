@@ -8,8 +8,8 @@ import (
 
 // BackupKeyHelp describes the variable that [BackupKeys] reads.
 const BackupKeyHelp = `The variable CHAT_BACKUP_KEY contains the key that encrypts backups, such as the
-output of "openssl rand -hex 32". Old keys follow it after spaces or line breaks.
-The word none stands for the time without a key.`
+output of "openssl rand -hex 32". Old keys follow it after spaces or line
+breaks. The word none stands for the time without a key.`
 
 // BackupKeys returns the current and the old keys in the variable
 // CHAT_BACKUP_KEY. There is no flag, because all users of a machine can read
