@@ -25,6 +25,9 @@ func (f flags) setBucket(o *chat.Options) (err error) {
 	if location != "" {
 		o.Bucket, err = bucketurl.Open(location)
 	}
+	if f.readOnlyBucket {
+		o.Bucket = readOnlyBucket{o.Bucket}
+	}
 	return err
 }
 
@@ -46,6 +49,10 @@ func defaultBucket(o chat.Options) string {
 
 // printBucket tells where the files are, and what is encrypted.
 func printBucket(o chat.Options, out io.Writer) {
+	if b, ok := o.Bucket.(readOnlyBucket); ok {
+		_, _ = fmt.Fprintf(out, "%s only reads %s\n", o.NodeID, b.Bucket)
+		return
+	}
 	if o.Bucket == nil {
 		_, _ = fmt.Fprintf(out, "%s has no --bucket, so users cannot send files\n", o.NodeID)
 	} else {

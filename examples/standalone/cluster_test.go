@@ -152,7 +152,7 @@ func TestTools_Cluster(t *testing.T) {
 		"--tls-ca " + cert: "use --secret-file",
 		"--tls-ca " + cert + " --secret-file " + other:                       "the cluster secrets differ; check that --secret-file is the file of the nodes",
 		"--secret-file " + filepath.Join(dir, config.SecretName):             "add --tls-ca",
-		"--tls-ca " + cert + " --servers localhost:1 --secret-file " + other: "start a node, or correct --servers",
+		"--tls-ca " + cert + " --servers localhost:1 --secret-file " + other: "correct --servers, or start the nodes",
 	} {
 		err := run(t.Context(), append([]string{"status", "--servers", c.addrs[0]}, strings.Fields(args)...), nil, io.Discard, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), want) {

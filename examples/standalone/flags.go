@@ -32,13 +32,16 @@ type flags struct {
 	tls                             config.TLS
 	servers                         map[string]string // addresses by node ID, from --config-file
 
+	readOnlyBucket bool // only for a drill
+
 	// These flags are for the demo and the smoke test.
 	nodes       int
 	smoke, json bool
 }
 
 const rootHelp = `standalone runs the nodes of a chat cluster, a terminal client, and the tools of
-an operator. Without a command, it runs a demo cluster or, with --id, one node.`
+an operator. Without a command, it runs a demo cluster or, with --id, one node.
+In an emergency, read ` + ctl.EmergencyPage + "."
 
 const rootExamples = `  standalone                            # run a demo cluster of three nodes
   standalone --smoke                    # kill the leader of such a cluster
@@ -89,7 +92,7 @@ func (f *flags) newCommand(serve func(*cobra.Command, []string) error) *cobra.Co
 	node.GroupID, client.GroupID = "chat", "chat"
 	root.AddGroup(&cobra.Group{ID: "chat", Title: "Serve and chat:"})
 	root.AddCommand(node, client)
-	ctl.AddCommands(root, node.Flags())
+	ctl.AddCommands(root, node.Flags(), serveDrill)
 	return root
 }
 
@@ -197,7 +200,8 @@ func (f flags) checkCombination(s *pflag.FlagSet, isNode bool) error {
 	})
 	switch hasDemoFlag := f.nodes != demo.DefaultNodes || f.json; {
 	case f.id == "" && isNode:
-		return errors.New("node: no --id and no CHAT_ID; choose a name, such as server1")
+		return errors.New("node: no --id and no CHAT_ID; choose a name, such as server1, " +
+			"or give the settings of a node in --config-file or CHAT_CONFIG_FILE")
 	case f.id == "" && nodeFlag != "":
 		return fmt.Errorf("--%s is for one node and needs --id", nodeFlag)
 	case f.nodes < 1 || f.nodes > demo.MaxNodes:

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/examples/standalone/internal/ctl"
 )
 
 var update = flag.Bool("update", false, "write the command reference")
@@ -132,6 +134,15 @@ texts. The exit code is 0 after success, 64 after a mistake in the flags, argume
 For shell completion, run "source <(standalone completion bash)". "standalone help completion" also covers zsh, fish and PowerShell.
 `
 
+// withoutSharedHelp returns the help of a command without the paragraphs that
+// several tools have.
+func withoutSharedHelp(cmd *cobra.Command) string {
+	if cmd.GroupID != "offline" {
+		return cmd.Long
+	}
+	return strings.NewReplacer("\n\n"+ctl.NodeSettingsHelp, "", "\n\n"+config.BackupKeyHelp, "").Replace(cmd.Long)
+}
+
 // reference returns the command reference as Markdown. It describes the flags
 // that the tools share only once, and lists the client's commands briefly.
 func reference(root *cobra.Command) string {
@@ -160,7 +171,7 @@ func reference(root *cobra.Command) string {
 		if cmd.Long == "" || cmd.GroupID == "online" && cmd != admin {
 			fmt.Fprintf(&b, "\n%s.\n", cmd.Short)
 		} else {
-			fmt.Fprintf(&b, "\n%s\n", strings.ReplaceAll(cmd.Long, "*", "`*`"))
+			fmt.Fprintf(&b, "\n%s\n", strings.ReplaceAll(withoutSharedHelp(cmd), "*", "`*`"))
 		}
 		own := pflag.NewFlagSet("", pflag.ContinueOnError)
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
@@ -178,7 +189,8 @@ func reference(root *cobra.Command) string {
 		}
 	}
 	b.WriteString("\n## Shared flags\n\nThe tools for a running cluster accept these flags, and read the same variables as [admin](#admin).\n" +
-		"The tools for backups and stopped nodes accept only `--json`.\n")
+		"The tools for backups and stopped nodes accept only `--json`.\n" +
+		"Tools with `--config-file` accept all settings of a [node](#node), and tools for backups read its `CHAT_BACKUP_KEY`.\n")
 	block(shared.FlagUsagesWrapped(100))
 	return b.String()
 }

@@ -274,6 +274,7 @@ func TestNodeOptions(t *testing.T) {
 		"form or join":  {"--id b --port 1 --host b.chat --join a.chat:1,b.chat:1 --expect 2", "b.chat:1", 2, "a.chat:1 b.chat:1"},
 		"file":          {"--id b --config-file " + file, "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002"},
 		"file and join": {"--id b --config-file " + file + " --join x:1", "10.0.0.2:8002", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
+		"restore, join": {"--id b --config-file " + file + " --join x:1 --restore --bucket b", "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
 		"join the file": {"--id c --port 1 --config-file " + file + " --join x:1", "localhost:1", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -66,9 +66,10 @@ func (f flags) findSeeds() (seeds []string, expect int, err error) {
 		return nil, 0, config.UsageErrorf("%s has no server %q; add it, or use --join", f.configFile, f.id)
 	case f.readReplica && len(seeds) == 0:
 		return nil, 0, config.UsageErrorf("--read-replica needs --join with the address of another node")
-	case f.readReplica || f.join != "":
+	case f.readReplica || f.join != "" && (!f.restore || f.servers[f.id] == ""):
 		// With --join, the servers of the file must not count. They would cause
-		// a split brain while the first cluster is unreachable.
+		// a split brain while the first cluster is unreachable. With --restore
+		// they count, because the lease of the bucket prevents that.
 		return seeds, f.expect, nil
 	}
 	return seeds, max(len(f.servers), 1), nil

@@ -146,7 +146,8 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("the bucket %s; start its nodes with their data or, if all data directories are lost, "+
-		"restore its backup: add --restore, or Options.Restore in Go; only a different chat needs another bucket", owner)
+		"restore its backup: add --restore, or Options.Restore in Go; only a different chat needs another bucket; "+
+		"see examples/docs/howto/emergency.md", owner)
 }
 
 // Visit reads the lease once, so that a node of a replaced cluster rejects its

@@ -45,7 +45,8 @@ func (c *call) connect(ctx context.Context) (*admin.Client, error) {
 	if err := config.CheckServers(ctx, c.servers, c.tls); errors.As(err, new(config.TLSError)) {
 		return nil, config.UsageErrorf("%w", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("%w; start a node, or correct --servers", err)
+		return nil, fmt.Errorf("%w; correct --servers, or start the nodes that have their data\n%s",
+			err, c.describeEmergencies(allLost))
 	}
 	operator, err := admin.Dial(ctx, admin.Options{
 		Addresses: c.servers, ClusterSecret: secrets.Current, OldClusterSecret: secrets.Old, PeerTLS: c.tls,

@@ -47,7 +47,7 @@ type tool struct {
 
 // onlineTools connect to a running cluster.
 var onlineTools = []tool{
-	{"status", "[--ready]", "Show servers, fault tolerance, and problems with the next step", showStatus},
+	{"status", "[--ready] [--config-file]", "Show servers, fault tolerance, and problems with the next step", showStatus},
 	{"diagnose", "", "Ask each server for its problems, and check all connections", diagnoseCluster},
 	{"members", "", "Print one line per server, for scripts", listMembers},
 	{"remove", "ID... [--yes]", "Remove servers", removeServers},
@@ -66,17 +66,19 @@ var offlineTools = []tool{
 	{"restore", "--id ID --port PORT --data-dir DIR [--host] [--from] [--bucket] [--time] [--take-bucket] " +
 		"[--reset-time] [--config-file]",
 		"Create the first node of a new cluster from a file or a bucket", restoreBackup},
-	{"recover", "--data-dir DIR [--lost] [--config-file]",
+	{"drill", "--bucket URL [--time] [--config-file]", "Run a temporary copy of the backup, isolated from the cluster", runDrill},
+	{"recover", "--data-dir DIR [--yes] [--lost] [--config-file]",
 		"Continue with one node after a permanent loss of quorum", recoverNode},
 	{"replay", "--data-dir COPY", "Test an upgrade on a copy of a stopped node's data directory", replayLog},
 }
 
 // AddCommands adds the tools to root, in two groups. nodeFlags are the flags of
-// a node, which the tools with --config-file accept as well.
-func AddCommands(root *cobra.Command, nodeFlags *pflag.FlagSet) {
+// a node, which the tools with --config-file accept as well. serve runs the
+// node of a drill until its context ends.
+func AddCommands(root *cobra.Command, nodeFlags *pflag.FlagSet, serve func(context.Context, DrillNode) error) {
 	root.AddGroup(&cobra.Group{ID: "online", Title: "Operate a running cluster:"},
 		&cobra.Group{ID: "offline", Title: "Work on backups and stopped nodes:"})
-	c := &call{node: nodeSettings{flags: nodeFlags}} // a program executes only one command
+	c := &call{node: nodeSettings{flags: nodeFlags}, serve: serve} // a program executes only one command
 	all, connection := c.defineFlags()
 	for _, t := range onlineTools {
 		cmd := c.newCommand(t, all)
@@ -94,7 +96,7 @@ func AddCommands(root *cobra.Command, nodeFlags *pflag.FlagSet) {
 		root.AddCommand(cmd)
 	}
 	for _, cmd := range root.Commands() {
-		if name := cmd.Name(); name == "backup" || name == "verify" || name == "restore" {
+		if name := cmd.Name(); name == "backup" || name == "verify" || name == "restore" || name == "drill" {
 			cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + config.BackupKeyHelp
 		}
 	}
@@ -105,6 +107,7 @@ type call struct {
 	tool
 	flags
 	node     nodeSettings
+	serve    func(context.Context, DrillNode) error
 	in       io.Reader
 	out      io.Writer
 	progress progress
@@ -162,7 +165,7 @@ func (c *call) execute(ctx context.Context) (err error) {
 // because the call may have reached the wrong cluster. The tool change is also
 // checked without --yes, because it could report that nothing is to do.
 func (c *call) checkOneCluster(ctx context.Context) error {
-	if !c.yes && c.name != "change" {
+	if c.cluster == nil || !c.yes && c.name != "change" {
 		return nil
 	}
 	s, err := c.cluster.Status(ctx)

@@ -47,7 +47,7 @@ func newNodeFlags() *pflag.FlagSet {
 // runTool runs a command line with a tool, and returns its error.
 func runTool(t *testing.T, line string) error {
 	root := &cobra.Command{Use: "standalone"}
-	AddCommands(root, newNodeFlags())
+	AddCommands(root, newNodeFlags(), nil)
 	return cli.Execute(t.Context(), root, strings.Fields(line), io.Discard, io.Discard)
 }
 
@@ -76,13 +76,21 @@ func TestFlags_OfOtherTool(t *testing.T) {
 	}
 }
 
-// TestStatus_NoCluster checks that a node without a cluster says nothing about
-// the backup, of which it knows only the window.
-func TestStatus_NoCluster(t *testing.T) {
-	var out strings.Builder
-	err := printStatus(&out, cluster.Status{Backup: cluster.Backup{Window: time.Hour}})
-	if err != nil || strings.Contains(out.String(), "backup") {
-		t.Errorf("got %v\n%s", err, &out)
+// TestStatus_NoLeader checks the advice for each reason why there is no leader.
+// Such a node must say nothing about the backup, which it does not write.
+func TestStatus_NoLeader(t *testing.T) {
+	for code, want := range map[cluster.Code]string{
+		cluster.WaitingForNodes: " node --restore\n", cluster.NoQuorum: " recover --yes\n", cluster.ClusterReplaced: "stop",
+	} {
+		var out strings.Builder
+		c := &call{out: &out, flags: flags{set: newNodeFlags()}}
+		err := c.printStatus(cluster.Status{
+			ClusterID: "c", Backup: cluster.Backup{Window: time.Hour}, Findings: []cluster.Finding{{Code: code, Fix: "stop"}},
+		})
+		if got := out.String(); err != nil || !strings.Contains(got, want) || strings.Contains(got, "the backup ") ||
+			strings.Contains(got, "do not respond") {
+			t.Errorf("%s: got %v, want %q\n%s", code, err, want, got)
+		}
 	}
 }
 

@@ -20,6 +20,11 @@ func diagnoseCluster(ctx context.Context, c *call) error {
 			return err
 		}
 	}
+	if found := findEmergencies(diagnosis); len(found) > 0 && !c.connection.JSON {
+		if err := c.print(nil, "%s", c.describeEmergencies(found...)); err != nil {
+			return err
+		}
+	}
 	if err == nil && diagnosis.Leader == "" && !hasCritical(findings) {
 		// The diagnosis may have met an election.
 		var s cluster.Status

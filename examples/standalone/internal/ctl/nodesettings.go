@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,7 +17,8 @@ import (
 	"example.com/chat/examples/standalone/internal/bucketurl"
 )
 
-const nodeSettingsHelp = `The command accepts the flags, the variables and the --config-file of a node,
+// NodeSettingsHelp is a paragraph in the help of each tool with --config-file.
+const NodeSettingsHelp = `The command accepts the flags, the variables and the --config-file of a node,
 and ignores the settings that it does not need.`
 
 // nodeSettings are the settings of a node, as a tool for emergencies has
@@ -40,7 +42,7 @@ func (c *call) acceptNodeSettings(cmd *cobra.Command, t tool) {
 	if cmd.Flags().Lookup("config-file") == nil {
 		return
 	}
-	cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + nodeSettingsHelp
+	cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + NodeSettingsHelp
 	c.node.flags.VisitAll(func(f *pflag.Flag) {
 		if cmd.Flags().Lookup(f.Name) == nil {
 			cmd.Flags().AddFlag(&pflag.Flag{
@@ -101,6 +103,10 @@ func (n *nodeSettings) setDefaults(s *pflag.FlagSet) error {
 	if s.Lookup("servers") != nil {
 		if port = cmp.Or(valueOf(s, "port"), port); port != "" && os.Getenv("CHAT_SERVERS") == "" {
 			defaults["servers"] = net.JoinHostPort(cmp.Or(valueOf(s, "host"), host, "localhost"), port)
+			if valueOf(s, "ready") == "false" { // status also asks the others, because this node may be the lost one
+				others := slices.DeleteFunc(slices.Sorted(maps.Values(n.servers)), func(a string) bool { return a == defaults["servers"] })
+				defaults["servers"] = strings.Join(append([]string{defaults["servers"]}, others...), ",")
+			}
 		}
 		if file := filepath.Join(dataDir, "..", config.SecretName); exists(file) && os.Getenv("CHAT_CLUSTER_SECRET") == "" {
 			defaults["secret-file"] = file

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/fsm/offline"
 )
 
 // recoverNode shows what a recovery would do. It recovers the node if --lost
-// contains all other servers.
+// contains all other servers, for which --yes stands. It never stands for the
+// node itself, because the operator must first read about the corruption.
 func recoverNode(ctx context.Context, c *call) error {
 	var lost []string
 	if c.lost != "" {
@@ -21,7 +24,16 @@ func recoverNode(ctx context.Context, c *call) error {
 	}
 	r, err := offline.Recover(ctx, c.dataDir, lost...)
 	if errors.Is(err, offline.ErrServersNotNamed) && c.lost == "" {
-		return printRecoveryPlan(c, r)
+		if !c.yes {
+			return printRecoveryPlan(c, r)
+		}
+		if len(r.Corruption) > 0 {
+			return cmp.Or(printRecoveryPlan(c, r), cli.ErrReported)
+		}
+		for _, s := range r.Removed {
+			lost = append(lost, s.ID)
+		}
+		r, err = offline.Recover(ctx, c.dataDir, lost...)
 	}
 	if err != nil {
 		return err
@@ -29,9 +41,10 @@ func recoverNode(ctx context.Context, c *call) error {
 	return c.print(
 		map[string]any{"done": true, "node": r.NodeID, "cluster": r.NewClusterID, "old_data_dir": r.OldDataDir},
 		"%s is the only node of the new cluster %s; the old directory is %s\n"+
+			"its last change is from %s; repeat later erasures, deletions, bans, logouts and password changes\n"+
 			"start this node as before, and the other nodes with empty directories and --join, but without --expect\n"+
 			"delete the old directory when the cluster works, because later deletions do not reach it",
-		r.NodeID, r.NewClusterID, r.OldDataDir)
+		r.NodeID, r.NewClusterID, r.OldDataDir, r.LastTime.UTC().Format(time.RFC3339))
 }
 
 // printRecoveryPlan prints what a recovery would keep and lose, and the command

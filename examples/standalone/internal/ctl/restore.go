@@ -19,7 +19,7 @@ import (
 // restoreBackup creates the first node of a new cluster, from a file or from
 // the continuous backup in a bucket.
 func restoreBackup(ctx context.Context, c *call) error {
-	at, err := parseTime(c.time, time.Now())
+	at, err := c.restoreTime()
 	switch {
 	case err != nil:
 	case c.from == "" && c.bucket == "":
@@ -59,6 +59,14 @@ func restoreBackup(ctx context.Context, c *call) error {
 	object["last_entry"], object["last_time"], object["confirmed_entry"] = r.LastEntry, r.LastTime, r.ConfirmedEntry
 	object["warnings"], object["corruption"] = append([]string{}, r.Warnings...), append([]string{}, r.Corruption...)
 	return c.print(object, "%s%s", describeRestored(r, at), c.stepsAfterRestore(o))
+}
+
+// restoreTime returns the time of --time, or the zero time without that flag.
+func (c *call) restoreTime() (time.Time, error) {
+	if c.time == "" && c.set.Changed("time") { // an unset variable of the shell
+		return time.Time{}, errors.New(`--time is empty: want a time such as "10m ago"; for the newest state, omit the flag`)
+	}
+	return parseTime(c.time, time.Now())
 }
 
 // parseTime parses the value of --time. The empty text is the zero time.
@@ -135,6 +143,9 @@ func (c *call) stepsAfterRestore(o offline.RestoreOptions) string {
 	isDrill := c.bucket != "" && !c.takeBucket
 	first, others := "Stop all old nodes. Start it with", " the same --bucket,"
 	bucket := "The new cluster owns the bucket.\n"
+	if c.takeBucket && c.time != "" {
+		bucket += "If the directory had data, it was kept with the suffix .before-recover-N; delete it when the cluster works.\n"
+	}
 	if isDrill {
 		first, bucket = "Start it with", "The old cluster still owns the bucket, as it should during a drill: "+
 			"the new one can read files,\nbut stores no files and no backup. "+

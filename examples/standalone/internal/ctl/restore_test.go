@@ -39,6 +39,8 @@ func TestRestore_Rejects(t *testing.T) {
 		restore:                                 "--from or --bucket is missing",
 		restore + "--bucket . --time yesterday": "10m ago",
 		restore + "--from x --time 2026-03-01T10:00": "only one time",
+		restore + "--bucket . --time=":               "--time is empty",
+		"drill --bucket " + t.TempDir():              "no continuous backup",
 		restore + "--from x --take-bucket":           "needs --bucket",
 		restore + "--bucket " + t.TempDir():          "no continuous backup",
 		"verify":                                     "either PATH or --bucket",

@@ -108,7 +108,7 @@ func showStatus(ctx context.Context, c *call) error {
 	if c.connection.JSON {
 		err = c.print(toStatusObject(s), "")
 	} else {
-		err = printStatus(c.out, s)
+		err = c.printStatus(s)
 	}
 	if err == nil && (s.Leader == "" || hasCritical(s.Findings)) {
 		err = cli.ErrReported
@@ -129,13 +129,13 @@ func toStatusObject(s cluster.Status) statusObject {
 }
 
 // printStatus prints a status as text.
-func printStatus(out io.Writer, s cluster.Status) error {
+func (c *call) printStatus(s cluster.Status) error {
 	var b strings.Builder
 	hasLeader := s.Leader != ""
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n",
 		cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
-	if s.Backup.Window > 0 && s.ClusterID != "" {
+	if s.Backup.Window > 0 && hasLeader { // only the leader knows the backup
 		fmt.Fprintln(&b, describeBackup(s.Backup))
 	}
 	if !hasLeader {
@@ -159,15 +159,22 @@ func printStatus(out io.Writer, s cluster.Status) error {
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
-	if !hasLeader && !hasFinding(s.Findings, cluster.NoQuorum) && !hasFinding(s.Findings, cluster.SplitBrain) &&
-		!hasFinding(s.Findings, cluster.ClusterReplaced) {
+	explainsNoLeader := func(f cluster.Finding) bool {
+		return slices.Contains([]cluster.Code{
+			cluster.NoQuorum, cluster.SplitBrain, cluster.ClusterReplaced, cluster.WaitingForNodes,
+		}, f.Code)
+	}
+	if !hasLeader && !slices.ContainsFunc(s.Findings, explainsNoLeader) {
 		step := "retry the command after some seconds, also with each other node in --servers: it may know the reason"
 		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
 			step = "start the nodes that do not respond, and " + step
 		}
 		fmt.Fprintln(&b, "next step:", step)
 	}
-	_, err := io.WriteString(out, b.String())
+	if found := findEmergencies(s); len(found) > 0 {
+		fmt.Fprintln(&b, c.describeEmergencies(found...))
+	}
+	_, err := io.WriteString(c.out, b.String())
 	return err
 }
 
