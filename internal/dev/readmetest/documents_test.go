@@ -48,8 +48,8 @@ func readLinks(t *testing.T, document string) (targets []string) {
 	return targets
 }
 
-// readAnchors returns the anchors that GitHub gives the headings of a document.
-// GitHub numbers the repetitions of a heading.
+// readAnchors returns the HTML anchors of a document, and those that GitHub
+// gives its headings. GitHub numbers the repetitions of a heading.
 func readAnchors(t *testing.T, document string) (anchors []string) {
 	t.Helper()
 	punctuation, seen := regexp.MustCompile(`[^\w -]`), map[string]int{}
@@ -60,7 +60,7 @@ func readAnchors(t *testing.T, document string) (anchors []string) {
 		}
 		anchors = append(anchors, anchor)
 	}
-	return anchors
+	return append(anchors, findAll(`<a id="([^"]+)">`, readProse(t, document))...)
 }
 
 // TestDocuments_Links looks for each file and each heading that a document
@@ -91,7 +91,7 @@ func TestDocuments_Reachable(t *testing.T) {
 	}
 	for _, want := range append(trackedFiles(t, "*.md", ":!*/testdata/*"),
 		"rpc/internal/handler/message.go", "internal/state/message.go", "internal/state/DESIGN.md#records",
-		"examples/docs/howto/servers.md", "examples/docs/reference/findings.md#server_lags",
+		"examples/docs/howto/servers.md", "examples/docs/reference/findings.md#no_quorum",
 	) {
 		if !slices.Contains(reached, want) {
 			t.Errorf("%s is more than two links away from the README", want)

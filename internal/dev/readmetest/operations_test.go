@@ -41,29 +41,24 @@ func findAll(pattern, text string) (groups []string) {
 	return groups
 }
 
-// TestOperations_Findings checks that the reference has a section with a remedy
-// for each finding code, a link to that section, and no section for a code that
-// does not exist.
+// TestOperations_Findings checks that the reference has one complete row with an
+// anchor for each finding code, and no other rows.
 func TestOperations_Findings(t *testing.T) {
 	codes := findAll(`(?m)^\t\w+ +Code = "(\w+)"`, readDocument(t, "membership/cluster/finding.go"))
 	if len(codes) < 30 {
 		t.Fatalf("found only the codes %q", codes)
 	}
-	page := readDocument(t, findings)
-	for _, code := range codes {
-		_, rest, found := strings.Cut(page, "\n## "+code+"\n")
-		if section, _, _ := strings.Cut(rest, "\n#"); !found || !strings.Contains(section, "**Next step.**") {
-			t.Errorf("%s has no section ## %s with a next step", findings, code)
+	_, table, _ := strings.Cut(readDocument(t, findings), "|---|\n")
+	row := regexp.MustCompile(`^\| <a id="(\w+)"></a>(\w+) \| (?:warning|critical)[^|]* \| [^|]+ \| [^|]+ \|\n$`)
+	var explained []string
+	for line := range strings.Lines(table) {
+		m := row.FindStringSubmatch(line)
+		if m == nil || m[1] != strings.ToLower(m[2]) {
+			t.Fatalf("%s: want an anchor, a code, a severity, a meaning and a next step in %q", findings, line)
 		}
-		if !strings.Contains(page, "["+code+"](#") {
-			t.Errorf("the table of findings in %s lacks %s", findings, code)
-		}
+		explained = append(explained, m[2])
 	}
-	for _, code := range findAll(`(?m)^## ([A-Z_]+)$`, page) {
-		if !slices.Contains(codes, code) {
-			t.Errorf("%s explains %s, which is no finding code", findings, code)
-		}
-	}
+	assert.Equal(t, slices.Sorted(slices.Values(codes)), slices.Sorted(slices.Values(explained)))
 }
 
 // TestOperations_Configuration checks that the reference names each option, and
