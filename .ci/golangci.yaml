@@ -62,7 +62,7 @@ linters:
         text: comparing with
       # A reader ends with io.EOF itself. An error that wraps io.EOF is a failure,
       # and a bucket must not take it for the end of an object.
-      - path: ^(fsm/bucket|fsm/internal/fencing)/
+      - path: ^(fsm/bucket|fsm/internal/fencing|internal/base/backupkey)/
         linters: [errorlint]
         source: '[=!]= io\.EOF'
       # A helper of tests keeps a parameter that has only one value, because the
