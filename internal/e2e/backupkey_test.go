@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
@@ -141,5 +142,41 @@ func TestBackupKey_File(t *testing.T) {
 		file.Reset()
 		assert.IsError(t, n.Admin().Backup(ctx, &file), chat.ErrBackupKey)
 		assert.Zero(t, file.Len())
+	})
+}
+
+// A restored cluster continues to encrypt, also with a new key, and deletes the
+// backup of its predecessor after a window.
+func TestBackupKey_RestoreOption(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.NewMemory()
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Bucket, o.BackupKey, o.BackupWindow, o.Restore = b, firstKey, time.Minute, true
+		}))
+		n, alice := c.Nodes[0], c.Client("alice")
+		sendBackedUp(t, c, alice, "my PIN is 7391")
+		old := n.Status().ClusterID
+		redeploy := func(key []byte, oldKeys ...[]byte) {
+			n.Stop()
+			n.Wipe()
+			n.Options.BackupKey, n.Options.OldBackupKeys = key, oldKeys
+			n.Restart()
+			time.Sleep(10 * time.Second)
+		}
+		for _, key := range [][]byte{nil, secondKey} {
+			redeploy(key)
+			expectWaiting(t, n, "retry with that key")
+		}
+		redeploy(secondKey, firstKey)
+		expectNotes(t, alice, "my PIN is 7391")
+		for key, data := range b.Objects("backup/") {
+			assert.True(t, offline.IsEncrypted(data), key)
+		}
+		time.Sleep(80 * time.Second)
+		assert.Equal(t, time.Minute, n.Status().Backup.Window)
+		assert.Zero(t, len(b.Objects("backup/"+old+"/")))
+		redeploy(secondKey)
+		expectNotes(t, alice, "my PIN is 7391")
 	})
 }

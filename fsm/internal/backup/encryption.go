@@ -18,6 +18,10 @@ import (
 // This checksum needs no key, so accidental corruption is never mistaken for a
 // wrong key.
 
+// isEncryptedKey reports whether a backup key covers an object. The object with
+// the window must stay readable after any change of that key.
+func isEncryptedKey(key string) bool { return strings.HasPrefix(key, Prefix) }
+
 // WithKeys returns a bucket that decrypts the objects of backups. Its Open
 // fails with chaterr.ErrBackupKey if keys lacks the key of an object, and with
 // chaterr.ErrCorrupt if the object is not authentic.
@@ -29,7 +33,7 @@ type decryptingBucket struct {
 }
 
 func (b decryptingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
-	if !strings.HasPrefix(key, Prefix) {
+	if !isEncryptedKey(key) {
 		return b.Bucket.Open(ctx, key)
 	}
 	data, err := download(ctx, b.Bucket, key)

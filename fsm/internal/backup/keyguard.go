@@ -184,7 +184,7 @@ func (b guardedBucket) Put(ctx context.Context, key string, r io.Reader, size in
 	k, err := b.guard.settle(ctx)
 	if err != nil {
 		return err
-	} else if k.Fingerprint == backupkey.None {
+	} else if k.Fingerprint == backupkey.None || !isEncryptedKey(key) {
 		return b.OwnedBucket.Put(ctx, key, r, size)
 	}
 	data, err := encryptObject(b.guard.options.Keys, k.Fingerprint, key, r, size)
