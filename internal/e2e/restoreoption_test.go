@@ -170,6 +170,22 @@ func TestRestoreOption_NeverEmpty(t *testing.T) {
 				must.Do(b.Put(context.Background(), key, strings.NewReader("junk"), 4))
 			}
 		},
+		"which were the newest ones": func(_ *chattest.Node, b *buckettest.Memory) {
+			for key := range b.Objects("backup/") {
+				if strings.Contains(key, "/log/") {
+					deleteAll(b, key)
+				}
+			}
+		},
+		"has left no backup": func(n *chattest.Node, b *buckettest.Memory) {
+			n.Wipe()
+			n.Restart()
+			must.Do(n.Ready(context.Background()))
+			must.Do(must.Get(n.Client(context.Background(), "bob")).Close())
+			id := n.Status().ClusterID
+			n.Stop()
+			deleteAll(b, "backup/"+id+"/")
+		},
 		"but the backup ends at": func(n *chattest.Node, b *buckettest.Memory) {
 			b.Intercept(func(_ context.Context, call buckettest.Call) error {
 				if strings.HasPrefix(call.Key, "backup/") {
@@ -188,6 +204,7 @@ func TestRestoreOption_NeverEmpty(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, b := startWithBackup(t, 1, time.Hour)
 				n := c.Nodes[0]
+				sendBackedUp(t, c, c.Client("alice"), "note")
 				n.Stop()
 				n.Options.Restore = true
 				spoil(n, b)

@@ -109,8 +109,15 @@ func (r *Restorer) checkCurrent(c *Catalog) error {
 	if err != nil || len(r.ended.Servers) == 0 { // no owner has run since it took the bucket
 		return err
 	}
+	if c.End.Loss != nil {
+		return c.End.Explain()
+	}
+	if h.ClusterID != r.ended.Cluster {
+		return fmt.Errorf("%w: cluster %q ran until %s, but has left no backup",
+			chaterr.ErrTimeNotInBackup, r.ended.Cluster, FormatTime(r.ended.Time))
+	}
 	end := h.lastUpload
-	if h.ClusterID == r.ended.Cluster && r.ended.Complete.After(end) {
+	if r.ended.Complete.After(end) {
 		end = r.ended.Complete
 	}
 	if r.ended.Time.Sub(end) > maxLoss {
