@@ -102,7 +102,7 @@ func (m *Membership) tryRestore(candidates []nodeinfo.Info) error {
 	if m.options.Store.Cluster().ID != "" {
 		return nil
 	}
-	m.setProblem("restoring the backup: taking the bucket")
+	m.setProblem("restoring the backup: taking the bucket, and writing the first base of the new cluster")
 	if err := m.options.Restorer.Commit(m.ctx); err != nil {
 		return err
 	}

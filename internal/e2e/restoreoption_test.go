@@ -18,6 +18,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/offline"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
@@ -92,6 +93,39 @@ func TestRestoreOption(t *testing.T) {
 			assert.Equal(t, id, n.Status().ClusterID)
 		})
 	}
+}
+
+// TestRestoreOption_LostAgain loses a node while it writes the first base of the
+// restored cluster, and the next one two seconds after its first message.
+func TestRestoreOption_LostAgain(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.NewMemory()
+		c := startRestoring(t, 1, b)
+		c.WaitStable()
+		n, alice := c.Nodes[0], c.Client("alice")
+		sendBackedUp(t, c, alice, "old")
+		b.Intercept(func(ctx context.Context, call buckettest.Call) error {
+			if call.Method == "Put" && strings.Contains(call.Key, "/done-") && !wait.Sleep(ctx, 20*time.Second) {
+				return ctx.Err()
+			}
+			return nil
+		})
+		redeploy := func(stop func()) {
+			stop()
+			n.Wipe()
+			n.Restart()
+		}
+		redeploy(n.Stop)
+		time.Sleep(10 * time.Second)
+		redeploy(n.Kill)
+		must.Do(n.Ready(within(t, 2*time.Minute)))
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "new"}))
+		time.Sleep(2 * time.Second)
+		redeploy(n.Kill)
+		must.Do(n.Ready(within(t, 2*time.Minute)))
+		expectNotes(t, alice, "old", "new")
+	})
 }
 
 // TestRestoreOption_Missing: each waiting node names the option.

@@ -22,17 +22,34 @@ import (
 // the window must stay readable after any change of that key.
 func isEncryptedKey(key string) bool { return strings.HasPrefix(key, Prefix) }
 
-// WithKeys returns a bucket that decrypts the objects of backups. Its Open
-// fails with chaterr.ErrBackupKey if keys lacks the key of an object, and with
-// chaterr.ErrCorrupt if the object is not authentic.
-func WithKeys(b bucket.Bucket, keys backupkey.Ring) bucket.Bucket { return decryptingBucket{b, keys} }
+// WithKeys returns a bucket that decrypts the objects of backups, and encrypts
+// them with the current key. Its Open fails with chaterr.ErrBackupKey if keys
+// lacks the key of an object, and with chaterr.ErrCorrupt if the object is not
+// authentic.
+func WithKeys(b bucket.Bucket, keys backupkey.Ring) bucket.Bucket { return keyedBucket{b, keys} }
 
-type decryptingBucket struct {
+type keyedBucket struct {
 	bucket.Bucket
 	keys backupkey.Ring
 }
 
-func (b decryptingBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+func (b keyedBucket) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	return b.putWith(ctx, b.keys.Current(), key, r, size)
+}
+
+// putWith is Put with the backup key that has a fingerprint.
+func (b keyedBucket) putWith(ctx context.Context, fingerprint, key string, r io.Reader, size int64) error {
+	if fingerprint == backupkey.None || !isEncryptedKey(key) {
+		return b.Bucket.Put(ctx, key, r, size)
+	}
+	data, err := encryptObject(b.keys, fingerprint, key, r, size)
+	if err != nil {
+		return err
+	}
+	return b.Bucket.Put(ctx, key, bytes.NewReader(data), int64(len(data)))
+}
+
+func (b keyedBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
 	if !isEncryptedKey(key) {
 		return b.Bucket.Open(ctx, key)
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -184,14 +183,8 @@ func (b guardedBucket) Put(ctx context.Context, key string, r io.Reader, size in
 	k, err := b.guard.settle(ctx)
 	if err != nil {
 		return err
-	} else if k.Fingerprint == backupkey.None || !isEncryptedKey(key) {
-		return b.OwnedBucket.Put(ctx, key, r, size)
 	}
-	data, err := encryptObject(b.guard.options.Keys, k.Fingerprint, key, r, size)
-	if err != nil {
-		return err
-	}
-	return b.OwnedBucket.Put(ctx, key, bytes.NewReader(data), int64(len(data)))
+	return keyedBucket{b.OwnedBucket, b.guard.options.Keys}.putWith(ctx, k.Fingerprint, key, r, size)
 }
 
 // Open also reports a wrong key as corruption. A node reads only the newest base

@@ -60,7 +60,9 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 		if err != nil {
 			return nil, err
 		}
-		if h.StartMS == never {
+		// A restore that ends during its first base has acknowledged nothing.
+		mayHaveRun := len(h.Chains)+len(h.Log) > 0 || id == c.Owner && (len(lease.Servers) > 0 || lease.Released)
+		if h.StartMS == never || !mayHaveRun {
 			continue
 		}
 		c.Clusters, c.nowMS = append(c.Clusters, h), max(c.nowMS, h.EndMS)

@@ -48,6 +48,7 @@ type Restorer struct {
 
 	ended  fencing.Lease // the last lease whose end was seen
 	result Result        // of the last Prepare
+	dir    string        // has the state of the last Prepare
 }
 
 // NewRestorer returns a Restorer. It calls nothing.
@@ -130,14 +131,10 @@ func (r *Restorer) checkCurrent(c *Catalog) error {
 // load makes one attempt, with the best base that is left.
 func (r *Restorer) load(ctx context.Context, c *Catalog) (err error) {
 	o := r.options
-	dir, err := o.Dir.NewRestoreDir()
-	if err != nil {
+	if r.dir, err = o.Dir.NewRestoreDir(); err != nil {
 		return err
 	}
-	f, err := store.Open(store.Options{
-		Dir: dir, FS: o.Dir.FS(), MaxLevel: o.MaxLevel, Logger: zap.NewNop(),
-		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
-	})
+	f, err := r.openState()
 	if err != nil {
 		return err
 	}
@@ -152,10 +149,21 @@ func (r *Restorer) load(ctx context.Context, c *Catalog) (err error) {
 	return err
 }
 
-// Commit takes the lease, and only then gives the prepared state to raft.
+func (r *Restorer) openState() (*store.FSM, error) {
+	return store.Open(store.Options{
+		Dir: r.dir, FS: r.options.Dir.FS(), MaxLevel: r.options.MaxLevel, Logger: zap.NewNop(),
+		Publish: func([]state.Event) {}, Skipped: func() {}, Fault: func(error) {},
+	})
+}
+
+// Commit takes the lease, writes the first base, and only then gives the
+// prepared state to raft.
 func (r *Restorer) Commit(ctx context.Context) error {
 	o, result := r.options, r.result
 	if err := fencing.Take(ctx, o.Bucket, result.NewClusterID, r.ended); err != nil {
+		return explain(err)
+	}
+	if err := r.writeFirstBase(ctx); err != nil {
 		return explain(err)
 	}
 	self := nodeinfo.Info{ID: o.NodeID, Address: o.Advertise, ServerID: o.Dir.ServerID()}

@@ -1,0 +1,76 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/fsm/internal/backup"
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+)
+
+// writeFirstBase stores the prepared state as a base of the new cluster, which
+// has just taken the lease. The log of that cluster is of no use without a base,
+// so nothing may be acknowledged before.
+func (r *Restorer) writeFirstBase(ctx context.Context) (err error) {
+	f, err := r.openState()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if f.BackupWindow().Duration == 0 {
+		return nil
+	}
+	b := &takenBucket{Bucket: r.options.Bucket, clusterID: r.result.NewClusterID, takenAt: time.Now()}
+	now := time.UnixMilli(max(time.Now().UnixMilli(), f.TimeMS()))
+	if _, err := backup.WriteBase(ctx, b, b.clusterID, now, f.WriteBase); err != nil {
+		return fmt.Errorf("write the first base: %w", err)
+	}
+	return b.renew(ctx)
+}
+
+// takenBucket is the bucket of a cluster that has taken the lease, and does not
+// run yet. A base can take hours, so Put retries, and renews the lease.
+type takenBucket struct {
+	bucket.Bucket
+	clusterID string
+	takenAt   time.Time
+}
+
+// Put stores an object. r must be an [io.ReaderAt].
+func (b *takenBucket) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	for pause := time.Second; ; pause *= 2 {
+		err := b.renew(ctx)
+		if err == nil {
+			err = b.Bucket.Put(ctx, key, io.NewSectionReader(r.(io.ReaderAt), 0, size), size)
+		}
+		if err == nil || errors.Is(err, chaterr.ErrBucketInUse) || pause > maxDownloadBackoff || !wait.Sleep(ctx, pause) {
+			return err
+		}
+	}
+}
+
+// renew takes the lease again if that is due. It fails with
+// [chaterr.ErrBucketInUse] if the cluster has lost it.
+func (b *takenBucket) renew(ctx context.Context) error {
+	if time.Since(b.takenAt) < fencing.RenewInterval {
+		return nil
+	}
+	l, err := fencing.ReadLease(ctx, b.Bucket)
+	if err != nil {
+		return err
+	}
+	if l.Cluster != b.clusterID {
+		return fmt.Errorf("%w: the lease now names cluster %q", chaterr.ErrBucketInUse, l.Cluster)
+	}
+	if err := fencing.Take(ctx, b.Bucket, b.clusterID, l); err != nil {
+		return err
+	}
+	b.takenAt = time.Now()
+	return nil
+}
