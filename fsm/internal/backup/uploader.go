@@ -132,7 +132,7 @@ func (u *Uploader) Start(ctx context.Context) {
 
 // Drain uploads the entries that this node has applied, and stops the backup.
 // It also uploads on a follower, because all nodes may be shutting down. It
-// gives up after two seconds, when the bucket fails, or when ctx ends.
+// retries if the bucket fails, and gives up after two seconds or when ctx ends.
 func (u *Uploader) Drain(ctx context.Context) {
 	defer u.stop()
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
@@ -142,7 +142,7 @@ func (u *Uploader) Drain(ctx context.Context) {
 	for applied := r.Applied(); u.isOn() && r.Err() == nil; {
 		s := u.progress.get()
 		waits := s.position < applied && (s.position > 0 || r.Leading()) || s.needsBase && r.Leading()
-		if !waits || s.off || s.logErr != nil || !wait.Sleep(ctx, pollInterval/10) {
+		if !waits || s.off || !wait.Sleep(ctx, pollInterval/10) {
 			return
 		}
 	}

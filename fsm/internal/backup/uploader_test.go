@@ -155,6 +155,19 @@ func TestUploader_Drain(t *testing.T) {
 	}
 }
 
+// A failure shortly before or during the shutdown must not cost the last entries.
+func TestUploader_DrainRetries(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.bucket.Fail(errDown)
+		c.work(10 * time.Second)
+		defer time.AfterFunc(drainTimeout/2, c.bucket.Heal).Stop()
+		c.nodes[0].uploader.Drain(t.Context())
+		if c.stop(); c.reach(c.bases()[0]) != c.applied() {
+			t.Error("the last entries were not uploaded")
+		}
+	})
+}
+
 func TestUploader_DrainGivesUp(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.bucket.Hang()

@@ -41,7 +41,7 @@ func (u *Uploader) logLoop(ctx context.Context) {
 		// Committed entries are the same on all nodes. So the nodes need not
 		// wait for an election, which may never end.
 		mayUpload := r.Leading() || s.position > 0 && (r.Leader() == "" || u.draining.Load())
-		isDue := !start.Before(next) || u.draining.Load() && s.logErr == nil
+		isDue := !start.Before(next) || u.draining.Load()
 		// A state from another node can be ahead of its snapshot. The log may
 		// then still have entries that conflict with that state.
 		last := min(applied, r.Committed())
