@@ -37,6 +37,9 @@ const (
 	// firstRepairBackoff up to a day. Corrupt bases stay until they expire.
 	firstRepairBackoff = time.Minute
 
+	// recordAttempts is the number of attempts to read the readRecord.
+	recordAttempts = 5
+
 	// progressInterval is the time between two log lines about a base.
 	progressInterval = time.Minute
 )
@@ -58,6 +61,8 @@ type keeper struct {
 
 	reader    *reader // nil before the first pass
 	readFails bool    // the last pass could not read the backup back
+	// recordReads counts the attempts to read the record for the next reader.
+	recordReads int
 	// hasNewBase is true if the last pass has written a base.
 	hasNewBase bool
 
@@ -147,7 +152,12 @@ func (k *keeper) pass(ctx context.Context) error {
 	}
 	newest := newestBase(bases)
 	if k.reader == nil {
-		k.reader = newReader(ctx, k.Options, k.progress, newest)
+		// Expiry needs the record, but a base must not wait for it for long.
+		r, err := newReader(ctx, k.Options, k.progress, newest)
+		if k.recordReads++; err != nil && k.recordReads < recordAttempts {
+			return err
+		}
+		k.reader, k.recordReads = r, 0
 	}
 	k.reportOldest(bases)
 	readErr := k.readBack(ctx, bases)

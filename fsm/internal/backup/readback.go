@@ -113,10 +113,15 @@ type reader struct {
 	nextCheckpoint     time.Time
 }
 
-// newReader returns a reader that continues the work of the former leaders.
-func newReader(ctx context.Context, o Options, p *progress, newest Base) *reader {
+// newReader returns a reader that continues the work of the former leaders. If
+// the bucket fails, it returns the error, and a reader that begins anew.
+func newReader(ctx context.Context, o Options, p *progress, newest Base) (*reader, error) {
 	r := &reader{Options: o, progress: p}
-	if data, err := getObject(ctx, o.Bucket, recordKey); err != nil || json.Unmarshal(data, &r.record) != nil {
+	data, err := getObject(ctx, o.Bucket, recordKey)
+	if err != nil && !errors.Is(err, chaterr.ErrCorrupt) {
+		return r, err
+	}
+	if json.Unmarshal(data, &r.record) != nil {
 		r.record = readRecord{}
 	}
 	// The former leader may have been unable to store what it had found.
@@ -124,7 +129,7 @@ func newReader(ctx context.Context, o Options, p *progress, newest Base) *reader
 	if s.readBack.IsZero() && (s.failure != "" || r.record.Base != newest.Prefix()) {
 		r.record.Time = time.Time{}
 	}
-	return r
+	return r, nil
 }
 
 // begin makes the next read-back start with the first part of a base.

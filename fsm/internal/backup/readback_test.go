@@ -197,6 +197,32 @@ func TestReadBack_KeepsGoodBase(t *testing.T) {
 	})
 }
 
+// Only the record knows that an earlier base is good. One failed request must
+// not lose it, or deleted text would stay for up to another window.
+func TestReadBack_RecordUnavailable(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.apply("secret")
+		for len(c.bases()) < 2 {
+			time.Sleep(time.Second)
+		}
+		c.apply("-secret")
+		for len(c.bases()) < 2 || newestBase(c.bases()).Index < c.applied() {
+			time.Sleep(time.Second)
+		}
+		c.work(testWindow * 15 / 16) // the base without the text is no longer the newest one
+		var failed atomic.Bool
+		c.bucket.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call == (buckettest.Call{Method: "Open", Key: recordKey}) && !failed.Swap(true) {
+				return errDown
+			}
+			return nil
+		})
+		c.elect(c.nodes[1])
+		time.Sleep(testWindow / 8)
+		assert.False(t, c.has("secret"))
+	})
+}
+
 // A listing in the wrong order makes each base seem unfinished.
 func TestReadBack_ReversedListing(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
