@@ -98,7 +98,7 @@ func TestContinuousBackup_BucketHangs(t *testing.T) {
 			}
 		}
 		start := time.Now()
-		if c.Leader().Stop(); time.Since(start) > 5*time.Second {
+		if c.Leader().Stop(); time.Since(start) > 7*time.Second {
 			t.Errorf("the shutdown took %v", time.Since(start))
 		}
 		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "last"}))

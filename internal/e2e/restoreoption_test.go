@@ -128,6 +128,33 @@ func TestRestoreOption_LostAgain(t *testing.T) {
 	})
 }
 
+// TestRestoreOption_ShortLife stops each node right after its start and one
+// message, while the bucket is slow.
+func TestRestoreOption_ShortLife(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 1, time.Hour)
+		b.Intercept(func(context.Context, buckettest.Call) error {
+			time.Sleep(150 * time.Millisecond)
+			return nil
+		})
+		n := c.Nodes[0]
+		n.Options.Restore = true
+		var texts []string
+		for i := range 3 {
+			alice := must.Get(n.Client(t.Context(), "alice"))
+			texts = append(texts, fmt.Sprint(i))
+			must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: texts[i]}))
+			expectNotes(t, alice, texts...)
+			must.Do(alice.Close())
+			n.Stop()
+			n.Wipe()
+			n.Restart()
+			must.Do(n.Ready(within(t, time.Minute)))
+		}
+	})
+}
+
 // TestRestoreOption_Missing: each waiting node names the option.
 func TestRestoreOption_Missing(t *testing.T) {
 	heavy.Only(t)

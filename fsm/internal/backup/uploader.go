@@ -24,8 +24,9 @@ const (
 	// pollInterval is how often a node looks for new entries, and for a change
 	// of the leader.
 	pollInterval = 100 * time.Millisecond
-	// drainTimeout limits how long the backup delays a shutdown.
-	drainTimeout = 2 * time.Second
+	// drainTimeout limits how long the backup delays a shutdown. The first
+	// upload after a start needs many requests, one after the other.
+	drainTimeout = 4 * time.Second
 	// closeTimeout limits how long a failed node waits for its goroutines,
 	// which may hang in a disk operation.
 	closeTimeout = 5 * time.Second
@@ -132,7 +133,7 @@ func (u *Uploader) Start(ctx context.Context) {
 
 // Drain uploads the entries that this node has applied, and stops the backup.
 // It also uploads on a follower, because all nodes may be shutting down. It
-// retries if the bucket fails, and gives up after two seconds or when ctx ends.
+// retries if the bucket fails, and gives up after four seconds or when ctx ends.
 func (u *Uploader) Drain(ctx context.Context) {
 	defer u.stop()
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
