@@ -84,7 +84,7 @@ func TestBucket_OwnDirectories(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = buckettest.NewMemory() }))
-		time.Sleep(time.Second)
+		time.Sleep(bucketCheckTime)
 		losers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *chattest.Node) bool {
 			return len(n.Options.Bucket.(*buckettest.Memory).Objects("owner")) > 0
 		})
