@@ -285,6 +285,7 @@ func TestUpload_Rejected(t *testing.T) {
 			t.Errorf("a form of an allowed origin: %s", res.Status)
 		}
 		h.bucket.Fail(errors.New("wrong credentials for the key AKIA"))
+		time.Sleep(2 * time.Second) // until the node reads the lease again
 		if _, got := h.put("files/a.png", body, 1, append(alice, "Expect", "100-continue")...); got != "BUCKET_UNAVAILABLE" {
 			t.Errorf("a failed bucket: got %q", got)
 		}

@@ -216,7 +216,7 @@ func TestCommands_WithoutQuorum(t *testing.T) {
 		c.Nodes[2].Kill()
 		alice.enter("/messages", "The cluster has no quorum now. This is the state of one node, and may be old:\n  1 ")
 		alice.enter("/list", "and may be old:\nalice")
-		alice.enter("another note", "the message is not confirmed yet; Ctrl-C gives up\nanother note\nthe cluster cannot do this now")
+		alice.enter("another note", "the message is not confirmed yet; Ctrl-C gives up\nanother note\nno node can do this now")
 	})
 }
 

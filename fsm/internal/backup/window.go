@@ -151,8 +151,8 @@ func (k *keeper) runWithoutWindow(ctx context.Context) {
 		done, err := k.deleteBackup(ctx)
 		if errors.Is(err, chaterr.ErrNoBucket) { // package fencing reports the other owner
 			err = nil
-		} else if err = fencing.Cause(err); err != nil && ctx.Err() == nil && pause != windowRetry {
-			k.Logger.Warn("cannot check or delete the former backup; trying again", zap.Error(err))
+		} else if err != nil && ctx.Err() == nil && !errors.Is(err, chaterr.ErrNoLeader) && pause != windowRetry {
+			k.Logger.Warn("cannot check or delete the former backup; trying again", zap.Error(fencing.Cause(err)))
 		}
 		if pause = windowRetry; done && err == nil {
 			pause = maxPassInterval
