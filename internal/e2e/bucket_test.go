@@ -27,6 +27,10 @@ import (
 // bucketCheckTime is enough for each node to check its bucket.
 const bucketCheckTime = 16 * time.Second
 
+// firstLeaseTime is enough for a new cluster to take its bucket. That adds a log
+// entry, which a test that counts entries must wait for.
+const firstLeaseTime = 3 * time.Second
+
 // expectBucketFindings waits for the next check, and expects that exactly the
 // given nodes report a finding with the code.
 func expectBucketFindings(t *testing.T, c *chattest.Cluster, code cluster.Code, want ...*chattest.Node) {
