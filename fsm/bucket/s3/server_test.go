@@ -13,6 +13,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,7 +32,13 @@ import (
 func TestServers(t *testing.T) {
 	s3test.Run(t, func(t *testing.T, server *s3test.Server) {
 		b := mustOpen(t, server.URL("a/b"))
-		t.Run("Contract", func(t *testing.T) { buckettest.Run(t, b) })
+		t.Run("Contract", func(t *testing.T) {
+			if server.Name == "rclone" {
+				buckettest.Run(t, &serialBucket{Bucket: b})
+			} else {
+				buckettest.Run(t, b)
+			}
+		})
 		t.Run("Large", func(t *testing.T) { checkLarge(t, mustOpen(t, server.URL("large"))) })
 		t.Run("Pages", func(t *testing.T) { checkServerPages(t, server) })
 		t.Run("Mistakes", func(t *testing.T) { checkMistakes(t, server) })
@@ -43,6 +50,26 @@ func TestServers(t *testing.T) {
 			t.Run("ObjectLock", func(t *testing.T) { checkObjectLock(t, server) })
 		}
 	})
+}
+
+// serialBucket makes one change at a time. rclone overwrites a file in place, so
+// that concurrent Puts can mix, and after concurrent changes of a directory its
+// cache can list a deleted file. The guide to buckets advises against it.
+type serialBucket struct {
+	*Bucket
+	mu sync.Mutex
+}
+
+func (b *serialBucket) Put(ctx context.Context, key string, r io.Reader, size int64) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Bucket.Put(ctx, key, r, size)
+}
+
+func (b *serialBucket) Delete(ctx context.Context, key string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Bucket.Delete(ctx, key)
 }
 
 // checkServerPages counts requests in a proxy, which also shortens the pages, so
