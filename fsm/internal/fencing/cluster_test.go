@@ -163,7 +163,7 @@ func (c *fakeCluster) apply(payload proto.Message) (*state.Result, error) {
 	defer c.mu.Unlock()
 	command := must.Get(state.NewCommand(state.Actor{}, nil, payload))
 	data := must.Get(state.EncodeEntry(time.Now().UnixMilli(), []*state.Command{command}))
-	result := must.Get(store.Results(c.state.Apply(&raft.Log{Index: c.state.Applied() + 1, Term: 1, Data: data})))[0]
+	result := must.Get(store.Results(c.state.Apply(&raft.Log{Index: c.state.Applied() + 1, Term: c.term, Data: data})))[0]
 	return result, state.Err(result)
 }
 

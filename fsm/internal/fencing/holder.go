@@ -303,7 +303,7 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 		if err != nil {
 			return err
 		}
-		mayPut, renews := b.mayPut(s), r.Leading() && !b.released.Load()
+		mayPut, renews := b.mayPut(s), b.holder.term > 0 && !b.released.Load()
 		if mayPut {
 			b.accept(s)
 			if !renews || p != forRenewal && !b.needsNewMark(p) && s.hasMark() {
@@ -382,8 +382,11 @@ func (b *Bucket) lead(ctx context.Context, s sight, p purpose, now time.Time) (a
 	return true, nil
 }
 
+// replaceMark has no effect if the term of the last read has ended. The next
+// leader may have written another mark to the lease by then.
 func (b *Bucket) replaceMark(ctx context.Context, old, mark string) error {
-	_, err := b.options.Replica.ProposeInternal(ctx, &state.ReplaceBucketMark{OldName: old, Name: mark})
+	c := &state.ReplaceBucketMark{OldName: old, Name: mark, Term: b.holder.term}
+	_, err := b.options.Replica.ProposeInternal(ctx, c)
 	return err
 }
 

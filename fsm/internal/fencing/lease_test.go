@@ -361,6 +361,24 @@ func TestLease_LateRelease(t *testing.T) {
 	})
 }
 
+// TestLease_DeposedMark: a leader is deposed while it replaces the mark, and
+// its proposal is forwarded just before that of its successor.
+func TestLease_DeposedMark(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		before, successorHasWritten := must.Get(ReadLease(t.Context(), host)), make(chan struct{})
+		a.beforeProposal.Store(new(func() {
+			must.Do(writeLease(t.Context(), host, before)) // as if the successor had read before this leader's write
+			a.beforeProposal.Store(new(func() { close(successorHasWritten); time.Sleep(time.Millisecond) }))
+			a.elect(1)
+			<-successorHasWritten
+		}))
+		a.kill()
+		a.start()
+		time.Sleep(2 * LeaseTime)
+		want(t, put(t.Context(), a.node(1), "file"), nil)
+	})
+}
+
 // TestLease_Paused: a leader that was stopped between its read and its write
 // leaves the lease to the restore that has replaced it meanwhile.
 func TestLease_Paused(t *testing.T) {

@@ -4980,7 +4980,10 @@ type ReplaceBucketMark struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	OldName string                 `protobuf:"bytes,1,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`
 	// 1 to 64 bytes.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// If it is set, the command has no effect in an entry of another term. So a
+	// deposed leader cannot overtake its successor, whose name is in the bucket.
+	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5027,6 +5030,13 @@ func (x *ReplaceBucketMark) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *ReplaceBucketMark) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
 }
 
 // CreateGuest creates the account of a guest, and its session.
@@ -7275,10 +7285,11 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\",\n" +
 	"\vKeepServers\x12\x1d\n" +
 	"\n" +
-	"server_ids\x18\x01 \x03(\tR\tserverIds\"B\n" +
+	"server_ids\x18\x01 \x03(\tR\tserverIds\"V\n" +
 	"\x11ReplaceBucketMark\x12\x19\n" +
 	"\bold_name\x18\x01 \x01(\tR\aoldName\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x99\x01\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\x99\x01\n" +
 	"\vCreateGuest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
