@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -57,7 +58,7 @@ type world struct {
 	changes []change
 	trace   []string
 
-	lateWrites int // see hadLateWrite
+	hadLateWrite, lostNewLease bool // see mayNeedOperator
 }
 
 // site is a cluster, and its faulty way to the bucket.
@@ -110,10 +111,14 @@ func (w *world) run(isDrill bool) {
 				w.addSite(id, s, nodeinfo.IsRestoredFrom(id, s.cluster.id()))
 			}
 		case w.intN(10) == 0:
-			w.logf("a lifecycle rule deletes the lease")
-			must.Do(w.host.Delete(w.ctx, leaseKey))
+			// An owner that restarts without a lease has to wait, and counts as down.
 			if isDrill {
-				time.Sleep(RenewInterval) // or the owner would have to wait after a restart
+				time.Sleep(RenewInterval)
+			}
+			w.logf("a lifecycle rule deletes the lease")
+			w.deleteLease()
+			if isDrill {
+				time.Sleep(RenewInterval)
 			}
 		case s == first && isDrill:
 			w.logf("%s restarts or elects", s.name)
@@ -126,10 +131,15 @@ func (w *world) run(isDrill bool) {
 		}
 	}
 	w.logf("no more faults")
+	w.mu.Lock()
+	for _, s := range w.sites {
+		s.delay = 0 // or it would wait for the site's next write, however late
+	}
+	w.mu.Unlock()
 	time.Sleep(10 * LeaseTime)
-	if l := must.Get(ReadLease(w.ctx, w.host)); !w.isUsed() && w.hadLateWrite() {
+	if l := must.Get(ReadLease(w.ctx, w.host)); !w.isUsed() && w.mayNeedOperator() {
 		w.logf("an operator takes the bucket")
-		must.Do(Seize(w.ctx, w.host, l.Cluster))
+		must.Do(Seize(w.ctx, w.host, cmp.Or(l.Cluster, first.cluster.id())))
 	}
 	time.Sleep(3 * LeaseTime)
 	w.cancel()
@@ -246,7 +256,7 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 	if key == leaseKey {
 		s.world.mu.Lock()
 		if ctx.Err() != nil {
-			s.world.lateWrites++
+			s.world.hadLateWrite = true
 		}
 		s.world.mu.Unlock()
 		l := must.Get(ReadLease(context.Background(), s.Memory))
@@ -266,12 +276,22 @@ func (w *world) isUsed() bool {
 	return time.Since(w.changes[len(w.changes)-1].time) < LeaseTime
 }
 
-// hadLateWrite reports whether a write of the lease has arrived after the node
-// had given it up.
-func (w *world) hadLateWrite() bool {
+// mayNeedOperator reports whether one of the limits in DESIGN.md applies: a
+// write of the lease has arrived after the node had given it up, or the lease
+// was deleted before its new owner had a base.
+func (w *world) mayNeedOperator() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.lateWrites > 0
+	return w.hadLateWrite || w.lostNewLease
+}
+
+func (w *world) deleteLease() {
+	l := must.Get(ReadLease(w.ctx, w.host))
+	isNew := l.exists() && !must.Get(hasPrefix(w.ctx, w.host, BackupPrefix+l.Cluster+"/base/"))
+	must.Do(w.host.Delete(w.ctx, leaseKey))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lostNewLease = w.lostNewLease || isNew
 }
 
 // isLive reports whether a site has used the bucket shortly before a time, has
