@@ -178,3 +178,24 @@ func TestPlanChange_LeavingVoterRestarts(t *testing.T) {
 		}
 	}
 }
+
+// TestPlanChange_FullCluster: a failed replica makes room for a new node at
+// once, but only if the cluster is full.
+func TestPlanChange_FullCluster(t *testing.T) {
+	servers := make([]serverState, maxServers)
+	for i := range servers {
+		s := &servers[i]
+		s.ServerID, s.Voter, s.ReadReplica, s.Answers, s.Ready = fmt.Sprintf("n%02d", i), i < 3, i >= 3, true, true
+		if i == 1 || i >= 10 {
+			s.Answers, s.Ready, s.Silence = false, false, time.Second
+		}
+	}
+	c, _, ok := planChange(servers, "n00", 5)
+	if !ok || c.kind != removeServer || c.server.ServerID != "n10" {
+		t.Fatalf("got %+v, %t; want the removal of n10", c, ok)
+	}
+	servers, _ = c.apply(servers, "n00")
+	if c, _, ok := planChange(servers, "n00", 5); ok {
+		t.Errorf("with room for a node: got %+v, want no change", c)
+	}
+}
