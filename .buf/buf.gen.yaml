@@ -43,6 +43,8 @@ plugins:
       - raftchat.v1.ClusterService
       - raftchat.v1.EventService.SendSignal
       - raftchat.v1.FileService.BatchGetFileURLs
+      - raftchat.admin.v1.HostService
+      - raftchat.admin.v1.AdminService
     opt:
       - generate_unbound_methods=true
       - allow_merge=true

@@ -16,6 +16,9 @@ openapiOptions:
             Users: Login returns the token for the header Authorization of other calls. If the application authenticates the
             users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
 
+            Backends: HostService and AdminService of raftchat.admin.v1 accept a host key of the nodes as the token, and
+            AdminService also the token of an operator. They exist only if the application has turned them on.
+
             Files: PUT or POST /files?name=NAME&room_id=ID stores the body as a file, and returns an Attachment. It needs
             Content-Length, and both parameters are optional. GET or HEAD /files/ID returns the file with the URI chat-file:ID,
             and supports Range and If-None-Match. BatchGetFileURLs returns URLs that need no header.
@@ -40,7 +43,7 @@ openapiOptions:
               type: TYPE_API_KEY
               in: IN_HEADER
               name: Authorization
-              description: The word Bearer, a space, and the token of Login.
+              description: The word Bearer, a space, and the token of Login, a token of the application, or a host key.
         security:
           - securityRequirement:
               token: {}

@@ -39,6 +39,9 @@ const (
 // ParseProxies parses IP addresses and networks for Policy.TrustedProxies.
 func ParseProxies(list []string) (handler.Proxies, error) { return handler.ParseProxies(list) }
 
+// NewHostKeys returns the value for Policy.HostKeys.
+func NewHostKeys(keys []string) handler.HostKeys { return handler.NewHostKeys(keys) }
+
 // SinkEventToProto converts an event of a sink to the schema raftchat.v1.
 func SinkEventToProto(e *state.SinkEvent) *chatpb.Event { return handler.ToSinkEvent(e) }
 

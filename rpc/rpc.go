@@ -62,8 +62,12 @@ type Options struct {
 	// Policy has the application's hooks and rules for the calls of users.
 	Policy Policy
 
-	// Web configures the HTTP routes. The Server sets Register, Ready and
-	// Tunnel. WebAdmin adds the services for operators.
+	// CheckAuthenticator returns the present fault of the Authenticator. It must
+	// not block, and may be nil.
+	CheckAuthenticator func() error
+
+	// Web configures the HTTP routes. The Server sets Register, Ready, Tunnel
+	// and HasHostKey. WebAdmin adds the services for operators.
 	Web      web.Options
 	WebAdmin bool
 
@@ -103,7 +107,7 @@ func NewServer(o Options) *Server {
 	ctx, cancel := context.WithCancel(context.Background())
 	reporter := operator.NewReporter(operator.Options{
 		NodeID: o.NodeID, Advertise: o.Advertise, PeerTLS: o.PeerTLS, AcceptsOldSecret: o.AcceptsOldSecret,
-		Machine: m, Membership: o.Membership, Peers: o.Peers,
+		CheckAuthenticator: o.CheckAuthenticator, Machine: m, Membership: o.Membership, Peers: o.Peers,
 		StallTimeout: o.StallTimeout, Closed: ctx.Done(), Logger: o.Logger,
 	})
 	exchange := presence.New(presence.Options{
@@ -181,7 +185,7 @@ func (s *Server) RegisterClients(r grpc.ServiceRegistrar) { s.handlers.Register(
 func (s *Server) RegisterPeers(r grpc.ServiceRegistrar) { s.options.Peers.Tunnels.Register(r) }
 
 // RegisterAdmin adds the services of raftchat.admin.v1 for the accounts of
-// operators.
+// operators, and for host keys.
 func (s *Server) RegisterAdmin(r grpc.ServiceRegistrar) {
 	s.handlers.RegisterAdmin(r)
 	s.reporter.RegisterReadOnly(s.handlers.ForOperators(r))
@@ -193,6 +197,9 @@ func (s *Server) Handler(prefix string) http.Handler { return web.Mount(prefix, 
 func (s *Server) webOptions() web.Options {
 	o := s.options.Web
 	o.Register, o.Ready, o.Tunnel = s.RegisterClients, s.reporter.CheckReady, s.options.Peers.Tunnels
+	o.HasHostKey = func(r *http.Request) bool {
+		return s.options.Policy.HostKeys.Find(r.Header.Values("Authorization")) != 0
+	}
 	if s.options.WebAdmin {
 		o.Register = func(r grpc.ServiceRegistrar) { s.RegisterClients(r); s.RegisterAdmin(r) }
 	}
@@ -331,11 +338,13 @@ func (s *Server) Client(ctx context.Context, user string) (*client.Client, error
 func (s *Server) Admin() *admin.Client { return admin.NewClient(s.application) }
 
 // Recipients calls yield for each user whose notifications an event affects,
-// until yield returns false.
+// until yield returns false. After a delay, only what a user has read counts:
+// being online now says nothing about an older message.
 func (s *Server) Recipients(
-	ctx context.Context, e *state.SinkEvent, yield func(r state.Recipient, roomID string) bool,
+	ctx context.Context, e *state.SinkEvent, isDelayed bool, yield func(r state.Recipient, roomID string) bool,
 ) error {
-	return s.handlers.Recipients(ctx, e, s.presence.Online, yield)
+	isOnline := func(account uint64) bool { return !isDelayed && s.presence.Online(account) }
+	return s.handlers.Recipients(ctx, e, isOnline, yield)
 }
 
 // RemovePushToken removes a token from all sessions of a user.

@@ -126,7 +126,12 @@ func (t *tx) putLoginTime(account uint64, a *fsmpb.Account) {
 // updateSession changes the label and the push token of the actor's session.
 func (t *tx) updateSession(c *UpdateSession) *Result {
 	k, s := t.tokenKey(t.account, t.session), &fsmpb.Session{}
-	if len(c.GetLabel()) > MaxDisplayName || len(c.GetPushToken()) > MaxPushToken || !t.get(k, s) {
+	switch a := t.activeAccount(t.account); {
+	case len(c.GetLabel()) > MaxDisplayName || len(c.GetPushToken()) > MaxPushToken:
+		return newRejection(fsmpb.Reason_REASON_INVALID)
+	case t.session == hostSessionOf(t.account, a):
+		return t.updateDevice(a, c)
+	case !t.get(k, s):
 		return newRejection(fsmpb.Reason_REASON_INVALID)
 	}
 	setIfPresent(&s.Label, c.Label)
@@ -139,6 +144,7 @@ func (t *tx) updateSession(c *UpdateSession) *Result {
 // nothing if the account or the token does not exist.
 func (t *tx) removePushToken(c *RemovePushToken) *Result {
 	account := t.accountID(c.Name)
+	t.removeDevices(account, c.PushToken)
 	for _, session := range t.sessionIDs(account) {
 		k, s := t.tokenKey(account, session), &fsmpb.Session{}
 		if t.get(k, s) && s.PushToken != "" && s.PushToken == c.PushToken {
@@ -157,6 +163,11 @@ func (t *tx) revokeSession(c *RevokeSession) *Result {
 		t.endSessions(t.account, a)
 		t.put(key(keyAccount, t.account), a)
 	case session == hostSessionOf(t.account, a):
+		if c.PushToken == nil {
+			t.removeDevices(t.account)
+		} else {
+			t.removeDevices(t.account, *c.PushToken)
+		}
 		t.replaceHostSession(t.account, a)
 		t.put(key(keyAccount, t.account), a)
 	case t.has(key(keySession, t.account, session)):

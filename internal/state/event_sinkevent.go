@@ -118,6 +118,30 @@ func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEven
 	return events, last, v.err
 }
 
+// CountDueSinkEvents returns how many events [View.SinkEvents] may examine
+// after a position until it reaches one for which isDue is false, at most
+// limit. waitsSinceMS is the time of that event, or 0 if there is none.
+func (v *View) CountDueSinkEvents(
+	s *Sink, after Position, limit int, isDue func(index uint64, timeMS int64) bool,
+) (due int, waitsSinceMS int64) {
+	if stored := sinkPosition(s); stored.After(after) {
+		after = stored
+	}
+	v.scanSinkEvents(after, func(end Position, rec *fsmpb.SinkEvents) bool {
+		if !isDue(end.Index, rec.TimeMs) {
+			waitsSinceMS = rec.TimeMs
+			return false
+		}
+		for _, ref := range rec.Events {
+			if cursor.At(end.Index, ref.Number).After(after) {
+				due++
+			}
+		}
+		return due < limit
+	})
+	return min(due, limit), waitsSinceMS
+}
+
 func (v *View) newSinkEvent(p Position, kind Kind, timeMS int64) SinkEvent {
 	return SinkEvent{
 		Event:  Event{Position: p, Kind: kind, TimeMS: timeMS},

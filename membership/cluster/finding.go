@@ -96,6 +96,9 @@ const (
 	// CertificateExpires means that the certificate of a node, or that of an
 	// authority on which it depends, expires soon or has expired.
 	CertificateExpires Code = "CERTIFICATE_EXPIRES"
+	// AuthenticatorFails means that the Authenticator of a node reports a fault,
+	// for example that it cannot fetch the keys of its identity provider.
+	AuthenticatorFails Code = "AUTHENTICATOR_FAILS"
 	// ClientsShareAddress means that all recent logins came from one address,
 	// probably that of a proxy. Rate limits by address then protect nobody.
 	ClientsShareAddress Code = "CLIENTS_SHARE_ADDRESS"

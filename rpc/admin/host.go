@@ -15,6 +15,31 @@ import (
 	"example.com/chat/rpc/client"
 )
 
+// User describes a user of the application for [Client.EnsureUser].
+type User struct {
+	// ID is the name of the account, as in chat.Identity.
+	ID string
+
+	// DisplayName and AvatarURI are what other users see, in at most 256 and
+	// 1,024 bytes. They replace the profile that the application has supplied
+	// before, unless both are empty.
+	DisplayName, AvatarURI string
+}
+
+// EnsureUser creates the account of a user of the application, or updates its
+// profile. Call it for a user who may never have opened the chat, so that others
+// see a name. It is idempotent, and a call that changes nothing causes no event.
+//
+// Errors: [client.ErrNameTaken] if somebody has registered the name with a
+// password, and [client.ErrNoSuchUser] if chat.Options.LookupUser does not know
+// the user.
+func (c *Client) EnsureUser(ctx context.Context, u User) error {
+	_, err := c.host.EnsureUser(ctx, &adminpb.EnsureUserRequest{
+		User: u.ID, DisplayName: u.DisplayName, AvatarUri: u.AvatarURI,
+	})
+	return describe("ensure user", err)
+}
+
 // Room describes a room of the application for [Client.EnsureRoom]. Only Key is
 // required, and an empty field keeps what an existing room has.
 type Room struct {

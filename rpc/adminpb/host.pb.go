@@ -79,6 +79,115 @@ func (ImportNoteKind) EnumDescriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{0}
 }
 
+type EnsureUserRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	// The ID of the user, as in the tokens of the application.
+	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	// At most 256 bytes. This field and avatar_uri replace the profile that the
+	// application has supplied, unless both are empty. The user cannot change a
+	// field that has a value. A token with a profile replaces both fields again.
+	DisplayName string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// At most 1,024 bytes, and not a file of the cluster.
+	AvatarUri     string `protobuf:"bytes,4,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnsureUserRequest) Reset() {
+	*x = EnsureUserRequest{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EnsureUserRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EnsureUserRequest) ProtoMessage() {}
+
+func (x *EnsureUserRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnsureUserRequest.ProtoReflect.Descriptor instead.
+func (*EnsureUserRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *EnsureUserRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *EnsureUserRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *EnsureUserRequest) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *EnsureUserRequest) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
+type EnsureUserResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnsureUserResponse) Reset() {
+	*x = EnsureUserResponse{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EnsureUserResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EnsureUserResponse) ProtoMessage() {}
+
+func (x *EnsureUserResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnsureUserResponse.ProtoReflect.Descriptor instead.
+func (*EnsureUserResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{1}
+}
+
 type EnsureRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -106,7 +215,7 @@ type EnsureRoomRequest struct {
 
 func (x *EnsureRoomRequest) Reset() {
 	*x = EnsureRoomRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -118,7 +227,7 @@ func (x *EnsureRoomRequest) String() string {
 func (*EnsureRoomRequest) ProtoMessage() {}
 
 func (x *EnsureRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[0]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -131,7 +240,7 @@ func (x *EnsureRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoomRequest.ProtoReflect.Descriptor instead.
 func (*EnsureRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *EnsureRoomRequest) GetOperationId() string {
@@ -193,7 +302,7 @@ type EnsureRoomResponse struct {
 
 func (x *EnsureRoomResponse) Reset() {
 	*x = EnsureRoomResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -205,7 +314,7 @@ func (x *EnsureRoomResponse) String() string {
 func (*EnsureRoomResponse) ProtoMessage() {}
 
 func (x *EnsureRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[1]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -218,7 +327,7 @@ func (x *EnsureRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoomResponse.ProtoReflect.Descriptor instead.
 func (*EnsureRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *EnsureRoomResponse) GetRoom() *chatpb.Room {
@@ -238,7 +347,7 @@ type FindRoomRequest struct {
 
 func (x *FindRoomRequest) Reset() {
 	*x = FindRoomRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +359,7 @@ func (x *FindRoomRequest) String() string {
 func (*FindRoomRequest) ProtoMessage() {}
 
 func (x *FindRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[2]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +372,7 @@ func (x *FindRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoomRequest.ProtoReflect.Descriptor instead.
 func (*FindRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *FindRoomRequest) GetKey() string {
@@ -283,7 +392,7 @@ type FindRoomResponse struct {
 
 func (x *FindRoomResponse) Reset() {
 	*x = FindRoomResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +404,7 @@ func (x *FindRoomResponse) String() string {
 func (*FindRoomResponse) ProtoMessage() {}
 
 func (x *FindRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[3]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +417,7 @@ func (x *FindRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoomResponse.ProtoReflect.Descriptor instead.
 func (*FindRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *FindRoomResponse) GetRoom() *chatpb.Room {
@@ -330,7 +439,7 @@ type RemoveMembersRequest struct {
 
 func (x *RemoveMembersRequest) Reset() {
 	*x = RemoveMembersRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -342,7 +451,7 @@ func (x *RemoveMembersRequest) String() string {
 func (*RemoveMembersRequest) ProtoMessage() {}
 
 func (x *RemoveMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[4]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -355,7 +464,7 @@ func (x *RemoveMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMembersRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RemoveMembersRequest) GetOperationId() string {
@@ -387,7 +496,7 @@ type RemoveMembersResponse struct {
 
 func (x *RemoveMembersResponse) Reset() {
 	*x = RemoveMembersResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -399,7 +508,7 @@ func (x *RemoveMembersResponse) String() string {
 func (*RemoveMembersResponse) ProtoMessage() {}
 
 func (x *RemoveMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -412,7 +521,7 @@ func (x *RemoveMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMembersResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{7}
 }
 
 type PostRequest struct {
@@ -430,7 +539,7 @@ type PostRequest struct {
 
 func (x *PostRequest) Reset() {
 	*x = PostRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +551,7 @@ func (x *PostRequest) String() string {
 func (*PostRequest) ProtoMessage() {}
 
 func (x *PostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +564,7 @@ func (x *PostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostRequest.ProtoReflect.Descriptor instead.
 func (*PostRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PostRequest) GetOperationId() string {
@@ -489,7 +598,7 @@ type PostResponse struct {
 
 func (x *PostResponse) Reset() {
 	*x = PostResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -501,7 +610,7 @@ func (x *PostResponse) String() string {
 func (*PostResponse) ProtoMessage() {}
 
 func (x *PostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -514,7 +623,7 @@ func (x *PostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostResponse.ProtoReflect.Descriptor instead.
 func (*PostResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PostResponse) GetReceipt() *chatpb.Receipt {
@@ -537,7 +646,7 @@ type AppendPostRequest struct {
 
 func (x *AppendPostRequest) Reset() {
 	*x = AppendPostRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -549,7 +658,7 @@ func (x *AppendPostRequest) String() string {
 func (*AppendPostRequest) ProtoMessage() {}
 
 func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -562,7 +671,7 @@ func (x *AppendPostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPostRequest.ProtoReflect.Descriptor instead.
 func (*AppendPostRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AppendPostRequest) GetOperationId() string {
@@ -587,7 +696,7 @@ type AppendPostResponse struct {
 
 func (x *AppendPostResponse) Reset() {
 	*x = AppendPostResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +708,7 @@ func (x *AppendPostResponse) String() string {
 func (*AppendPostResponse) ProtoMessage() {}
 
 func (x *AppendPostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +721,7 @@ func (x *AppendPostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPostResponse.ProtoReflect.Descriptor instead.
 func (*AppendPostResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{11}
 }
 
 type UpdatePostRequest struct {
@@ -626,7 +735,7 @@ type UpdatePostRequest struct {
 
 func (x *UpdatePostRequest) Reset() {
 	*x = UpdatePostRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -638,7 +747,7 @@ func (x *UpdatePostRequest) String() string {
 func (*UpdatePostRequest) ProtoMessage() {}
 
 func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -651,7 +760,7 @@ func (x *UpdatePostRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostRequest.ProtoReflect.Descriptor instead.
 func (*UpdatePostRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UpdatePostRequest) GetOperationId() string {
@@ -676,7 +785,7 @@ type UpdatePostResponse struct {
 
 func (x *UpdatePostResponse) Reset() {
 	*x = UpdatePostResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +797,7 @@ func (x *UpdatePostResponse) String() string {
 func (*UpdatePostResponse) ProtoMessage() {}
 
 func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +810,7 @@ func (x *UpdatePostResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePostResponse.ProtoReflect.Descriptor instead.
 func (*UpdatePostResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{13}
 }
 
 type ReadMessagesRequest struct {
@@ -714,7 +823,7 @@ type ReadMessagesRequest struct {
 
 func (x *ReadMessagesRequest) Reset() {
 	*x = ReadMessagesRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -726,7 +835,7 @@ func (x *ReadMessagesRequest) String() string {
 func (*ReadMessagesRequest) ProtoMessage() {}
 
 func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -739,7 +848,7 @@ func (x *ReadMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ReadMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReadMessagesRequest) GetQuery() *chatpb.ListMessagesRequest {
@@ -759,7 +868,7 @@ type ReadMessagesResponse struct {
 
 func (x *ReadMessagesResponse) Reset() {
 	*x = ReadMessagesResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +880,7 @@ func (x *ReadMessagesResponse) String() string {
 func (*ReadMessagesResponse) ProtoMessage() {}
 
 func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +893,7 @@ func (x *ReadMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ReadMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
@@ -806,7 +915,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +927,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +940,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReadFileRequest) GetUri() string {
@@ -860,7 +969,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -872,7 +981,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -885,7 +994,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadFileResponse) GetAttachment() *chatpb.Attachment {
@@ -902,8 +1011,8 @@ func (x *ReadFileResponse) GetData() []byte {
 	return nil
 }
 
-// ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
-// room_key, room_name and direct_users.
+// ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
+// needs exactly one of room_id, room_key, room_name and direct_users.
 type ImportMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An existing room of any kind except a thread. All its readers get the
@@ -961,7 +1070,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1082,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1095,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -1128,7 +1237,7 @@ type ImportedMessage struct {
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1140,7 +1249,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1153,7 +1262,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -1260,7 +1369,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1381,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1394,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -1319,7 +1428,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1440,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1453,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1390,7 +1499,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1511,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1524,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1443,7 +1552,14 @@ var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xff\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\x8c\x01\n" +
+	"\x11EnsureUserRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12!\n" +
+	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\x04 \x01(\tR\tavatarUri\"\x14\n" +
+	"\x12EnsureUserResponse\"\xff\x01\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
@@ -1548,8 +1664,10 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
-	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xbd\x06\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\x98\a\n" +
 	"\vHostService\x12Y\n" +
+	"\n" +
+	"EnsureUser\x12$.raftchat.admin.v1.EnsureUserRequest\x1a%.raftchat.admin.v1.EnsureUserResponse\x12Y\n" +
 	"\n" +
 	"EnsureRoom\x12$.raftchat.admin.v1.EnsureRoomRequest\x1a%.raftchat.admin.v1.EnsureRoomResponse\x12S\n" +
 	"\bFindRoom\x12\".raftchat.admin.v1.FindRoomRequest\x1a#.raftchat.admin.v1.FindRoomResponse\x12b\n" +
@@ -1576,83 +1694,87 @@ func file_raftchat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: raftchat.admin.v1.ImportNoteKind
-	(*EnsureRoomRequest)(nil),           // 1: raftchat.admin.v1.EnsureRoomRequest
-	(*EnsureRoomResponse)(nil),          // 2: raftchat.admin.v1.EnsureRoomResponse
-	(*FindRoomRequest)(nil),             // 3: raftchat.admin.v1.FindRoomRequest
-	(*FindRoomResponse)(nil),            // 4: raftchat.admin.v1.FindRoomResponse
-	(*RemoveMembersRequest)(nil),        // 5: raftchat.admin.v1.RemoveMembersRequest
-	(*RemoveMembersResponse)(nil),       // 6: raftchat.admin.v1.RemoveMembersResponse
-	(*PostRequest)(nil),                 // 7: raftchat.admin.v1.PostRequest
-	(*PostResponse)(nil),                // 8: raftchat.admin.v1.PostResponse
-	(*AppendPostRequest)(nil),           // 9: raftchat.admin.v1.AppendPostRequest
-	(*AppendPostResponse)(nil),          // 10: raftchat.admin.v1.AppendPostResponse
-	(*UpdatePostRequest)(nil),           // 11: raftchat.admin.v1.UpdatePostRequest
-	(*UpdatePostResponse)(nil),          // 12: raftchat.admin.v1.UpdatePostResponse
-	(*ReadMessagesRequest)(nil),         // 13: raftchat.admin.v1.ReadMessagesRequest
-	(*ReadMessagesResponse)(nil),        // 14: raftchat.admin.v1.ReadMessagesResponse
-	(*ReadFileRequest)(nil),             // 15: raftchat.admin.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),            // 16: raftchat.admin.v1.ReadFileResponse
-	(*ImportMessagesRequest)(nil),       // 17: raftchat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 18: raftchat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 19: raftchat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 20: raftchat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 21: raftchat.admin.v1.ImportNote
-	nil,                                 // 22: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	nil,                                 // 23: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	(*chatpb.Rules)(nil),                // 24: raftchat.v1.Rules
-	(*chatpb.Room)(nil),                 // 25: raftchat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 26: raftchat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 27: raftchat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 28: raftchat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 29: raftchat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 30: raftchat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 31: raftchat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 32: raftchat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 33: google.protobuf.Timestamp
+	(*EnsureUserRequest)(nil),           // 1: raftchat.admin.v1.EnsureUserRequest
+	(*EnsureUserResponse)(nil),          // 2: raftchat.admin.v1.EnsureUserResponse
+	(*EnsureRoomRequest)(nil),           // 3: raftchat.admin.v1.EnsureRoomRequest
+	(*EnsureRoomResponse)(nil),          // 4: raftchat.admin.v1.EnsureRoomResponse
+	(*FindRoomRequest)(nil),             // 5: raftchat.admin.v1.FindRoomRequest
+	(*FindRoomResponse)(nil),            // 6: raftchat.admin.v1.FindRoomResponse
+	(*RemoveMembersRequest)(nil),        // 7: raftchat.admin.v1.RemoveMembersRequest
+	(*RemoveMembersResponse)(nil),       // 8: raftchat.admin.v1.RemoveMembersResponse
+	(*PostRequest)(nil),                 // 9: raftchat.admin.v1.PostRequest
+	(*PostResponse)(nil),                // 10: raftchat.admin.v1.PostResponse
+	(*AppendPostRequest)(nil),           // 11: raftchat.admin.v1.AppendPostRequest
+	(*AppendPostResponse)(nil),          // 12: raftchat.admin.v1.AppendPostResponse
+	(*UpdatePostRequest)(nil),           // 13: raftchat.admin.v1.UpdatePostRequest
+	(*UpdatePostResponse)(nil),          // 14: raftchat.admin.v1.UpdatePostResponse
+	(*ReadMessagesRequest)(nil),         // 15: raftchat.admin.v1.ReadMessagesRequest
+	(*ReadMessagesResponse)(nil),        // 16: raftchat.admin.v1.ReadMessagesResponse
+	(*ReadFileRequest)(nil),             // 17: raftchat.admin.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),            // 18: raftchat.admin.v1.ReadFileResponse
+	(*ImportMessagesRequest)(nil),       // 19: raftchat.admin.v1.ImportMessagesRequest
+	(*ImportedMessage)(nil),             // 20: raftchat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 21: raftchat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 22: raftchat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 23: raftchat.admin.v1.ImportNote
+	nil,                                 // 24: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	nil,                                 // 25: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	(*chatpb.Rules)(nil),                // 26: raftchat.v1.Rules
+	(*chatpb.Room)(nil),                 // 27: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 28: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 29: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 30: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 31: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 32: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 33: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 34: raftchat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 35: google.protobuf.Timestamp
 }
 var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
-	24, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
-	25, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
-	25, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
-	26, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
-	27, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
-	28, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
-	29, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
-	30, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
-	31, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
-	32, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	18, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
-	22, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	23, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	33, // 13: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	33, // 14: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	19, // 15: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	32, // 16: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	21, // 17: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	26, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
+	27, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	27, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	28, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	29, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	30, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	31, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	32, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	33, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	34, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	20, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
+	24, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	25, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	35, // 13: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	35, // 14: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	21, // 15: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	34, // 16: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	23, // 17: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
 	0,  // 18: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	1,  // 19: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	3,  // 20: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	5,  // 21: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	7,  // 22: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	9,  // 23: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	11, // 24: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	13, // 25: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	15, // 26: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	17, // 27: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	2,  // 28: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	4,  // 29: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	6,  // 30: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	8,  // 31: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	10, // 32: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	12, // 33: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	14, // 34: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	16, // 35: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	20, // 36: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	28, // [28:37] is the sub-list for method output_type
-	19, // [19:28] is the sub-list for method input_type
+	1,  // 19: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
+	3,  // 20: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	5,  // 21: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	7,  // 22: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	9,  // 23: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	11, // 24: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	13, // 25: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	15, // 26: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	17, // 27: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	19, // 28: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	2,  // 29: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 30: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 31: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 32: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 33: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 34: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 35: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 36: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	18, // 37: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	22, // 38: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	29, // [29:39] is the sub-list for method output_type
+	19, // [19:29] is the sub-list for method input_type
 	19, // [19:19] is the sub-list for extension type_name
 	19, // [19:19] is the sub-list for extension extendee
 	0,  // [0:19] is the sub-list for field type_name
@@ -1663,14 +1785,14 @@ func file_raftchat_admin_v1_host_proto_init() {
 	if File_raftchat_admin_v1_host_proto != nil {
 		return
 	}
-	file_raftchat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
+	file_raftchat_admin_v1_host_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,6 +19,7 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
+	HostService_EnsureUser_FullMethodName     = "/raftchat.admin.v1.HostService/EnsureUser"
 	HostService_EnsureRoom_FullMethodName     = "/raftchat.admin.v1.HostService/EnsureRoom"
 	HostService_FindRoom_FullMethodName       = "/raftchat.admin.v1.HostService/FindRoom"
 	HostService_RemoveMembers_FullMethodName  = "/raftchat.admin.v1.HostService/RemoveMembers"
@@ -38,11 +39,15 @@ const (
 // for each order. The comment of raftchat.v1.AccountService describes retries
 // and errors.
 //
-// Callers: the application, and programs with the credentials of the nodes.
-// These methods read messages and send in the name of users, who cannot notice
-// that. So they are not for the accounts of operators: the servers for users do
-// not have this service. The audit log records imports, and all calls from
-// other processes except AppendPost.
+// Callers: the application, also from another process with a host key as the
+// bearer token, and programs with the credentials of the nodes. These methods
+// read messages and send in the name of users, who cannot notice that. So they
+// are not for the accounts of operators. The audit log records imports, and all
+// calls from other processes except AppendPost.
+//
+// Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
+// password would get it. A node without host keys does not have this service on
+// its servers for users.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -51,6 +56,16 @@ const (
 // EnsureRoom or Post names gets an account, unless the application says that it
 // has no such user.
 type HostServiceClient interface {
+	// EnsureUser creates the account of a user of the application, or updates its
+	// profile. So other users see the name of a user who has never opened the
+	// chat. A call that changes nothing causes no event.
+	//
+	// Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
+	// with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
+	// has no such user.
+	//
+	// Retry: safe.
+	EnsureUser(ctx context.Context, in *EnsureUserRequest, opts ...grpc.CallOption) (*EnsureUserResponse, error)
 	// EnsureRoom creates the private room with a key, or updates it and adds
 	// members, in one step. Concurrent calls with one key return the same room. A
 	// call that changes nothing causes no event.
@@ -168,6 +183,16 @@ func NewHostServiceClient(cc grpc.ClientConnInterface) HostServiceClient {
 	return &hostServiceClient{cc}
 }
 
+func (c *hostServiceClient) EnsureUser(ctx context.Context, in *EnsureUserRequest, opts ...grpc.CallOption) (*EnsureUserResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EnsureUserResponse)
+	err := c.cc.Invoke(ctx, HostService_EnsureUser_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostServiceClient) EnsureRoom(ctx context.Context, in *EnsureRoomRequest, opts ...grpc.CallOption) (*EnsureRoomResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(EnsureRoomResponse)
@@ -266,11 +291,15 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // for each order. The comment of raftchat.v1.AccountService describes retries
 // and errors.
 //
-// Callers: the application, and programs with the credentials of the nodes.
-// These methods read messages and send in the name of users, who cannot notice
-// that. So they are not for the accounts of operators: the servers for users do
-// not have this service. The audit log records imports, and all calls from
-// other processes except AppendPost.
+// Callers: the application, also from another process with a host key as the
+// bearer token, and programs with the credentials of the nodes. These methods
+// read messages and send in the name of users, who cannot notice that. So they
+// are not for the accounts of operators. The audit log records imports, and all
+// calls from other processes except AppendPost.
+//
+// Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
+// password would get it. A node without host keys does not have this service on
+// its servers for users.
 //
 // Consistency: All methods see everything that was acknowledged before, and
 // need a leader for that.
@@ -279,6 +308,16 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // EnsureRoom or Post names gets an account, unless the application says that it
 // has no such user.
 type HostServiceServer interface {
+	// EnsureUser creates the account of a user of the application, or updates its
+	// profile. So other users see the name of a user who has never opened the
+	// chat. A call that changes nothing causes no event.
+	//
+	// Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
+	// with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
+	// has no such user.
+	//
+	// Retry: safe.
+	EnsureUser(context.Context, *EnsureUserRequest) (*EnsureUserResponse, error)
 	// EnsureRoom creates the private room with a key, or updates it and adds
 	// members, in one step. Concurrent calls with one key return the same room. A
 	// call that changes nothing causes no event.
@@ -396,6 +435,9 @@ type HostServiceServer interface {
 // pointer dereference when methods are called.
 type UnimplementedHostServiceServer struct{}
 
+func (UnimplementedHostServiceServer) EnsureUser(context.Context, *EnsureUserRequest) (*EnsureUserResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EnsureUser not implemented")
+}
 func (UnimplementedHostServiceServer) EnsureRoom(context.Context, *EnsureRoomRequest) (*EnsureRoomResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method EnsureRoom not implemented")
 }
@@ -442,6 +484,24 @@ func RegisterHostServiceServer(s grpc.ServiceRegistrar, srv HostServiceServer) {
 		t.testEmbeddedByValue()
 	}
 	s.RegisterService(&HostService_ServiceDesc, srv)
+}
+
+func _HostService_EnsureUser_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EnsureUserRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).EnsureUser(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_EnsureUser_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).EnsureUser(ctx, req.(*EnsureUserRequest))
+	}
+	return interceptor(ctx, in, info, handler)
 }
 
 func _HostService_EnsureRoom_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
@@ -613,6 +673,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "raftchat.admin.v1.HostService",
 	HandlerType: (*HostServiceServer)(nil),
 	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "EnsureUser",
+			Handler:    _HostService_EnsureUser_Handler,
+		},
 		{
 			MethodName: "EnsureRoom",
 			Handler:    _HostService_EnsureRoom_Handler,

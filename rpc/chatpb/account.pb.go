@@ -804,7 +804,11 @@ type LogoutRequest struct {
 	// End the session with this Session.id instead of the session of the caller.
 	// The call has no effect if that session has already ended. This field cannot
 	// be combined with all.
-	SessionId     string `protobuf:"bytes,3,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
+	SessionId string `protobuf:"bytes,3,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
+	// Only for a user of the application: the push token of this device, which
+	// the logout removes, or empty if the device has none. If the field is not
+	// set, the logout removes the push tokens of all devices of the user.
+	PushToken     *string `protobuf:"bytes,4,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -856,6 +860,13 @@ func (x *LogoutRequest) GetAll() bool {
 func (x *LogoutRequest) GetSessionId() string {
 	if x != nil {
 		return x.SessionId
+	}
+	return ""
+}
+
+func (x *LogoutRequest) GetPushToken() string {
+	if x != nil && x.PushToken != nil {
+		return *x.PushToken
 	}
 	return ""
 }
@@ -2246,7 +2257,10 @@ type UpdateSessionRequest struct {
 	// The address of the device for push notifications, in the form that the
 	// application expects. It is deleted when the session ends. At most 2,048
 	// bytes.
-	PushToken     *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
+	PushToken *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
+	// Only for a user of the application: the former push token of this device,
+	// which push_token replaces. With an empty push_token, it is only removed.
+	OldPushToken  string `protobuf:"bytes,4,opt,name=old_push_token,json=oldPushToken,proto3" json:"old_push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2298,6 +2312,13 @@ func (x *UpdateSessionRequest) GetLabel() string {
 func (x *UpdateSessionRequest) GetPushToken() string {
 	if x != nil && x.PushToken != nil {
 		return *x.PushToken
+	}
+	return ""
+}
+
+func (x *UpdateSessionRequest) GetOldPushToken() string {
+	if x != nil {
+		return x.OldPushToken
 	}
 	return ""
 }
@@ -2558,12 +2579,15 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tB\x03\x80\x01\x01R\x05token\x12.\n" +
 	"\aaccount\x18\x02 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12;\n" +
 	"\vserver_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"serverTime\"c\n" +
+	"serverTime\"\x9b\x01\n" +
 	"\rLogoutRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x1d\n" +
 	"\n" +
-	"session_id\x18\x03 \x01(\tR\tsessionId\"\x10\n" +
+	"session_id\x18\x03 \x01(\tR\tsessionId\x12'\n" +
+	"\n" +
+	"push_token\x18\x04 \x01(\tB\x03\x80\x01\x01H\x00R\tpushToken\x88\x01\x01B\r\n" +
+	"\v_push_token\"\x10\n" +
 	"\x0eLogoutResponse\"\x8a\x01\n" +
 	"\x15ChangePasswordRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12&\n" +
@@ -2645,12 +2669,13 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x05users\x18\x01 \x03(\tR\x05users\"\x15\n" +
 	"\x13ListSessionsRequest\"H\n" +
 	"\x14ListSessionsResponse\x120\n" +
-	"\bsessions\x18\x01 \x03(\v2\x14.raftchat.v1.SessionR\bsessions\"\x96\x01\n" +
+	"\bsessions\x18\x01 \x03(\v2\x14.raftchat.v1.SessionR\bsessions\"\xc1\x01\n" +
 	"\x14UpdateSessionRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x19\n" +
 	"\x05label\x18\x02 \x01(\tH\x00R\x05label\x88\x01\x01\x12'\n" +
 	"\n" +
-	"push_token\x18\x03 \x01(\tB\x03\x80\x01\x01H\x01R\tpushToken\x88\x01\x01B\b\n" +
+	"push_token\x18\x03 \x01(\tB\x03\x80\x01\x01H\x01R\tpushToken\x88\x01\x01\x12)\n" +
+	"\x0eold_push_token\x18\x04 \x01(\tB\x03\x80\x01\x01R\foldPushTokenB\b\n" +
 	"\x06_labelB\r\n" +
 	"\v_push_token\"\x17\n" +
 	"\x15UpdateSessionResponse\"0\n" +
@@ -2829,6 +2854,7 @@ func file_raftchat_v1_account_proto_init() {
 	}
 	file_raftchat_v1_message_proto_init()
 	file_raftchat_v1_room_proto_init()
+	file_raftchat_v1_account_proto_msgTypes[9].OneofWrappers = []any{}
 	file_raftchat_v1_account_proto_msgTypes[17].OneofWrappers = []any{
 		(*ExportRecord_Account)(nil),
 		(*ExportRecord_Session)(nil),

@@ -425,15 +425,18 @@ type AccountServiceClient interface {
 	// Callers: users.
 	//
 	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
-	// caller. The application then manages the sessions and their push tokens
-	// itself.
+	// caller. The application then manages the sessions itself.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.
 	//
+	// All clients of a user of the application share one session, so their push
+	// tokens identify their devices. A device expires like a session. Send its
+	// token at each start of the client, and name it in Logout.
+	//
 	// Callers: users.
 	//
-	// Reasons: HOST_ACCOUNTS as for ListSessions.
+	// Reasons: HOST_ACCOUNTS as for ListSessions, unless push_token is set.
 	//
 	// Retry: safe.
 	UpdateSession(ctx context.Context, in *UpdateSessionRequest, opts ...grpc.CallOption) (*UpdateSessionResponse, error)
@@ -995,15 +998,18 @@ type AccountServiceServer interface {
 	// Callers: users.
 	//
 	// Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
-	// caller. The application then manages the sessions and their push tokens
-	// itself.
+	// caller. The application then manages the sessions itself.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
 	// UpdateSession changes the fields of the caller's session that are set in
 	// the request.
 	//
+	// All clients of a user of the application share one session, so their push
+	// tokens identify their devices. A device expires like a session. Send its
+	// token at each start of the client, and name it in Logout.
+	//
 	// Callers: users.
 	//
-	// Reasons: HOST_ACCOUNTS as for ListSessions.
+	// Reasons: HOST_ACCOUNTS as for ListSessions, unless push_token is set.
 	//
 	// Retry: safe.
 	UpdateSession(context.Context, *UpdateSessionRequest) (*UpdateSessionResponse, error)

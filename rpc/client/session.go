@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"example.com/chat/internal/base/grpcerr"
@@ -44,17 +45,37 @@ type SessionUpdate struct {
 
 	// PushToken is the address of the device for push notifications, in the
 	// form that the application expects. It has at most 2,048 bytes. The
-	// cluster deletes it when the session ends.
+	// cluster deletes it when the session ends, and an empty token deletes it
+	// now.
+	//
+	// If the application manages the users, the token itself identifies the
+	// device. So set it at each start of the program: that postpones its expiry,
+	// and tells [Client.Logout] which token to delete.
 	PushToken *string
 }
 
 // UpdateSession changes the label and the push token of this client's session.
 //
-// Errors: [ErrHostAccounts].
+// Errors: [ErrHostAccounts] if the application manages the users, and PushToken
+// is nil.
 func (c *Client) UpdateSession(ctx context.Context, u SessionUpdate) error {
 	_, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.UpdateSession,
-		&chatpb.UpdateSessionRequest{OperationId: c.NewOperationID(), Label: u.Label, PushToken: u.PushToken})
+		&chatpb.UpdateSessionRequest{
+			OperationId: c.NewOperationID(), Label: u.Label, PushToken: u.PushToken, OldPushToken: c.lastPushToken(),
+		})
+	mayBeStored := err == nil || errors.Is(err, ErrUnknownOutcome) && u.PushToken != nil && *u.PushToken != ""
+	if u.PushToken != nil && mayBeStored {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.pushToken = *u.PushToken
+	}
 	return err
+}
+
+func (c *Client) lastPushToken() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pushToken
 }
 
 // EndSession ends another session of this user, for example on a lost phone. id

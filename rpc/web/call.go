@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/rpc/internal/httpcall"
@@ -21,11 +22,12 @@ import (
 // minCompressedSize is the size in bytes from which messages are compressed.
 const minCompressedSize = 1 << 10
 
-func newHandlerOptions(turns codingQueue) connect.HandlerOption {
+func newHandlerOptions(turns codingQueue, maxSize int, fromJSON func([]byte, proto.Message) error) connect.HandlerOption {
+	json, jsonUTF8 := newJSONCodec("json", turns), newJSONCodec("json; charset=utf-8", turns)
+	json.unmarshal, jsonUTF8.unmarshal = fromJSON, fromJSON
 	return connect.WithHandlerOptions(
-		connect.WithCodec(newProtoCodec(turns)), connect.WithCodec(newJSONCodec("json", turns)),
-		connect.WithCodec(newJSONCodec("json; charset=utf-8", turns)), turns.withGzip(),
-		connect.WithReadMaxBytes(maxRequestSize), connect.WithCompressMinBytes(minCompressedSize))
+		connect.WithCodec(newProtoCodec(turns)), connect.WithCodec(json), connect.WithCodec(jsonUTF8), turns.withGzip(),
+		connect.WithReadMaxBytes(maxSize), connect.WithCompressMinBytes(minCompressedSize))
 }
 
 func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) http.Handler {
@@ -42,6 +44,9 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 		maps.Copy(res.Header(), t.header)
 		maps.Copy(res.Trailer(), t.trailer)
 		return res, nil
+	}
+	if path == importPath {
+		return connect.NewUnaryHandler(path, call, newHandlerOptions(s.turns, maxImportSize, protojson.Unmarshal))
 	}
 	return connect.NewUnaryHandler(path, call, s.handlerOptions)
 }

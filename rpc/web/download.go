@@ -28,7 +28,7 @@ const filePolicy = "sandbox; default-src 'none'; img-src 'self'; media-src 'self
 // downloadHandler serves GET and HEAD /files/ID, as a call of DownloadFile.
 func (s *serviceMux) downloadHandler(path string, m grpc.StreamDesc, service any) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		limitRequest(w, r)
+		limitRequest(w, r, maxRequestSize)
 		d := &downloadCall{
 			transportStream: &transportStream{method: path, header: w.Header(), trailer: http.Header{}},
 			w:               w, request: r, uri: "chat-file:" + toUTF8(r.PathValue("id")),

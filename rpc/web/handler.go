@@ -33,6 +33,9 @@ import (
 // contains only escaped characters.
 const maxRequestSize = 256 << 10
 
+// maxImportSize replaces maxRequestSize for an import by the application.
+const maxImportSize = 1 << 20
+
 // Options are the dependencies and settings of [New].
 type Options struct {
 	// Register adds the gRPC services that the handler serves.
@@ -44,6 +47,10 @@ type Options struct {
 	// Tunnel accepts the WebSockets of other nodes, and authenticates them. If
 	// it is nil, the path does not exist.
 	Tunnel http.Handler
+
+	// HasHostKey reports whether a request comes from the application. It must
+	// not read the body, and may be nil.
+	HasHostKey func(*http.Request) bool
 
 	// chat.WebOptions describes the fields of this group. Each may be nil.
 	AllowOrigin       func(origin string) bool
@@ -60,7 +67,7 @@ func New(o Options) http.Handler {
 		options:        o,
 		slowCalls:      guard.NewSlowCalls(),
 		turns:          turns,
-		handlerOptions: newHandlerOptions(turns),
+		handlerOptions: newHandlerOptions(turns, maxRequestSize, guard.UnmarshalJSON),
 		socketMethods:  map[string]*socketMethod{},
 	}
 	o.Register(s)
@@ -150,10 +157,22 @@ func (s *serviceMux) checkCall(mediaTypePrefix, usage string, method http.Handle
 		case isCompressed(r): // connect would decompress all of it, also beyond maxRequestSize
 			writeError(w, http.StatusUnsupportedMediaType, "the request is compressed: send it without compression")
 		default:
-			limitRequest(w, r)
+			limitRequest(w, r, s.maxSizeOf(r))
 			s.serveTracked(w, r, method)
 		}
 	})
+}
+
+// importPath is the one method whose requests are large. Its handler rejects
+// callers without a host key before it decodes their requests.
+const importPath = "/raftchat.admin.v1.HostService/ImportMessages"
+
+// maxSizeOf returns the number of bytes that the body of a call may have.
+func (s *serviceMux) maxSizeOf(r *http.Request) int64 {
+	if r.URL.Path == importPath && s.options.HasHostKey != nil && s.options.HasHostKey(r) {
+		return maxImportSize
+	}
+	return maxRequestSize
 }
 
 // mediaTypeOf returns the Content-Type of a request without its parameters.
@@ -232,12 +251,12 @@ func writeError(w http.ResponseWriter, status int, format string, args ...any) {
 
 // limitRequest limits the size of a request, and the time in which it must
 // arrive.
-func limitRequest(w http.ResponseWriter, r *http.Request) {
+func limitRequest(w http.ResponseWriter, r *http.Request, maxSize int64) {
 	c := connectionFromContext(r.Context())
 	if !c.hasReadTimeout {
 		c.read.reset(readTimeout)
 	}
-	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxRequestSize), c.adapter}
+	r.Body = requestBody{http.MaxBytesReader(w, r.Body, maxSize), c.adapter}
 }
 
 // requestBody is a request body whose Read fails with the reason INVALID if the
@@ -252,8 +271,8 @@ func (b requestBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if cause := b.adapter.explainReadError(); cause != "" {
 		err = convertError(grpcerr.ToStatus(grpcerr.Invalid("request", "%s", cause)))
-	} else if _, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
-		err = convertError(grpcerr.ToStatus(grpcerr.Invalid("request", "is larger than %d bytes", maxRequestSize)))
+	} else if tooLarge, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
+		err = convertError(grpcerr.ToStatus(grpcerr.Invalid("request", "is larger than %d bytes", tooLarge.Limit)))
 	}
 	return n, err
 }

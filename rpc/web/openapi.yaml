@@ -11,6 +11,9 @@ info:
     Users: Login returns the token for the header Authorization of other calls. If the application authenticates the
     users itself, for example with cookies, Register and Login fail with HOST_ACCOUNTS.
 
+    Backends: HostService and AdminService of raftchat.admin.v1 accept a host key of the nodes as the token, and
+    AdminService also the token of an operator. They exist only if the application has turned them on.
+
     Files: PUT or POST /files?name=NAME&room_id=ID stores the body as a file, and returns an Attachment. It needs
     Content-Length, and both parameters are optional. GET or HEAD /files/ID returns the file with the URI chat-file:ID,
     and supports Range and If-None-Match. BatchGetFileURLs returns URLs that need no header.
@@ -207,6 +210,57 @@ tags:
       does not exist for the caller: the reason is NO_SUCH_ROOM.
   - name: ClusterService
     description: ClusterService reports the state of the cluster.
+  - name: AdminService
+    description: |-
+      AdminService manages the accounts, rooms, reports and settings of a cluster.
+      The comment of raftchat.v1.AccountService describes sessions, retries and
+      errors. Lists have pages as in raftchat.v1.
+
+      Callers: users whose accounts are operators. Other users get NOT_ALLOWED
+      (PERMISSION_DENIED). The application and programs with the credentials of the
+      nodes may call all methods without an account, so they can create the first
+      operator.
+
+      A person can make changes only within an hour after the login. Later changes
+      fail with LOGIN_TOO_OLD (UNAUTHENTICATED), while lists still work; log in
+      again. This does not apply to bots, or to users whom the application
+      authenticates.
+
+      Consistency: A user who has lost the rights of an operator must not read
+      anything on a node that lags behind. So all methods see everything that was
+      acknowledged before, and need a leader for that.
+
+      Privacy: No method returns messages, except for the copies in reports. But an
+      operator can read a room after joining it with SetRole, and can act as a user
+      after setting a password with UpdateAccount. Neither stays secret: the
+      members see the new member, the sessions of the user end, the sinks of the
+      application receive an event, and the node writes each change to its audit
+      log. That log also has each call that reads the data of users.
+
+      Passwords and tokens that an operator has created stay valid after the
+      operator has lost the rights. The audit log names the accounts concerned.
+  - name: HostService
+    description: |-
+      HostService lets the application run conversations of its own, such as one
+      for each order. The comment of raftchat.v1.AccountService describes retries
+      and errors.
+
+      Callers: the application, also from another process with a host key as the
+      bearer token, and programs with the credentials of the nodes. These methods
+      read messages and send in the name of users, who cannot notice that. So they
+      are not for the accounts of operators. The audit log records imports, and all
+      calls from other processes except AppendPost.
+
+      Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
+      password would get it. A node without host keys does not have this service on
+      its servers for users.
+
+      Consistency: All methods see everything that was acknowledged before, and
+      need a leader for that.
+
+      Users: If the application authenticates the users itself, a user whom
+      EnsureRoom or Post names gets an account, unless the application says that it
+      has no such user.
   - name: EventService
     description: |-
       EventService has the long-lived streams of a client: one for events, and one
@@ -515,7 +569,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/DeleteAccountResponse'
+            $ref: '#/definitions/raftchat.v1.DeleteAccountResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -525,7 +579,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/DeleteAccountRequest'
+            $ref: '#/definitions/raftchat.v1.DeleteAccountRequest'
       tags:
         - AccountService
   /raftchat.v1.AccountService/ExportAccount:
@@ -578,7 +632,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/ListAccountsResponse'
+            $ref: '#/definitions/raftchat.v1.ListAccountsResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -588,7 +642,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/ListAccountsRequest'
+            $ref: '#/definitions/raftchat.v1.ListAccountsRequest'
       tags:
         - AccountService
   /raftchat.v1.AccountService/GetOwnAccount:
@@ -679,7 +733,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/UpdateAccountResponse'
+            $ref: '#/definitions/raftchat.v1.UpdateAccountResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -692,7 +746,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/UpdateAccountRequest'
+            $ref: '#/definitions/raftchat.v1.UpdateAccountRequest'
       tags:
         - AccountService
   /raftchat.v1.AccountService/BlockAccount:
@@ -773,8 +827,7 @@ paths:
         Callers: users.
 
         Reasons: HOST_ACCOUNTS (UNIMPLEMENTED) if the application authenticates the
-        caller. The application then manages the sessions and their push tokens
-        itself.
+        caller. The application then manages the sessions itself.
       operationId: AccountService_ListSessions
       responses:
         "200":
@@ -799,9 +852,13 @@ paths:
         UpdateSession changes the fields of the caller's session that are set in
         the request.
       description: |-
+        All clients of a user of the application share one session, so their push
+        tokens identify their devices. A device expires like a session. Send its
+        token at each start of the client, and name it in Logout.
+
         Callers: users.
 
-        Reasons: HOST_ACCOUNTS as for ListSessions.
+        Reasons: HOST_ACCOUNTS as for ListSessions, unless push_token is set.
 
         Retry: safe.
       operationId: AccountService_UpdateSession
@@ -1116,7 +1173,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/DeleteMessagesResponse'
+            $ref: '#/definitions/raftchat.v1.DeleteMessagesResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1126,7 +1183,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/DeleteMessagesRequest'
+            $ref: '#/definitions/raftchat.v1.DeleteMessagesRequest'
       tags:
         - MessageService
   /raftchat.v1.MessageService/React:
@@ -1538,7 +1595,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/DeleteRoomResponse'
+            $ref: '#/definitions/raftchat.v1.DeleteRoomResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1548,7 +1605,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/DeleteRoomRequest'
+            $ref: '#/definitions/raftchat.v1.DeleteRoomRequest'
       tags:
         - RoomService
   /raftchat.v1.RoomService/JoinRoom:
@@ -1753,7 +1810,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/SetRoleResponse'
+            $ref: '#/definitions/raftchat.v1.SetRoleResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1763,7 +1820,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/SetRoleRequest'
+            $ref: '#/definitions/raftchat.v1.SetRoleRequest'
       tags:
         - RoomService
   /raftchat.v1.RoomService/ListRooms:
@@ -1784,7 +1841,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/ListRoomsResponse'
+            $ref: '#/definitions/raftchat.v1.ListRoomsResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1794,7 +1851,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/ListRoomsRequest'
+            $ref: '#/definitions/raftchat.v1.ListRoomsRequest'
       tags:
         - RoomService
   /raftchat.v1.RoomService/GetUnreadCount:
@@ -1863,7 +1920,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/ListMembersResponse'
+            $ref: '#/definitions/raftchat.v1.ListMembersResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1873,7 +1930,7 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/ListMembersRequest'
+            $ref: '#/definitions/raftchat.v1.ListMembersRequest'
       tags:
         - RoomService
   /raftchat.v1.RoomService/ListThreads:
@@ -1973,7 +2030,7 @@ paths:
         "200":
           description: A successful response.
           schema:
-            $ref: '#/definitions/GetSettingsResponse'
+            $ref: '#/definitions/raftchat.v1.GetSettingsResponse'
         default:
           description: An error with code, message and details.
           schema:
@@ -1983,9 +2040,818 @@ paths:
           in: body
           required: true
           schema:
-            $ref: '#/definitions/GetSettingsRequest'
+            $ref: '#/definitions/raftchat.v1.GetSettingsRequest'
       tags:
         - ClusterService
+  /raftchat.admin.v1.AdminService/ListAccounts:
+    post:
+      summary: |-
+        ListAccounts lists the accounts whose names match a pattern, sorted by
+        name.
+      operationId: AdminService_ListAccounts
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.ListAccountsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.ListAccountsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListLargestAccounts:
+    post:
+      summary: |-
+        ListLargestAccounts lists the accounts that store the most, largest first.
+        It reads a small record of every account, and has no further pages.
+      operationId: AdminService_ListLargestAccounts
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ListLargestAccountsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ListLargestAccountsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/CreateAccount:
+    post:
+      summary: |-
+        CreateAccount creates the account of a person or a bot, even if the
+        registration is closed. A bot can send messages with a type only if a
+        caller without an account has created it or has set its kind, so that an
+        operator cannot forge such messages.
+      description: |-
+        Reasons:
+
+          - NAME_TAKEN (ALREADY_EXISTS), as for
+            raftchat.v1.AccountService.Register. If the application authenticates
+            the users itself or has reserved the name, only an account with the
+            same name counts.
+          - INVALID (INVALID_ARGUMENT) for a bot with a password.
+          - HOST_ACCOUNTS (UNIMPLEMENTED) for a password, if the application
+            authenticates the users itself or has reserved the name.
+          - TLS_REQUIRED for a password, as for
+            raftchat.v1.AccountService.Register.
+
+        Retry: safe. If a retry has another password, the account keeps the
+        password of the first attempt.
+      operationId: AdminService_CreateAccount
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/CreateAccountResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/CreateAccountRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/UpdateAccount:
+    post:
+      summary: UpdateAccount changes the fields of an account that are set in the
+        request.
+      description: |-
+        All sessions of the account end if the account is disabled, or gets a
+        password or another kind. A guest cannot log in again, so a guest whose
+        session ends loses access for good, and its account still expires. An
+        account that becomes a bot loses its password.
+
+        Reasons:
+
+          - NO_SUCH_USER (NOT_FOUND).
+          - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
+            guest would become a person without a password, or if a bot or a guest
+            would have a password.
+          - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
+
+        Retry: as for CreateAccount.
+      operationId: AdminService_UpdateAccount
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.UpdateAccountResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.UpdateAccountRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/CreateToken:
+    post:
+      summary: |-
+        CreateToken creates a session for a bot. The session does not expire. It
+        ends in the same ways as other sessions, for example through
+        UpdateAccountRequest.end_sessions, or when the bot has 32 newer sessions.
+      description: |-
+        Reasons:
+
+          - NO_SUCH_USER (NOT_FOUND), ACCOUNT_DISABLED (PERMISSION_DENIED).
+          - INVALID (INVALID_ARGUMENT) if the account is not a bot.
+          - NOT_ALLOWED (PERMISSION_DENIED) for the account of an operator, if the
+            bot can send messages with a type; see CreateAccount.
+          - HOST_ACCOUNTS and TLS_REQUIRED, as for a password in CreateAccount.
+
+        Retry: possible, but each success creates a session.
+      operationId: AdminService_CreateToken
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/CreateTokenResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/CreateTokenRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/DeleteAccount:
+    post:
+      summary: |-
+        DeleteAccount deletes an account, like
+        raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
+        new account with the user's next call. To lock such a user out, disable the
+        account instead.
+      description: |-
+        A deleted account has no name, so this method cannot erase it later. For
+        that, use DeleteMessagesRequest.erase_deleted_senders with one of its
+        messages.
+
+        Reasons: NO_SUCH_USER (NOT_FOUND).
+
+        Retry: safe.
+      operationId: AdminService_DeleteAccount
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteAccountResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteAccountRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ReleaseName:
+    post:
+      summary: |-
+        ReleaseName lets anybody take the name of a deleted account, which would
+        otherwise stay taken for 30 days. The new account receives what users send
+        to that name, so create it immediately if the name is for a certain user.
+        ReleaseName also frees the name of a deleted or renamed public room, and
+        removes the hash by which imports recognize a deleted user.
+      description: |-
+        Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
+        like it is held.
+
+        Retry: safe.
+      operationId: AdminService_ReleaseName
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ReleaseNameResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ReleaseNameRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListRooms:
+    post:
+      summary: |-
+        ListRooms lists all public and private rooms, or the rooms of one user,
+        oldest first.
+      description: 'Reasons: NO_SUCH_USER (NOT_FOUND).'
+      operationId: AdminService_ListRooms
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.ListRoomsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.ListRoomsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListMembers:
+    post:
+      summary: ListMembers lists the members of a room, without their read markers.
+      description: 'Reasons: NO_SUCH_ROOM (NOT_FOUND).'
+      operationId: AdminService_ListMembers
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.ListMembersResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.ListMembersRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/SetRole:
+    post:
+      summary: |-
+        SetRole adds, removes, bans, demotes or promotes a user in a room. Adding a
+        user needs no invitation. If a user becomes the owner, the former owner
+        becomes a moderator. A private room without a key is deleted when its last
+        member is removed.
+      description: |-
+        Only an operator can lift a ban or the role READER that an operator has
+        set. Adding a banned user ends the ban, but NONE does so only with end_ban.
+
+        If the room has no owner, a user who is added becomes the owner, whatever
+        role is requested. This does not apply to a guest, to a user whom an
+        operator has restricted there, or to a room with a hidden history.
+
+        Reasons:
+
+          - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+            (FAILED_PRECONDITION).
+          - LIMIT (RESOURCE_EXHAUSTED) as for RoomService.JoinRoom.
+          - INVALID (INVALID_ARGUMENT) if the owner would remain a member with a
+            lower role. Name another owner first. A room with a key has no owner,
+            so OWNER is invalid there.
+
+        Retry: safe.
+      operationId: AdminService_SetRole
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.SetRoleResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.SetRoleRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/DeleteRoom:
+    post:
+      summary: DeleteRoom deletes a room with its messages and threads.
+      description: |-
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+
+        Retry: safe.
+      operationId: AdminService_DeleteRoom
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteRoomResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteRoomRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/DeleteMessages:
+    post:
+      summary: |-
+        DeleteMessages deletes messages of any room or thread for everybody. Copies
+        in reports remain.
+      description: |-
+        Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+
+        Retry: safe.
+      operationId: AdminService_DeleteMessages
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteMessagesResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.DeleteMessagesRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListReports:
+    post:
+      summary: |-
+        ListReports lists the reports of the last 30 days, oldest first. A page has
+        at most 20 reports.
+      operationId: AdminService_ListReports
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ListReportsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ListReportsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ResolveReport:
+    post:
+      summary: |-
+        ResolveReport marks a report as resolved. It has no effect on a report that
+        is already resolved. If the sender of the message is deleted, the report
+        loses the name, and after an erasure also the copies of this sender.
+      description: |-
+        Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
+        reports again.
+
+        Retry: safe.
+      operationId: AdminService_ResolveReport
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ResolveReportResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ResolveReportRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/GetSettings:
+    post:
+      summary: GetSettings returns the settings of the cluster.
+      operationId: AdminService_GetSettings
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.GetSettingsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.GetSettingsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/UpdateSettings:
+    post:
+      summary: UpdateSettings changes the settings that are set in the request.
+      description: |-
+        Reasons, if the request has a backup_window:
+
+          - NOT_ALLOWED (PERMISSION_DENIED) for a user. The backup must survive a
+            stolen account, so only callers without an account change its window.
+          - INVALID (INVALID_ARGUMENT) for a shorter window without
+            confirm_backup_deletion.
+          - NO_BUCKET if the node has no bucket, unless the window is 0.
+
+        Retry: safe.
+      operationId: AdminService_UpdateSettings
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/UpdateSettingsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          description: |-
+            UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
+            A field that is not set does not change. Each duration is 0 or at least a
+            minute.
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/UpdateSettingsRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListSinks:
+    post:
+      summary: |-
+        ListSinks returns the progress of the sinks of the application.
+        ClusterService reports the errors of sinks as findings.
+      operationId: AdminService_ListSinks
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ListSinksResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ListSinksRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.HostService/EnsureUser:
+    post:
+      summary: |-
+        EnsureUser creates the account of a user of the application, or updates its
+        profile. So other users see the name of a user who has never opened the
+        chat. A call that changes nothing causes no event.
+      description: |-
+        Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
+        with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
+        has no such user.
+
+        Retry: safe.
+      operationId: HostService_EnsureUser
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/EnsureUserResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/EnsureUserRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/EnsureRoom:
+    post:
+      summary: |-
+        EnsureRoom creates the private room with a key, or updates it and adds
+        members, in one step. Concurrent calls with one key return the same room. A
+        call that changes nothing causes no event.
+      description: |-
+        The room has no owner, and stays when its members leave.
+        AdminService.DeleteRoom deletes it, and frees the key for a new room.
+
+        Reasons: NO_SUCH_USER (NOT_FOUND) names the unknown member. The call then
+        changes no room.
+
+        Retry: safe.
+      operationId: HostService_EnsureRoom
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/EnsureRoomResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/EnsureRoomRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/FindRoom:
+    post:
+      summary: FindRoom returns the room with a key.
+      description: 'Reasons: NO_SUCH_ROOM (NOT_FOUND).'
+      operationId: HostService_FindRoom
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/FindRoomResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/FindRoomRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/RemoveMembers:
+    post:
+      summary: |-
+        RemoveMembers ends memberships and invitations in a public or private room.
+        It ignores users who have neither, and never ends a ban. A private room
+        without a key is deleted when its last member is removed.
+      description: |-
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+
+        Retry: safe.
+      operationId: HostService_RemoveMembers
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/RemoveMembersResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/RemoveMembersRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/Post:
+    post:
+      summary: |-
+        Post sends a message to any room or thread. Rules, bans and the hooks of
+        the application do not apply. A sender does not become a member, but the
+        export and the erasure of its account include the message.
+      description: |-
+        Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
+        root of a thread (NOT_FOUND).
+
+        Retry: safe.
+      operationId: HostService_Post
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/PostResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/PostRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/AppendPost:
+    post:
+      summary: |-
+        AppendPost continues or ends a message that Post has begun with stream, as
+        raftchat.v1.MessageService.AppendMessage does. Rules and the hooks do not
+        apply.
+      description: |-
+        Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+        (NOT_FOUND), STREAM_ENDED (FAILED_PRECONDITION).
+
+        Retry: safe, even without an operation ID.
+      operationId: HostService_AppendPost
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/AppendPostResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/AppendPostRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/UpdatePost:
+    post:
+      summary: |-
+        UpdatePost edits any message as raftchat.v1.MessageService.UpdateMessage
+        does, for example a card whose order has a new status. The sender and the
+        type stay. Rules, the time limit for edits and the hooks do not apply.
+      description: |-
+        Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for a deleted message
+        (NOT_FOUND), REVISION_CHANGED (ABORTED).
+
+        Retry: safe.
+      operationId: HostService_UpdatePost
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/UpdatePostResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/UpdatePostRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ReadMessages:
+    post:
+      summary: |-
+        ReadMessages lists the messages of any room or thread, also those that a
+        member has hidden. It moves no read marker.
+      description: 'Reasons: NO_SUCH_ROOM (NOT_FOUND).'
+      operationId: HostService_ReadMessages
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ReadMessagesResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ReadMessagesRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ReadFile:
+    post:
+      summary: |-
+        ReadFile returns a part of any stored file that a message, an avatar or a
+        report has. Compare the whole content with Attachment.sha256.
+      description: 'Reasons: those of raftchat.v1.FileService.DownloadFile.'
+      operationId: HostService_ReadFile
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ReadFileResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ReadFileRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ImportMessages:
+    post:
+      summary: |-
+        ImportMessages adds old messages to a room, with their senders, times,
+        edits, reactions, replies and threads. A room takes imports until a user or
+        the application sends a message to it.
+      description: |-
+        An import notifies nobody, reaches no sink, leaves nothing unread, and has
+        no rate limit. Subscribers receive room_changed with imported in place of
+        the messages. Missing senders, reactors and members become accounts without
+        a password. An existing account with the same name counts as that user.
+
+        An import gives history only to those who could read it at its source. New
+        rooms are private unless the request says public. A room that no import has
+        created is used only by its room_id. The room of an earlier import gets no
+        further messages if it has readers whom the request does not allow.
+
+        Anybody may have registered a name, and would read the private rooms of its
+        user. So the call fails if one of its users is a bot, a guest or an account
+        with a password, unless confirmed_users has the user, an earlier import has
+        made the account a member, or the application authenticates the users.
+
+        The room remembers the ID of each message for as long as it has the
+        message. So a call is idempotent, and adds nothing twice. Wait for its
+        success before the next call for the same room: a message cannot be
+        inserted before a newer one.
+
+        The cluster remembers for good which room the first call has created for a
+        room_key or a room_name, and which accounts for members and direct_users.
+        Later calls use that room, even if it has another name by then. If the room
+        or one of the direct users was deleted, they create nothing, and reject
+        each message with a note. To import such messages again, choose another key
+        or name, or create a room and use its room_id. AdminService.ReleaseName
+        makes the cluster forget a deleted user.
+
+        A bad message does not fail the call. It is skipped, and has a note in the
+        response. Use validate_only first to find most of these messages.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND) for room_id.
+          - NAME_TAKEN (ALREADY_EXISTS) if EnsureRoom has created a room with the
+            room_key, or if the name for a new public room is not free. Also for
+            unconfirmed accounts, which the error names.
+          - INVALID (INVALID_ARGUMENT) if the room has other readers; see members
+            and public.
+
+        Retry: safe.
+      operationId: HostService_ImportMessages
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ImportMessagesResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          description: |-
+            ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
+            needs exactly one of room_id, room_key, room_name and direct_users.
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ImportMessagesRequest'
+      tags:
+        - HostService
   /raftchat.v1.EventService/SendSignal:
     post:
       summary: |-
@@ -2185,6 +3051,19 @@ definitions:
           change. The cluster ignores it, because the offset makes a retry harmless.
   AppendMessageResponse:
     type: object
+  AppendPostRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+        description: |-
+          Clients recognize a change by this field. The cluster ignores it, because
+          the offset makes an append idempotent.
+      append:
+        $ref: '#/definitions/AppendMessageRequest'
+        description: As for a bot. Its own operation_id is ignored too.
+  AppendPostResponse:
+    type: object
   ArchiveRoomRequest:
     type: object
     properties:
@@ -2348,6 +3227,31 @@ definitions:
       token:
         type: string
         description: The token for all later calls, as in LoginResponse.
+  CreateAccountRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      name:
+        type: string
+        description: As for raftchat.v1.AccountService.Register.
+      kind:
+        $ref: '#/definitions/AccountKind'
+        description: PERSON or BOT. UNSPECIFIED means PERSON.
+      password:
+        type: string
+        description: |-
+          As for raftchat.v1.AccountService.Register. Empty for an account to which
+          nobody can log in with a password, and for a bot.
+      operator:
+        type: boolean
+        description: Whether the user may call raftchat.admin.v1.
+  CreateAccountResponse:
+    type: object
+    properties:
+      account:
+        $ref: '#/definitions/ManagedAccount'
+        description: The account after the call.
   CreateGuestRequest:
     type: object
     properties:
@@ -2400,47 +3304,85 @@ definitions:
       room:
         $ref: '#/definitions/Room'
         description: The room after the call.
-  DeleteAccountRequest:
+  CreateTokenRequest:
     type: object
     properties:
-      operationId:
+      user:
         type: string
-      password:
+        description: The name of the user.
+      label:
         type: string
-        description: The current password. Empty for a guest.
-      erase:
-        type: boolean
+        description: As in raftchat.v1.Session. At most 256 bytes.
+  CreateTokenResponse:
+    type: object
+    properties:
+      token:
+        type: string
         description: |-
-          Also delete all messages and reactions of the account, in all rooms. This
-          takes some minutes. After a deletion without erase, only an operator can
-          erase the account, and needs the ID of one of its messages for that.
-          The answers of bots to the user are deleted too; see Message.requester.
-          An open report about the account keeps its copies; see Report.
-  DeleteAccountResponse:
-    type: object
-  DeleteMessagesRequest:
+          As in raftchat.v1.LoginResponse. The cluster stores only a hash, and cannot
+          return the token again.
+  EnsureRoomRequest:
     type: object
     properties:
       operationId:
         type: string
-      roomId:
+      key:
         type: string
-      seqs:
+        description: |-
+          1 to 255 bytes of UTF-8 without control characters, compared byte for byte.
+          Members see the key.
+      displayName:
+        type: string
+        description: At most 256 bytes. If it is not set, the room keeps its display
+          name.
+      data:
+        type: string
+        description: |-
+          Custom data, at most 4,096 bytes. If it is not set, the room keeps its
+          data.
+      rules:
+        $ref: '#/definitions/Rules'
+        description: |-
+          Replaces all rules if it is set. Here, the default of Rules.invite is
+          NOBODY, so that only the application adds members.
+      members:
         type: array
         items:
           type: string
-          format: uint64
-        description: 1 to 100 sequence numbers.
-  DeleteMessagesResponse:
+        description: |-
+          At most 100 users, who become members without an invitation. Banned users
+          are skipped, and other members stay.
+      unread:
+        type: string
+        format: uint64
+        description: |-
+          The number of the last messages that are unread for the members whom this
+          call adds. They can read these messages even with Rules.hide_history. What
+          a former member has read stays read.
+  EnsureRoomResponse:
     type: object
-  DeleteRoomRequest:
+    properties:
+      room:
+        $ref: '#/definitions/Room'
+        description: Without the fields that depend on a user.
+  EnsureUserRequest:
     type: object
     properties:
       operationId:
         type: string
-      roomId:
+      user:
         type: string
-  DeleteRoomResponse:
+        description: The ID of the user, as in the tokens of the application.
+      displayName:
+        type: string
+        description: |-
+          At most 256 bytes. This field and avatar_uri replace the profile that the
+          application has supplied, unless both are empty. The user cannot change a
+          field that has a value. A token with a profile replaces both fields again.
+      avatarUri:
+        type: string
+        description: At most 1,024 bytes, and not a file of the cluster.
+  EnsureUserResponse:
     type: object
   ExportAccountRequest:
     type: object
@@ -2551,6 +3493,18 @@ definitions:
           10 to 20 minutes after the call. The clock of a device may be wrong, so
           clients should ask again ten minutes after their call.
     description: FileURL is a short-lived URL of a file.
+  FindRoomRequest:
+    type: object
+    properties:
+      key:
+        type: string
+        description: As in EnsureRoomRequest.
+  FindRoomResponse:
+    type: object
+    properties:
+      room:
+        $ref: '#/definitions/Room'
+        description: Without the fields that depend on a user.
   GetOwnAccountRequest:
     type: object
   GetOwnAccountResponse:
@@ -2575,40 +3529,6 @@ definitions:
       room:
         $ref: '#/definitions/Room'
         description: The room as the caller sees it.
-  GetSettingsRequest:
-    type: object
-  GetSettingsResponse:
-    type: object
-    properties:
-      settings:
-        $ref: '#/definitions/Settings'
-        description: All settings, including the defaults.
-      hostStartsConversations:
-        type: boolean
-        description: |-
-          Whether only the application starts conversations. CreateRoom, invitations
-          and calls for a direct room that does not exist then fail with NOT_ALLOWED.
-          Users find only those with whom they share or have shared a room.
-      maxTextBytes:
-        type: integer
-        format: int32
-        description: |-
-          The limits of SendRequest.text in bytes and of SendRequest.attachments, so
-          that a client can tell its user before a send fails.
-      maxAttachments:
-        type: integer
-        format: int32
-        description: See max_text_bytes.
-      storesFiles:
-        type: boolean
-        description: |-
-          Whether the responding node has a bucket. Without one, uploads fail with
-          NO_BUCKET.
-      hostAccounts:
-        type: boolean
-        description: |-
-          Whether the application authenticates the users. Register, Login and
-          CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
   GetStatusRequest:
     type: object
   GetStatusResponse:
@@ -2686,6 +3606,224 @@ definitions:
     description: |-
       Highlights says where a search has found its terms in the text of a message.
       A client can mark these places without knowing the rules of the search.
+  ImportMessagesRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+        description: |-
+          An existing room of any kind except a thread. All its readers get the
+          messages.
+      roomKey:
+        type: string
+        description: Key of a room, which the first import creates as EnsureRoom does.
+      roomName:
+        type: string
+        description: |-
+          Name of a room, which the first import creates. The room is private, and
+          its owner is the first of the members.
+      sourceId:
+        type: string
+        description: |-
+          The ID that the room with room_name has in its source, at most 255 bytes.
+          If it is set, later imports find the room by this ID and not by the name.
+          That keeps equal names of different sources apart.
+      public:
+        type: boolean
+        description: |-
+          Lets each user read the messages for room_name, including everybody who
+          registers later. A new room is then public, and without members its first
+          sender owns it. A private room stays private.
+      directUsers:
+        type: array
+        items:
+          type: string
+        description: The two users of a direct room, which is created if it is missing.
+      displayName:
+        type: string
+        description: Texts of a room that this call creates. Only room_name gets a
+          topic.
+      topic:
+        type: string
+        description: At most 1,024 bytes.
+      members:
+        type: array
+        items:
+          type: string
+        description: |-
+          The users who could read the messages at their source. They join a public
+          or private room while it has no messages, unless they have had a role in
+          it. So a second import brings nobody back who has left or was deleted.
+          Senders do not become members.
+
+          Each request with messages lists all members. For room_key and room_name,
+          it fails if it would add messages to a private room with a member or an
+          invited user who is not listed. Use room_id to accept the current readers.
+      messages:
+        type: array
+        items:
+          $ref: '#/definitions/ImportedMessage'
+        description: |-
+          Up to 1,000 messages. Times must not decrease within the room, or within a
+          thread, which begins with its root message.
+      displayNames:
+        type: object
+        additionalProperties:
+          type: string
+        description: |-
+          Display names, by the user names in this request, for the accounts that the
+          call creates.
+      validateOnly:
+        type: boolean
+        description: |-
+          Changes nothing. It checks each message, and compares it with the room and
+          the messages that the room has, but not with the others in the request. It
+          does not check that reply_to and thread_root exist, or count pins.
+      confirmedUsers:
+        type: array
+        items:
+          type: string
+        description: |-
+          Users of this request whose accounts are known to be theirs, although they
+          have a password or come from another source.
+      userSourceIds:
+        type: object
+        additionalProperties:
+          type: string
+        description: |-
+          The IDs that users have in their source, by the user names in this request.
+          Two sources may have different users with one name. So a user needs a
+          confirmation if an earlier import has used the account with another ID, or
+          if only one of the two imports has an ID. The cluster stores only a hash.
+    description: |-
+      ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
+      needs exactly one of room_id, room_key, room_name and direct_users.
+  ImportMessagesResponse:
+    type: object
+    properties:
+      roomId:
+        type: string
+        description: Empty with validate_only, and if the room was deleted.
+      added:
+        type: integer
+        format: int32
+        description: Number of messages that the call has added, or would add.
+      existing:
+        type: integer
+        format: int32
+        description: |-
+          Number of messages whose IDs the room had already. After a retry, they
+          include those that the first attempt has added.
+      notes:
+        type: array
+        items:
+          $ref: '#/definitions/ImportNote'
+        description: Notes about the messages that were changed or skipped, in their
+          order.
+  ImportNote:
+    type: object
+    properties:
+      index:
+        type: integer
+        format: int32
+        description: Index of the message in the request.
+      kind:
+        $ref: '#/definitions/ImportNoteKind'
+        description: Whether the message was imported.
+      text:
+        type: string
+        description: Names the field, what has happened, and the next step.
+    description: ImportNote says why a message was not imported as it is.
+  ImportNoteKind:
+    type: string
+    enum:
+      - IMPORT_NOTE_KIND_UNSPECIFIED
+      - IMPORT_NOTE_KIND_CLEANED
+      - IMPORT_NOTE_KIND_EMPTY
+      - IMPORT_NOTE_KIND_REJECTED
+    default: IMPORT_NOTE_KIND_UNSPECIFIED
+    description: |-
+      ImportNoteKind says what has happened to a message with a note.
+
+       - IMPORT_NOTE_KIND_CLEANED: The message is imported without a part, such as control characters.
+       - IMPORT_NOTE_KIND_EMPTY: The message is skipped because it has no content.
+       - IMPORT_NOTE_KIND_REJECTED: The message is skipped because of an error, so its content is missing.
+  ImportedMessage:
+    type: object
+    properties:
+      id:
+        type: string
+        description: |-
+          Any text that identifies the message among those of its room and the
+          threads of this room. Required. The cluster stores only a hash.
+      sender:
+        type: string
+        description: The name of the sender.
+      createTime:
+        type: string
+        format: date-time
+        description: Required. It must be after 1970, and not in the future.
+      updateTime:
+        type: string
+        format: date-time
+        description: Time of the last edit, if there was one. The text is the last
+          version.
+      replyTo:
+        type: string
+        description: |-
+          ID of an earlier message in the same room or thread that this one quotes.
+          If there is no such message, this one is added without the quote.
+      threadRoot:
+        type: string
+        description: |-
+          ID of the earlier message in whose thread this one is a reply. If there is
+          no such message, this one is added to the room itself. Nobody follows an
+          imported thread.
+      reactions:
+        type: array
+        items:
+          $ref: '#/definitions/ImportedReaction'
+        description: |-
+          Up to 32 reactions, 8 of one user, and 1,000 of all users together. Further
+          reactions are omitted.
+      text:
+        type: string
+        description: |-
+          The fields below have the limits of raftchat.v1.SendRequest. Mentions of
+          users who are not members are omitted.
+      mentions:
+        type: array
+        items:
+          type: string
+        description: At most 50 names.
+      attachments:
+        type: array
+        items:
+          $ref: '#/definitions/Attachment'
+        description: At most 10.
+      data:
+        type: string
+        description: Custom data, at most 4,096 bytes.
+      type:
+        type: string
+        description: See raftchat.v1.Message.type.
+      pinned:
+        type: boolean
+        description: Pins the message, unless its room or thread has 100 pins.
+    description: ImportedMessage is a message of another chat.
+  ImportedReaction:
+    type: object
+    properties:
+      key:
+        type: string
+        description: An emoji or a short text, as in raftchat.v1.ReactRequest.
+      users:
+        type: array
+        items:
+          type: string
+        description: The names of the users.
+    description: ImportedReaction lists the users who have the same reaction to a
+      message.
   JoinRoomRequest:
     type: object
     properties:
@@ -2711,40 +3849,6 @@ definitions:
         type: string
   LeaveRoomResponse:
     type: object
-  ListAccountsRequest:
-    type: object
-    properties:
-      pattern:
-        type: string
-        description: |-
-          Words that must each occur anywhere in the name or in the display name. In
-          a word, * matches any characters. Case, accents and the like are ignored,
-          as in SearchMessagesRequest.words. Empty for all names. Without a public
-          directory, the whole name. At most 256 bytes.
-      pageSize:
-        type: integer
-        format: int32
-        description: |-
-          The maximum number of results. 0 means 50, and values above 500 mean 500. A
-          negative size is INVALID, and so is a malformed page_token.
-      pageToken:
-        type: string
-        description: The next_page_token of the previous page. Empty for the first
-          page.
-  ListAccountsResponse:
-    type: object
-    properties:
-      accounts:
-        type: array
-        items:
-          $ref: '#/definitions/Account'
-        description: In the order that the method describes.
-      nextPageToken:
-        type: string
-        description: |-
-          The page_token of the next page. Empty only on the last page. A page
-          without results can have a next page, because a call examines at most 500
-          records.
   ListBlockedAccountsRequest:
     type: object
   ListBlockedAccountsResponse:
@@ -2755,40 +3859,22 @@ definitions:
         items:
           type: string
         description: At most 1,000 names.
-  ListMembersRequest:
+  ListLargestAccountsRequest:
     type: object
     properties:
-      roomId:
-        type: string
       pageSize:
         type: integer
         format: int32
-      pageToken:
-        type: string
-      role:
-        $ref: '#/definitions/MemberRole'
-        description: |-
-          Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
-          for all members.
-      pattern:
-        type: string
-        description: |-
-          Only users who match; see ListAccountsRequest. It needs no public
-          directory. A pattern finds no user whose account the application hides from
-          the caller.
-  ListMembersResponse:
+        description: The number of accounts, with the default and the maximum of other
+          lists.
+  ListLargestAccountsResponse:
     type: object
     properties:
-      members:
+      accounts:
         type: array
         items:
-          $ref: '#/definitions/Member'
-        description: Oldest account first.
-      nextPageToken:
-        type: string
-        description: |-
-          See ListAccountsResponse: a page may be short or empty although more pages
-          follow.
+          $ref: '#/definitions/ManagedAccount'
+        description: In the order that the method describes.
   ListMessagesRequest:
     type: object
     properties:
@@ -2863,33 +3949,27 @@ definitions:
         description: Oldest account first.
       nextPageToken:
         type: string
-  ListRoomsRequest:
+  ListReportsRequest:
     type: object
     properties:
       pageSize:
         type: integer
         format: int32
-        description: See ListAccountsRequest for page_size and page_token, here and
-          below.
       pageToken:
         type: string
-        description: A token of the active rooms can have 32 KiB.
-      archived:
+      resolved:
         type: boolean
-        description: List the archived rooms instead of the active ones.
-  ListRoomsResponse:
+        description: List the resolved reports instead of the open reports.
+  ListReportsResponse:
     type: object
     properties:
-      rooms:
+      reports:
         type: array
         items:
-          $ref: '#/definitions/Room'
-        description: In the order that the method describes.
+          $ref: '#/definitions/ManagedReport'
+        description: Oldest first.
       nextPageToken:
         type: string
-        description: |-
-          See ListAccountsResponse: a page may be short or empty although more pages
-          follow.
   ListSavedMessagesRequest:
     type: object
     properties:
@@ -2921,6 +4001,16 @@ definitions:
         items:
           $ref: '#/definitions/Session'
         description: At most 32.
+  ListSinksRequest:
+    type: object
+  ListSinksResponse:
+    type: object
+    properties:
+      sinks:
+        type: array
+        items:
+          $ref: '#/definitions/Sink'
+        description: All sinks whose positions the cluster stores.
   ListThreadsRequest:
     type: object
     properties:
@@ -2995,8 +4085,78 @@ definitions:
           End the session with this Session.id instead of the session of the caller.
           The call has no effect if that session has already ended. This field cannot
           be combined with all.
+      pushToken:
+        type: string
+        description: |-
+          Only for a user of the application: the push token of this device, which
+          the logout removes, or empty if the device has none. If the field is not
+          set, the logout removes the push tokens of all devices of the user.
   LogoutResponse:
     type: object
+  ManagedAccount:
+    type: object
+    properties:
+      account:
+        $ref: '#/definitions/Account'
+        description: With login_time and operator, and without privacy.
+      disabled:
+        type: boolean
+        description: |-
+          The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
+          data remains, but only its export has its display name, avatar and custom
+          data.
+      storedBytes:
+        type: string
+        format: int64
+        description: |-
+          The bytes that count towards the quota; see
+          raftchat.v1.Settings.quota_bytes.
+      quotaBytes:
+        type: string
+        format: int64
+        description: Set if the account has a quota of its own. 0 means no limit.
+      fileBytes:
+        type: string
+        format: int64
+        description: |-
+          The last two fields again, for the files in the bucket; see
+          raftchat.v1.Settings.file_quota_bytes.
+      fileQuotaBytes:
+        type: string
+        format: int64
+        description: As quota_bytes, for the files.
+    description: ManagedAccount is an account as operators see it.
+  ManagedReport:
+    type: object
+    properties:
+      report:
+        $ref: '#/definitions/Report'
+        description: The complaint, with its copies of the messages.
+      createTime:
+        type: string
+        format: date-time
+        description: When the user has reported the message.
+      room:
+        $ref: '#/definitions/Room'
+        description: |-
+          The room of the message or, for a message in a thread, the room of the
+          thread.
+      messageDeleted:
+        type: boolean
+        description: Whether the reported message is deleted or has expired by now.
+      resolveTime:
+        type: string
+        format: date-time
+        description: Not set for an open report.
+      resolver:
+        type: string
+        description: |-
+          The operator who has resolved the report. Empty if that caller had no
+          account, or if the account was deleted.
+      resolution:
+        type: string
+        description: The note of ResolveReport. At most 1,024 bytes.
+    description: ManagedReport is a report as operators see it.
   MarkReadRequest:
     type: object
     properties:
@@ -3284,6 +4444,27 @@ definitions:
         description: Remove the pin instead.
   PinMessageResponse:
     type: object
+  PostRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      message:
+        $ref: '#/definitions/SendRequest'
+        description: |-
+          Its target is not a user, and its own operation_id must be empty. A
+          thread_root starts the thread if necessary.
+      sender:
+        type: string
+        description: |-
+          The user in whose name the message is sent, and whose read marker moves to
+          it. Empty sends a message with raftchat.v1.Message.system.
+  PostResponse:
+    type: object
+    properties:
+      receipt:
+        $ref: '#/definitions/Receipt'
+        description: The place and the time of the message.
   Presence:
     type: object
     properties:
@@ -3391,6 +4572,38 @@ definitions:
         format: uint64
         description: The number of users, at least 1.
     description: Reaction counts the users with the same reaction to a message.
+  ReadFileRequest:
+    type: object
+    properties:
+      uri:
+        type: string
+        description: '"chat-file:ID".'
+      offset:
+        type: string
+        format: uint64
+        description: The number of bytes to skip, at most the size of the file.
+  ReadFileResponse:
+    type: object
+    properties:
+      attachment:
+        $ref: '#/definitions/Attachment'
+        description: The whole file, as its upload has described it.
+      data:
+        type: string
+        format: byte
+        description: The next 512 KiB, or less at the end of the file.
+  ReadMessagesRequest:
+    type: object
+    properties:
+      query:
+        $ref: '#/definitions/ListMessagesRequest'
+        description: Its target is not a user.
+  ReadMessagesResponse:
+    type: object
+    properties:
+      page:
+        $ref: '#/definitions/ListMessagesResponse'
+        description: One page of the messages.
   Receipt:
     type: object
     properties:
@@ -3439,6 +4652,63 @@ definitions:
       account:
         $ref: '#/definitions/Account'
         description: The account after the call.
+  ReleaseNameRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      name:
+        type: string
+        description: The former name of an account or a public room.
+  ReleaseNameResponse:
+    type: object
+  RemoveMembersRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      members:
+        type: array
+        items:
+          type: string
+        description: At most 100 users.
+  RemoveMembersResponse:
+    type: object
+  Report:
+    type: object
+    properties:
+      id:
+        type: string
+        description: Identifies the report in raftchat.admin.v1.
+      reporter:
+        type: string
+        description: Empty if the account was deleted.
+      reason:
+        type: string
+        description: As the reporter has written it. At most 1,024 bytes.
+      message:
+        $ref: '#/definitions/Message'
+        description: |-
+          The message as it was at the time of the report, without mentions and
+          reactions.
+      context:
+        type: array
+        items:
+          $ref: '#/definitions/Message'
+        description: |-
+          Up to five messages before the reported message and five after it, oldest
+          first, as far as the rules of the room let the reporter read them. Of their
+          content, only the first 1,024 bytes of the text are copied.
+    description: |-
+      Report is a complaint about a message. The cluster keeps it for 30 days.
+
+      An author could otherwise remove the evidence, so a report has copies of the
+      messages. The copies remain when the messages are edited, deleted or expire.
+      The erasure of an account removes what that account has written, with one
+      exception: an open report keeps the name and the copies of the reported
+      message's sender, until the report is resolved or expires.
   ReportMessageRequest:
     type: object
     properties:
@@ -3453,6 +4723,19 @@ definitions:
         type: string
         description: At most 1,024 bytes. It may be empty.
   ReportMessageResponse:
+    type: object
+  ResolveReportRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      reportId:
+        type: string
+        description: The raftchat.v1.Report.id.
+      resolution:
+        type: string
+        description: A note for other operators. At most 1,024 bytes.
+  ResolveReportResponse:
     type: object
   Role:
     type: string
@@ -3947,27 +5230,6 @@ definitions:
         type: boolean
         description: Whether this is the session of the caller.
     description: Session is one login of a user.
-  SetRoleRequest:
-    type: object
-    properties:
-      operationId:
-        type: string
-      roomId:
-        type: string
-      user:
-        type: string
-        description: The name of the user.
-      role:
-        $ref: '#/definitions/MemberRole'
-        description: The new role; see SetRole.
-      endBan:
-        type: boolean
-        description: |-
-          End a ban, and have no effect on a user who is not banned. role must be
-          NONE. The caller's list of members may be outdated, so a removal never ends
-          a ban, and the end of a ban never removes a member.
-  SetRoleResponse:
-    type: object
   Settings:
     type: object
     properties:
@@ -4047,6 +5309,23 @@ definitions:
     description: |-
       Settings apply to the whole cluster. A duration of 0 means that there is no
       limit.
+  Sink:
+    type: object
+    properties:
+      name:
+        type: string
+        description: The name that the application has given the sink.
+      lag:
+        type: string
+        description: |-
+          The age of the oldest event that the sink has not processed. It can be a
+          second too high.
+      maxLag:
+        type: string
+        description: The age at which the sink skips events that it has not processed.
+    description: |-
+      Sink is the progress of a function of the application that receives all
+      events.
   StopMessageRequest:
     type: object
     properties:
@@ -4113,38 +5392,6 @@ definitions:
     description: |-
       TextRange is a part of a text. Its bounds count Unicode code points from 0,
       like the indexes of [...text] in JavaScript and of []rune(text) in Go.
-  UpdateAccountRequest:
-    type: object
-    properties:
-      operationId:
-        type: string
-      displayName:
-        type: string
-        description: At most 256 bytes.
-      avatarUri:
-        type: string
-        description: At most 1,024 bytes.
-      data:
-        type: string
-        description: At most 4,096 bytes.
-      hidePresence:
-        type: boolean
-        description: See Privacy.hide_presence.
-      hideReadMarkers:
-        type: boolean
-        description: See Privacy.hide_read_markers.
-      rejectNewContacts:
-        type: boolean
-        description: See Privacy.reject_new_contacts.
-    description: |-
-      UpdateAccountRequest has new values for the fields of Account and Privacy. A
-      field that is not set does not change, and an empty string deletes the value.
-  UpdateAccountResponse:
-    type: object
-    properties:
-      account:
-        $ref: '#/definitions/Account'
-        description: The account after the call.
   UpdateMessageRequest:
     type: object
     properties:
@@ -4204,6 +5451,17 @@ definitions:
       room:
         $ref: '#/definitions/Room'
         description: The room after the call.
+  UpdatePostRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      update:
+        $ref: '#/definitions/UpdateMessageRequest'
+        description: The message and its new content. Its own operation_id must be
+          empty.
+  UpdatePostResponse:
+    type: object
   UpdateRoomRequest:
     type: object
     properties:
@@ -4254,11 +5512,80 @@ definitions:
           The address of the device for push notifications, in the form that the
           application expects. It is deleted when the session ends. At most 2,048
           bytes.
+      oldPushToken:
+        type: string
+        description: |-
+          Only for a user of the application: the former push token of this device,
+          which push_token replaces. With an empty push_token, it is only removed.
     description: |-
       UpdateSessionRequest has new values for the session of the caller. A field
       that is not set does not change, and an empty string deletes the value.
   UpdateSessionResponse:
     type: object
+  UpdateSettingsRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      editWindow:
+        type: string
+        description: See raftchat.v1.Settings.edit_window.
+      deleteWindow:
+        type: string
+        description: See raftchat.v1.Settings.delete_window.
+      retention:
+        type: string
+        description: |-
+          The age at which messages are removed permanently. It is also the upper
+          limit for the existing rooms, unless longer_retention_allowed is set. The
+          default 0 keeps all messages. A message expires when the clocks of a
+          majority of the voters say so.
+      guestsAllowed:
+        type: boolean
+        description: See raftchat.v1.Settings.guests_allowed.
+      registrationClosed:
+        type: boolean
+        description: See raftchat.v1.Settings.registration_closed.
+      longerRetentionAllowed:
+        type: boolean
+        description: Turning it off removes the messages that rooms have kept longer.
+      quotaBytes:
+        type: string
+        format: int64
+        description: 0 means no limit. A lower quota removes no data.
+      maxFileBytes:
+        type: string
+        format: int64
+        description: From 1 byte to 5 GiB. Larger files that exist already stay.
+      fileQuotaBytes:
+        type: string
+        format: int64
+        description: 0 means no limit. A lower quota removes no files.
+      guestFileQuotaBytes:
+        type: string
+        format: int64
+        description: The same for a guest.
+      backupWindow:
+        type: string
+        description: |-
+          See GetSettingsResponse.backup_window. A shorter window deletes the older
+          part of the backup, and 0 deletes the whole backup.
+      confirmBackupDeletion:
+        type: boolean
+        description: Confirms that a shorter backup_window deletes data permanently.
+    description: |-
+      UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
+      A field that is not set does not change. Each duration is 0 or at least a
+      minute.
+  UpdateSettingsResponse:
+    type: object
+    properties:
+      settings:
+        $ref: '#/definitions/Settings'
+        description: All settings after the call.
+      backupWindow:
+        type: string
+        description: See GetSettingsResponse.backup_window.
   UserReactions:
     type: object
     properties:
@@ -4271,10 +5598,431 @@ definitions:
           type: string
         description: At most 8; see ReactRequest.key.
     description: UserReactions contains the reactions of one user to one message.
+  admin.v1.DeleteAccountRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      erase:
+        type: boolean
+        description: |-
+          Also delete all messages and reactions of the account. This takes some
+          minutes.
+  admin.v1.DeleteAccountResponse:
+    type: object
+  admin.v1.DeleteMessagesRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      seqs:
+        type: array
+        items:
+          type: string
+          format: uint64
+        description: 1 to 100 sequence numbers.
+      eraseDeletedSenders:
+        type: boolean
+        description: |-
+          If the account of a sender is deleted, also erase it, as
+          DeleteAccountRequest.erase would have done: in all rooms, and in resolved
+          reports. The message that identifies the sender may already be deleted.
+  admin.v1.DeleteMessagesResponse:
+    type: object
+  admin.v1.DeleteRoomRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+  admin.v1.DeleteRoomResponse:
+    type: object
+  admin.v1.GetSettingsRequest:
+    type: object
+  admin.v1.GetSettingsResponse:
+    type: object
+    properties:
+      settings:
+        $ref: '#/definitions/Settings'
+        description: All settings, including the defaults.
+      backupWindow:
+        type: string
+        description: |-
+          How far a restore from the continuous backup can go back, or 0 without such
+          a backup. Other users cannot read this setting.
+  admin.v1.ListAccountsRequest:
+    type: object
+    properties:
+      pattern:
+        type: string
+        description: |-
+          Parts of the name or of the display name; see
+          raftchat.v1.ListAccountsRequest.
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+  admin.v1.ListAccountsResponse:
+    type: object
+    properties:
+      accounts:
+        type: array
+        items:
+          $ref: '#/definitions/ManagedAccount'
+        description: In the order that the method describes.
+      nextPageToken:
+        type: string
+  admin.v1.ListMembersRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: List only the users with this role, which may also be BANNED
+          or INVITED.
+  admin.v1.ListMembersResponse:
+    type: object
+    properties:
+      members:
+        type: array
+        items:
+          $ref: '#/definitions/Member'
+        description: Oldest account first.
+      nextPageToken:
+        type: string
+  admin.v1.ListRoomsRequest:
+    type: object
+    properties:
+      pattern:
+        type: string
+        description: |-
+          Parts of the name or of the display name; see
+          raftchat.v1.ListAccountsRequest.
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+      user:
+        type: string
+        description: List only the rooms in which this user has a role, including
+          direct rooms.
+  admin.v1.ListRoomsResponse:
+    type: object
+    properties:
+      rooms:
+        type: array
+        items:
+          $ref: '#/definitions/Room'
+        description: |-
+          If the request names a user, role and peer are set for that user. The other
+          fields that depend on a user are never set.
+      nextPageToken:
+        type: string
+  admin.v1.SetRoleRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: BANNED, NONE, READER, MEMBER, MODERATOR or OWNER.
+      endBan:
+        type: boolean
+        description: |-
+          End a ban, and have no effect on a user who is not banned. role must be
+          NONE. The caller's list of members may be outdated, so a removal never ends
+          a ban, and the end of a ban never removes a member.
+  admin.v1.SetRoleResponse:
+    type: object
+  admin.v1.UpdateAccountRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      kind:
+        $ref: '#/definitions/AccountKind'
+        description: PERSON or BOT. UNSPECIFIED keeps the kind.
+      password:
+        type: string
+        description: As for raftchat.v1.AccountService.Register. Empty keeps the password.
+      operator:
+        type: boolean
+        description: Whether the user may call raftchat.admin.v1.
+      disabled:
+        type: boolean
+        description: See ManagedAccount.disabled.
+      endSessions:
+        type: boolean
+        description: End all sessions of the account. This revokes the tokens of a
+          bot.
+      quotaBytes:
+        type: string
+        format: int64
+        description: |-
+          A quota for this account in place of raftchat.v1.Settings.quota_bytes. It
+          also applies to a bot, and to the calls that the application makes as this
+          user. 0 means no limit, and -1 removes the account's own quota.
+      fileQuotaBytes:
+        type: string
+        format: int64
+        description: The same in place of raftchat.v1.Settings.file_quota_bytes.
+  admin.v1.UpdateAccountResponse:
+    type: object
+    properties:
+      account:
+        $ref: '#/definitions/ManagedAccount'
+        description: The account after the call.
+  raftchat.v1.DeleteAccountRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      password:
+        type: string
+        description: The current password. Empty for a guest.
+      erase:
+        type: boolean
+        description: |-
+          Also delete all messages and reactions of the account, in all rooms. This
+          takes some minutes. After a deletion without erase, only an operator can
+          erase the account, and needs the ID of one of its messages for that.
+          The answers of bots to the user are deleted too; see Message.requester.
+          An open report about the account keeps its copies; see Report.
+  raftchat.v1.DeleteAccountResponse:
+    type: object
+  raftchat.v1.DeleteMessagesRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      seqs:
+        type: array
+        items:
+          type: string
+          format: uint64
+        description: 1 to 100 sequence numbers.
+  raftchat.v1.DeleteMessagesResponse:
+    type: object
+  raftchat.v1.DeleteRoomRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+  raftchat.v1.DeleteRoomResponse:
+    type: object
+  raftchat.v1.GetSettingsRequest:
+    type: object
+  raftchat.v1.GetSettingsResponse:
+    type: object
+    properties:
+      settings:
+        $ref: '#/definitions/Settings'
+        description: All settings, including the defaults.
+      hostStartsConversations:
+        type: boolean
+        description: |-
+          Whether only the application starts conversations. CreateRoom, invitations
+          and calls for a direct room that does not exist then fail with NOT_ALLOWED.
+          Users find only those with whom they share or have shared a room.
+      maxTextBytes:
+        type: integer
+        format: int32
+        description: |-
+          The limits of SendRequest.text in bytes and of SendRequest.attachments, so
+          that a client can tell its user before a send fails.
+      maxAttachments:
+        type: integer
+        format: int32
+        description: See max_text_bytes.
+      storesFiles:
+        type: boolean
+        description: |-
+          Whether the responding node has a bucket. Without one, uploads fail with
+          NO_BUCKET.
+      hostAccounts:
+        type: boolean
+        description: |-
+          Whether the application authenticates the users. Register, Login and
+          CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
+  raftchat.v1.ListAccountsRequest:
+    type: object
+    properties:
+      pattern:
+        type: string
+        description: |-
+          Words that must each occur anywhere in the name or in the display name. In
+          a word, * matches any characters. Case, accents and the like are ignored,
+          as in SearchMessagesRequest.words. Empty for all names. Without a public
+          directory, the whole name. At most 256 bytes.
+      pageSize:
+        type: integer
+        format: int32
+        description: |-
+          The maximum number of results. 0 means 50, and values above 500 mean 500. A
+          negative size is INVALID, and so is a malformed page_token.
+      pageToken:
+        type: string
+        description: The next_page_token of the previous page. Empty for the first
+          page.
+  raftchat.v1.ListAccountsResponse:
+    type: object
+    properties:
+      accounts:
+        type: array
+        items:
+          $ref: '#/definitions/Account'
+        description: In the order that the method describes.
+      nextPageToken:
+        type: string
+        description: |-
+          The page_token of the next page. Empty only on the last page. A page
+          without results can have a next page, because a call examines at most 500
+          records.
+  raftchat.v1.ListMembersRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          Only users with this role, which may also be INVITED or BANNED. UNSPECIFIED
+          for all members.
+      pattern:
+        type: string
+        description: |-
+          Only users who match; see ListAccountsRequest. It needs no public
+          directory. A pattern finds no user whose account the application hides from
+          the caller.
+  raftchat.v1.ListMembersResponse:
+    type: object
+    properties:
+      members:
+        type: array
+        items:
+          $ref: '#/definitions/Member'
+        description: Oldest account first.
+      nextPageToken:
+        type: string
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
+  raftchat.v1.ListRoomsRequest:
+    type: object
+    properties:
+      pageSize:
+        type: integer
+        format: int32
+        description: See ListAccountsRequest for page_size and page_token, here and
+          below.
+      pageToken:
+        type: string
+        description: A token of the active rooms can have 32 KiB.
+      archived:
+        type: boolean
+        description: List the archived rooms instead of the active ones.
+  raftchat.v1.ListRoomsResponse:
+    type: object
+    properties:
+      rooms:
+        type: array
+        items:
+          $ref: '#/definitions/Room'
+        description: In the order that the method describes.
+      nextPageToken:
+        type: string
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
+  raftchat.v1.SetRoleRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: The new role; see SetRole.
+      endBan:
+        type: boolean
+        description: |-
+          End a ban, and have no effect on a user who is not banned. role must be
+          NONE. The caller's list of members may be outdated, so a removal never ends
+          a ban, and the end of a ban never removes a member.
+  raftchat.v1.SetRoleResponse:
+    type: object
+  raftchat.v1.UpdateAccountRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      displayName:
+        type: string
+        description: At most 256 bytes.
+      avatarUri:
+        type: string
+        description: At most 1,024 bytes.
+      data:
+        type: string
+        description: At most 4,096 bytes.
+      hidePresence:
+        type: boolean
+        description: See Privacy.hide_presence.
+      hideReadMarkers:
+        type: boolean
+        description: See Privacy.hide_read_markers.
+      rejectNewContacts:
+        type: boolean
+        description: See Privacy.reject_new_contacts.
+    description: |-
+      UpdateAccountRequest has new values for the fields of Account and Privacy. A
+      field that is not set does not change, and an empty string deletes the value.
+  raftchat.v1.UpdateAccountResponse:
+    type: object
+    properties:
+      account:
+        $ref: '#/definitions/Account'
+        description: The account after the call.
 securityDefinitions:
   token:
     type: apiKey
-    description: The word Bearer, a space, and the token of Login.
+    description: The word Bearer, a space, and the token of Login, a token of the
+      application, or a host key.
     name: Authorization
     in: header
 security:

@@ -39,12 +39,10 @@ for await (const event of chat.events({ onLive, signal: closed.signal })) {
 `
 
 // lostResponse loses the first response to each call, and prints the number of
-// attempts that have the operation ID of the first one. No node serves
-// HostService over HTTP, so the program responds itself.
-const lostResponse = `import { createClient } from "@connectrpc/connect";
-import { Client } from "chat-client";
+// attempts that have the operation ID of the first one.
+const lostResponse = `import { Client } from "chat-client";
+import { createHostClient } from "chat-client/admin";
 
-const { HostService } = await import(new URL("gen/raftchat/admin/v1/host_pb.js", import.meta.resolve("chat-client")));
 let ids;
 globalThis.fetch = async (_, { body, headers }) => {
   const id = (await new Response(body).text()).match(/[0-9A-Z]{26}/)?.[0];
@@ -52,7 +50,7 @@ globalThis.fetch = async (_, { body, headers }) => {
   const type = new Headers(headers).get("Content-Type");
   return new Response(type.includes("json") ? "{}" : "", { headers: { "Content-Type": type, "Chat-Index": "1" } });
 };
-const host = createClient(HostService, new Client({ endpoints: ["https://chat.example"] }).transport);
+const host = createHostClient(new Client({ endpoints: ["https://chat.example"] }));
 for (const call of [host.post, host.updatePost]) {
   ids = [];
   await call({});

@@ -30,6 +30,9 @@ const pushScript = `{
   };
 }`
 
+// isRemoval is true if the last request has an empty push token, the field 3.
+const isRemoval = `sessionUpdate.includes("\x1a\x00")`
+
 // TestPage_Push: ann turns notifications on, receives one that is updated and
 // closed, and turns them off. They follow her session, and end with a logout.
 func TestPage_Push(t *testing.T) {
@@ -56,7 +59,7 @@ func TestPage_Push(t *testing.T) {
 		tab.click(".menu button", item)
 	}
 	choose("Turn on notifications")
-	const subscribed = `sessionUpdate.includes("push.example") && subscribedKey === "key"`
+	const subscribed = `sessionUpdate.includes("push.example") && !` + isRemoval + ` && subscribedKey === "key"`
 	waitFor(t, tab, subscribed)
 
 	updates := chromedp.Events(tab, serviceworker.WorkerRegistrationUpdated)
@@ -87,7 +90,7 @@ func TestPage_Push(t *testing.T) {
 
 	tab.reload()
 	waitFor(t, tab, subscribed) // without a question
-	const unsubscribed = `!sessionUpdate.includes("push.example") && subscribedKey === ""`
+	const unsubscribed = isRemoval + ` && subscribedKey === ""`
 	choose("Turn off notifications")
 	waitFor(t, tab, unsubscribed)
 	choose("Turn on notifications")

@@ -1705,7 +1705,10 @@ type RevokeSession struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	All   bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`
 	// Another session of the account, which ends instead of the caller's.
-	Session       uint64 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	Session uint64 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	// The device that is removed with the host session. If it is not set, all
+	// devices are removed.
+	PushToken     *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1754,12 +1757,21 @@ func (x *RevokeSession) GetSession() uint64 {
 	return 0
 }
 
+func (x *RevokeSession) GetPushToken() string {
+	if x != nil && x.PushToken != nil {
+		return *x.PushToken
+	}
+	return ""
+}
+
 // UpdateSession changes the fields of the caller's session that are set in the
-// command.
+// command. In the host session, it adds the device with push_token, and removes
+// that with old_push_token.
 type UpdateSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Label         *string                `protobuf:"bytes,1,opt,name=label,proto3,oneof" json:"label,omitempty"`
 	PushToken     *string                `protobuf:"bytes,2,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
+	OldPushToken  string                 `protobuf:"bytes,3,opt,name=old_push_token,json=oldPushToken,proto3" json:"old_push_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1804,6 +1816,13 @@ func (x *UpdateSession) GetLabel() string {
 func (x *UpdateSession) GetPushToken() string {
 	if x != nil && x.PushToken != nil {
 		return *x.PushToken
+	}
+	return ""
+}
+
+func (x *UpdateSession) GetOldPushToken() string {
+	if x != nil {
+		return x.OldPushToken
 	}
 	return ""
 }
@@ -7041,14 +7060,18 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"token_hash\x18\x02 \x01(\fR\ttokenHash\x12)\n" +
 	"\x10password_version\x18\x03 \x01(\x04R\x0fpasswordVersion\x12\x1a\n" +
 	"\breplaces\x18\x04 \x01(\x04R\breplaces\x12\x18\n" +
-	"\anetwork\x18\x05 \x01(\rR\anetwork\";\n" +
+	"\anetwork\x18\x05 \x01(\rR\anetwork\"n\n" +
 	"\rRevokeSession\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x18\n" +
-	"\asession\x18\x02 \x01(\x04R\asession\"g\n" +
+	"\asession\x18\x02 \x01(\x04R\asession\x12\"\n" +
+	"\n" +
+	"push_token\x18\x03 \x01(\tH\x00R\tpushToken\x88\x01\x01B\r\n" +
+	"\v_push_token\"\x8d\x01\n" +
 	"\rUpdateSession\x12\x19\n" +
 	"\x05label\x18\x01 \x01(\tH\x00R\x05label\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"push_token\x18\x02 \x01(\tH\x01R\tpushToken\x88\x01\x01B\b\n" +
+	"push_token\x18\x02 \x01(\tH\x01R\tpushToken\x88\x01\x01\x12$\n" +
+	"\x0eold_push_token\x18\x03 \x01(\tR\foldPushTokenB\b\n" +
 	"\x06_labelB\r\n" +
 	"\v_push_token\"D\n" +
 	"\x0fRemovePushToken\x12\x12\n" +
@@ -7745,6 +7768,7 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[11].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}

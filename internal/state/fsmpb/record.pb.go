@@ -999,12 +999,14 @@ func (x *Usage) GetPoolEndMs() int64 {
 
 // Session is the session of an account. Its key is the hash of its token.
 type Session struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	Session       uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
-	CreateTimeMs  int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
-	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
-	PushToken     string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Account      uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	Session      uint64                 `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`
+	CreateTimeMs int64                  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	Label        string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
+	PushToken    string                 `protobuf:"bytes,5,opt,name=push_token,json=pushToken,proto3" json:"push_token,omitempty"`
+	// Whether the record only holds a push token of a user of the application.
+	Device        bool `protobuf:"varint,6,opt,name=device,proto3" json:"device,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1072,6 +1074,13 @@ func (x *Session) GetPushToken() string {
 		return x.PushToken
 	}
 	return ""
+}
+
+func (x *Session) GetDevice() bool {
+	if x != nil {
+		return x.Device
+	}
+	return false
 }
 
 // Room is a conversation.
@@ -4117,14 +4126,15 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"quotaBytes\x88\x01\x01\x12\x12\n" +
 	"\x04pool\x18\x06 \x01(\x04R\x04pool\x12\x1e\n" +
 	"\vpool_end_ms\x18\a \x01(\x03R\tpoolEndMsB\x0e\n" +
-	"\f_quota_bytes\"\x98\x01\n" +
+	"\f_quota_bytes\"\xb0\x01\n" +
 	"\aSession\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12$\n" +
 	"\x0ecreate_time_ms\x18\x03 \x01(\x03R\fcreateTimeMs\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
-	"push_token\x18\x05 \x01(\tR\tpushToken\"\x90\x05\n" +
+	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x16\n" +
+	"\x06device\x18\x06 \x01(\bR\x06device\"\x90\x05\n" +
 	"\x04Room\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// These limits keep one ImportMessagesRequest small.
-	maxBatchMessages, maxBatchMembers, maxBatchBytes = 1000, 100, 1 << 20
+	// These limits keep one ImportMessagesRequest below the 1 MiB of a host key.
+	maxBatchMessages, maxBatchMembers, maxBatchBytes = 1000, 100, 512 << 10
 	// maxPendingBytes limits the batches that are not full yet, because a file
 	// can alternate between any number of rooms.
 	maxPendingBytes = 16 << 20

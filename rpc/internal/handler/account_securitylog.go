@@ -32,6 +32,7 @@ var (
 	plaintextRejected    = securityEvent{"rejected a password without TLS", 10}
 	unknownToken         = securityEvent{"rejected a token without a session", 10}
 	noOperator           = securityEvent{"rejected a call of a user who is no operator", 10}
+	noHostKey            = securityEvent{"rejected a call without a host key", 10}
 	oldOperatorLogin     = securityEvent{"rejected a change by an operator without a recent login", 10}
 )
 
@@ -70,10 +71,7 @@ type eventCounts struct {
 // logSecurity records an event that the caller of ctx has caused for an
 // account.
 func (s *Service) logSecurity(ctx context.Context, e securityEvent, account string, fields ...zap.Field) {
-	source := eventSource{account: account}
-	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
-		source.address = addr.Unmap().String()
-	}
+	source := eventSource{account: account, address: s.loggedAddress(ctx)}
 	if s.securityLog.count(e, source) {
 		s.securityLog.log.Info(e.message,
 			append(fields, zap.String("account", account), zap.String("address", source.address))...)

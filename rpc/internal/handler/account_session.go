@@ -20,7 +20,14 @@ func (s accountService) Logout(ctx context.Context, r *chatpb.LogoutRequest) (*c
 	if session != 0 && r.All {
 		return nil, grpcerr.Invalid("session_id", "cannot be combined with all")
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.RevokeSession{All: r.All, Session: session})
+	if err := checkSize("push_token", r.GetPushToken(), state.MaxPushToken); err != nil {
+		return nil, err
+	}
+	command := &state.RevokeSession{All: r.All, Session: session}
+	if s.isIdentifiedByHost(ctx) {
+		command.PushToken = r.PushToken
+	}
+	_, err = s.proposeCommand(ctx, r.OperationId, command)
 	return &chatpb.LogoutResponse{}, err
 }
 
@@ -44,16 +51,20 @@ func (s accountService) ListSessions(
 func (s accountService) UpdateSession(
 	ctx context.Context, r *chatpb.UpdateSessionRequest,
 ) (*chatpb.UpdateSessionResponse, error) {
+	command := &state.UpdateSession{Label: r.Label, PushToken: r.PushToken}
 	if s.isIdentifiedByHost(ctx) {
-		return nil, chaterr.ErrHostAccounts
+		if command.OldPushToken = r.OldPushToken; r.PushToken == nil {
+			return nil, chaterr.ErrHostAccounts
+		}
 	}
 	if err := cmp.Or(
 		checkSize("label", r.GetLabel(), state.MaxDisplayName),
 		checkSize("push_token", r.GetPushToken(), state.MaxPushToken),
+		checkSize("old_push_token", r.OldPushToken, state.MaxPushToken),
 	); err != nil {
 		return nil, err
 	}
-	_, err := s.proposeCommand(ctx, r.OperationId, &state.UpdateSession{Label: r.Label, PushToken: r.PushToken})
+	_, err := s.proposeCommand(ctx, r.OperationId, command)
 	return &chatpb.UpdateSessionResponse{}, err
 }
 

@@ -73,10 +73,7 @@ func isApplicationTraffic(ctx context.Context, method string) bool {
 // withOperator marks a call as one for which an account uses its rights as an
 // operator.
 func (s *Service) withOperator(ctx context.Context, name string) context.Context {
-	c := adminCaller{name: name, started: time.Now()}
-	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
-		c.address = addr.Unmap().String()
-	}
+	c := adminCaller{name: name, address: s.loggedAddress(ctx), started: time.Now()}
 	return context.WithValue(ctx, adminCallerKey{}, c)
 }
 

@@ -19,8 +19,8 @@ type adminCaller struct {
 	name, address string    // for the audit log
 	started       time.Time // of the call; a restore to this time undoes the call
 
-	// isTrusted is true for the application, and for callers with the
-	// credentials of a node. These callers have no account.
+	// isTrusted is true for the application, and for callers with a host key or
+	// the credentials of a node. These callers have no account.
 	isTrusted bool
 }
 
@@ -32,15 +32,20 @@ func adminCallerFromContext(ctx context.Context) adminCaller {
 }
 
 // RegisterAdmin registers raftchat.admin.v1.AdminService on r. The service
-// accepts only users whose accounts have the rights of an operator.
+// accepts only operators and host keys. If there are host keys, RegisterAdmin
+// also registers HostService, which accepts only them.
 func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 	adminpb.RegisterAdminServiceServer(s.ForOperators(r), adminService{Service: s})
+	if len(s.options.HostKeys) > 0 {
+		w := wrappingRegistrar{registrar: r, service: s, admit: s.requireHostKey, authorize: s.authorizeHostKey}
+		adminpb.RegisterHostServiceServer(w, hostService{Service: s})
+	}
 }
 
 // ForOperators wraps r. The services that are registered on the result accept
-// only users whose accounts have the rights of an operator.
+// only host keys, and users whose accounts have the rights of an operator.
 func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
-	return wrappingRegistrar{r, s, s.authorizeOperator}
+	return wrappingRegistrar{registrar: r, service: s, authorize: s.authorizeOperator}
 }
 
 // RegisterTrustedAdmin registers AdminService and HostService of
@@ -53,7 +58,7 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 		c := adminCaller{name: name, address: address, started: time.Now(), isTrusted: true}
 		return context.WithValue(ctx, adminCallerKey{}, c), s.waitLinearizable(ctx)
 	}
-	w := wrappingRegistrar{r, s, authorize}
+	w := wrappingRegistrar{registrar: r, service: s, authorize: authorize}
 	adminpb.RegisterAdminServiceServer(w, adminService{Service: s})
 	adminpb.RegisterHostServiceServer(w, hostService{Service: s})
 }
@@ -68,6 +73,9 @@ var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator 
 // do not wait, because operators need these methods most when there is no
 // leader.
 func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
+	if s.hostKeyOf(ctx) != 0 {
+		return s.authorizeHostKey(ctx, method)
+	}
 	ctx, err := s.authenticateCall(ctx, method)
 	if err == nil && methodAccess[method] != accessRead {
 		err = s.waitLinearizable(ctx)

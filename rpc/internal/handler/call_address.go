@@ -55,6 +55,14 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 	}
 }
 
+// loggedAddress returns the IP address of the client for a log, or "".
+func (s *Service) loggedAddress(ctx context.Context) string {
+	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
+		return addr.Unmap().String()
+	}
+	return ""
+}
+
 // requireSecureTransport returns ErrTLSRequired if somebody between the client
 // and this node can read a password in the call.
 func (s *Service) requireSecureTransport(ctx context.Context) error {

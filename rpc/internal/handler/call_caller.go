@@ -56,9 +56,12 @@ func viewerOf(ctx context.Context, v *state.View) *state.Viewer {
 }
 
 // isUserCall reports whether the caller of a status method is an authenticated
-// user. It returns false if an error or a panic prevents the check, because a
-// failed node must still report its status.
+// user, or has a host key. It returns false if an error or a panic prevents the
+// check, because a failed node must still report its status.
 func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
+	if s.hostKeyOf(ctx) != 0 {
+		return s.clientAddressOf(ctx).isPrivate
+	}
 	err := s.runWithRecover(method, func() error {
 		_, byHost, err := s.identifyByHost(ctx)
 		if isUser = byHost; byHost || err != nil {

@@ -17,15 +17,35 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// hostService implements raftchat.admin.v1.HostService. Only
-// RegisterTrustedAdmin registers it, so no account can call it, not even that
-// of an operator.
+// hostService implements raftchat.admin.v1.HostService. No account can call it,
+// not even that of an operator.
 type hostService struct {
 	adminpb.UnsafeHostServiceServer
 	*Service
 }
 
 var _ adminpb.HostServiceServer = hostService{}
+
+func (s hostService) EnsureUser(
+	ctx context.Context, r *adminpb.EnsureUserRequest,
+) (*adminpb.EnsureUserResponse, error) {
+	name, err := s.accountName("user", r.User)
+	user := Identity{ID: name, DisplayName: r.DisplayName, AvatarURI: r.AvatarUri}
+	displayName, avatarURI := user.profile()
+	if avatarURI != r.AvatarUri {
+		err = grpcerr.Invalid("avatar_uri", "must have at most %d bytes, and must not name a file of the cluster; "+
+			"use a URL", state.MaxTopic)
+	}
+	if err := cmp.Or(err, checkSize("display_name", r.DisplayName, state.MaxDisplayName)); err != nil {
+		return nil, err
+	}
+	a, err := s.ensureHostAccount(ctx, user, false)
+	if err == nil && displayName+avatarURI != "" && a.NeedsHostProfile(displayName, avatarURI) {
+		change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName, AvatarUri: avatarURI}
+		_, err = s.proposeCommand(ctx, r.OperationId, change)
+	}
+	return &adminpb.EnsureUserResponse{}, err
+}
 
 func (s hostService) EnsureRoom(
 	ctx context.Context, r *adminpb.EnsureRoomRequest,

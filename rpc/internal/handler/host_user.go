@@ -32,6 +32,9 @@ func (s *Service) identifyByHost(ctx context.Context) (user Identity, byHost boo
 	if id, ok := localUser(ctx); ok {
 		return Identity{ID: id}, true, nil
 	}
+	if s.hostKeyOf(ctx) != 0 { // the Authenticator may log a token, or pass it on
+		return Identity{}, true, errHostKeyIsNoUser
+	}
 	if s.options.Authenticator == nil {
 		return Identity{}, false, nil
 	}

@@ -173,6 +173,7 @@ type Policy struct {
 	BatchAuthorizer         func(ctx context.Context, actions []Action) (allowed []bool, err error)
 	BeforeCommit            func(ctx context.Context, a Action, draft *chatpb.SendRequest) error
 	TrustedProxies          Proxies
+	HostKeys                HostKeys
 	HostStartsConversations bool
 	PublicDirectory         bool
 	ReservedNames           []string
@@ -300,7 +301,7 @@ func New(o Options) *Service {
 // [guard.ReceiveRequest], whose ProtoReflect().Interface() has the generated
 // type. No interceptor sees a secret; see interceptWithoutSecrets.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
-	w := wrappingRegistrar{r, s, s.authenticateCall}
+	w := wrappingRegistrar{registrar: r, service: s, authorize: s.authenticateCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
 	chatpb.RegisterRoomServiceServer(w, roomService{Service: s})
 	chatpb.RegisterMessageServiceServer(w, messageService{Service: s})
@@ -315,6 +316,9 @@ type wrappingRegistrar struct {
 	registrar grpc.ServiceRegistrar
 	service   *Service
 	authorize authorizeFunc
+
+	// admit rejects a unary call before its request is decoded. It may be nil.
+	admit func(context.Context) error
 }
 
 // authorizeFunc checks the caller of a method, and returns the context for its
@@ -325,7 +329,7 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	wrapped := *d
 	wrapped.Methods, wrapped.Streams = nil, nil
 	for _, m := range d.Methods {
-		wrapped.Methods = append(wrapped.Methods, w.service.wrapUnary(m, w.authorize))
+		wrapped.Methods = append(wrapped.Methods, w.service.wrapUnary(d.ServiceName, m, w))
 	}
 	for _, m := range d.Streams {
 		wrapped.Streams = append(wrapped.Streams, w.service.wrapStream(d.ServiceName, m, w.authorize))
@@ -335,7 +339,7 @@ func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 
 // wrapUnary adds the steps that all unary methods have in common. The
 // interceptor of the application runs around these steps.
-func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.MethodDesc {
+func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegistrar) grpc.MethodDesc {
 	intercept := func(
 		ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 	) (resp any, err error) {
@@ -346,7 +350,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 			s.options.ObserveRequest(info.FullMethod, time.Since(start))
 		}()
 		err = s.handleCall(ctx, info.FullMethod, func() error {
-			ctx, err := authorize(ctx, info.FullMethod)
+			ctx, err := w.authorize(ctx, info.FullMethod)
 			if err != nil {
 				return err
 			}
@@ -363,6 +367,11 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 	handler := func(
 		srv any, ctx context.Context, decode func(any) error, hostInterceptor grpc.UnaryServerInterceptor,
 	) (any, error) {
+		if w.admit != nil {
+			if err := w.admit(ctx); err != nil {
+				return nil, s.toStatus(fmt.Sprintf("/%s/%s", service, desc.MethodName), err)
+			}
+		}
 		chain := intercept
 		if hostInterceptor != nil {
 			chain = func(
@@ -375,7 +384,7 @@ func (s *Service) wrapUnary(desc grpc.MethodDesc, authorize authorizeFunc) grpc.
 		}
 		return desc.Handler(srv, ctx, func(req any) error {
 			defer guard.UntrackSmallRequest(ctx, req)
-			if _, ok := req.(*adminpb.ImportMessagesRequest); ok { // only trusted servers have this method
+			if _, ok := req.(*adminpb.ImportMessagesRequest); ok { // its caller is known to be trusted
 				return decode(req)
 			}
 			return guard.ReceiveRequest(decode, req)

@@ -29,6 +29,10 @@ import (
 // Options are the parts of the node about which a [Reporter] reports. All
 // fields are required, except for PeerTLS.
 type Options struct {
+	// CheckAuthenticator returns the present fault of the Authenticator. It must
+	// not block, and may be nil.
+	CheckAuthenticator func() error
+
 	// NodeID, Advertise and PeerTLS are the options of the node.
 	NodeID, Advertise string
 	PeerTLS           *tls.Config
@@ -229,6 +233,13 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 		findings = append(findings, cluster.Warning(cluster.OldSecretAccepted, o.NodeID,
 			o.NodeID+" still accepts the old cluster secret",
 			"when all nodes have the new secret, restart it without the old one"))
+	}
+	if o.CheckAuthenticator != nil {
+		if err := o.CheckAuthenticator(); err != nil {
+			findings = append(findings, cluster.Warning(cluster.AuthenticatorFails, o.NodeID,
+				fmt.Sprintf("the Authenticator of %s has a fault: %v", o.NodeID, err),
+				"check the identity provider, and this node's way to it"))
+		}
 	}
 	if addr, ok := r.handlers.SharedAddress(); ok && !isLocalhost(o.Advertise) {
 		findings = append(findings, cluster.Warning(cluster.ClientsShareAddress, o.NodeID,

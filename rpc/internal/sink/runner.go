@@ -32,10 +32,11 @@ const (
 )
 
 // Sink is a sink of the application. The type Sink of package chat describes
-// MaxLag and Deliver.
+// Delay and Deliver. MaxLag includes the Delay here.
 type Sink struct {
 	Name    string
 	MaxLag  time.Duration
+	Delay   time.Duration
 	Deliver func(context.Context, []state.SinkEvent) error
 	Queue   Queue // nil if events are processed when Deliver returns
 }

@@ -45,6 +45,7 @@ type worker struct {
 	delivered, committed state.Position
 	commitTime           time.Time
 	limit                int // number of events for the next call
+	delay                delay
 
 	// returned is closed when the last call of Deliver has returned. It is nil
 	// before the first call.
@@ -110,10 +111,15 @@ func (w *worker) deliverNext() error {
 		w.term = term
 	}
 	applied, last, registered := w.runner.options.State.Applied(), w.delivered, false
+	var waitsSinceMS int64 // time of the first event whose Delay has not passed
 	events, err := readState(w.runner, func(v *state.View) (events []state.SinkEvent, err error) {
 		s, err := v.Sink(w.Name)
 		if registered = s.GetMaxLagMs() == w.MaxLag.Milliseconds(); registered {
-			events, last, err = v.SinkEvents(s, w.delivered, w.limit)
+			limit := w.limit
+			if w.Delay > 0 {
+				limit, waitsSinceMS = v.CountDueSinkEvents(s, w.delivered, limit, w.delay.dueAt(time.Now(), w.Delay, applied))
+			}
+			events, last, err = v.SinkEvents(s, w.delivered, limit)
 		}
 		return events, err
 	})
@@ -137,7 +143,11 @@ func (w *worker) deliverNext() error {
 		}
 	}
 	w.failure.Store(nil)
-	if last == w.delivered {
+	switch {
+	case last != w.delivered:
+	case waitsSinceMS != 0:
+		wait.Sleep(w.runner.running, min(time.Until(time.UnixMilli(waitsSinceMS).Add(w.Delay)), leaderInterval))
+	default:
 		err = w.waitApplied(applied + 1)
 	}
 	w.delivered, w.limit = last, min(2*w.limit, maxEvents)

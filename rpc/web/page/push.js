@@ -3,7 +3,8 @@
 import { session, t } from "./ui.js";
 
 // A browser has one push subscription for all tabs. So localStorage holds the
-// user of that subscription, and the key of the server.
+// user of that subscription and the key of the server, and what the function
+// logout of ui.js needs to end the subscription.
 const storageKey = "chat push";
 const stored = () => JSON.parse(localStorage.getItem(storageKey) ?? "{}");
 const isOn = () => Notification.permission === "granted" && stored().user === session.user;
@@ -51,18 +52,20 @@ async function turnOn() {
  */
 export async function turnOff() {
   if (!isOn()) return;
+  const oldPushToken = stored().token;
   localStorage.removeItem(storageKey);
-  await Promise.allSettled([unsubscribe(), session.client.accounts.updateSession({ pushToken: "" })]);
+  await Promise.allSettled([unsubscribe(), session.client.accounts.updateSession({ pushToken: "", oldPushToken })]);
 }
 
 async function subscribe() {
   const { client, user } = session;
   if (stored().user !== user || stored().key !== serverKey) await unsubscribe();
   await navigator.serviceWorker.register(workerURL);
-  const { pushManager } = await navigator.serviceWorker.ready;
+  const { pushManager, scope } = await navigator.serviceWorker.ready;
   const subscription = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: serverKey });
-  await client.accounts.updateSession({ pushToken: JSON.stringify(subscription) });
-  localStorage.setItem(storageKey, JSON.stringify({ user, key: serverKey }));
+  const token = JSON.stringify(subscription);
+  await client.accounts.updateSession({ pushToken: token, oldPushToken: stored().token });
+  localStorage.setItem(storageKey, JSON.stringify({ user, key: serverKey, token, scope }));
 }
 
 async function unsubscribe() {

@@ -8,5 +8,5 @@
   marked: MIT
 */
 import "./client.js";
-import "./ui/chunk-H5FSTXIQ.js";
-export * from "./ui/index-5OL3DCQC.js";
+import "./ui/chunk-UINGCB5A.js";
+export * from "./ui/index-6ASFKSM3.js";

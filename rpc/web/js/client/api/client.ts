@@ -212,6 +212,15 @@ export class Client {
   }
 
   /**
+   * The push token that this client has stored with accounts.updateSession, or
+   * "". A logout removes it. If the application manages the users, store the
+   * token at each start, because it identifies the device.
+   */
+  get pushToken(): string {
+    return this.#session.pushToken;
+  }
+
+  /**
    * The transport of all calls. It selects the node, and adds the token and the
    * operation ID. createAdminClient builds its client on this transport.
    */

@@ -12,6 +12,9 @@ export class Session {
   /** The name of the user whom the application must identify, or "". */
   user = "";
 
+  /** The push token that the last call of UpdateSession has stored, or "". */
+  pushToken = "";
+
   #token = "";
   #login = new AbortController();
 

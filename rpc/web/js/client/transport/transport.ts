@@ -80,7 +80,16 @@ export class FailoverTransport implements Transport {
     header: HeadersInit | undefined,
     init: MessageInitShape<I>,
   ): Promise<UnaryResponse<I, O>> {
+    // The users of the application share one session among their devices, so
+    // these requests name the device by its push token.
+    const { pushToken = this.session.pushToken, oldPushToken } = init as Record<string, string | undefined>;
+    if (method.name === "Logout") init = { ...init, pushToken };
+    if (method.name === "UpdateSession") init = { ...init, oldPushToken: oldPushToken || this.session.pushToken };
     const call = this.#call(method, signal, timeoutMs, header, init);
+    if (method.name === "UpdateSession") {
+      await call;
+      this.session.pushToken = pushToken;
+    }
     if (endsSession(method, init)) return call.then((response) => (this.session.end(), response));
     if (!replacesSession(method)) return call;
     const old = this.session.token;

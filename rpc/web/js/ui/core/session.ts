@@ -1,4 +1,5 @@
 import { Client, Mirror, reason, retryable, type Account, type Options, type Settings } from "chat-client";
+import { removePushTokens } from "./push.ts";
 import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin, type Store } from "./storage.ts";
 
 /**
@@ -164,6 +165,8 @@ class Session {
   async logOut() {
     const login = this.#usesLogins ? readLogin() : undefined;
     const user = login?.user || this.user || this.#configuration.user || "";
+    // The push token of a login ends with its session.
+    const removal = login || removePushTokens(this.#configuration, this.client?.pushToken);
     if (login) writeLogin();
     this.#forget(user);
     const channel = this.#logouts ?? new BroadcastChannel(logoutChannel);
@@ -171,6 +174,7 @@ class Session {
     if (!this.#logouts) channel.close();
     // If the call fails, the session expires by itself.
     if (login) await new Client({ ...this.#configuration, token: login.token }).logout().catch(() => {});
+    await removal;
   }
 
   #start() {
@@ -342,7 +346,8 @@ export const configure = (configuration: Configuration) => session.configure(con
  * promise. Call it when a user logs out of the application. On a page that does
  * not know the user, it applies to all users of the browser.
  *
- * After a login with <chat-app>, it also removes the token and ends the session
- * in the cluster. The promise waits up to 30 seconds for that, and never fails.
+ * It also removes the push token of this browser from the cluster, so await it
+ * before the application ends its own login. After a login with <chat-app>, it
+ * ends the session. The promise waits up to 30 seconds, and never fails.
  */
 export const logout = (): Promise<void> => session.logOut();

@@ -16,7 +16,60 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/host.proto.
  */
 export const file_raftchat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSLCAQoRRW5zdXJlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgsKA2tleRgCIAEoCRIZCgxkaXNwbGF5X25hbWUYAyABKAlIAIgBARIRCgRkYXRhGAQgASgJSAGIAQESIQoFcnVsZXMYBSABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIPCgdtZW1iZXJzGAYgAygJEg4KBnVucmVhZBgHIAEoBEIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhIjUKEkVuc3VyZVJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSIeCg9GaW5kUm9vbVJlcXVlc3QSCwoDa2V5GAEgASgJIjMKEEZpbmRSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iTgoUUmVtb3ZlTWVtYmVyc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHbWVtYmVycxgDIAMoCSIXChVSZW1vdmVNZW1iZXJzUmVzcG9uc2UiXgoLUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC5yYWZ0Y2hhdC52MS5TZW5kUmVxdWVzdBIOCgZzZW5kZXIYAyABKAkiNQoMUG9zdFJlc3BvbnNlEiUKB3JlY2VpcHQYASABKAsyFC5yYWZ0Y2hhdC52MS5SZWNlaXB0IlwKEUFwcGVuZFBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZhcHBlbmQYAiABKAsyIS5yYWZ0Y2hhdC52MS5BcHBlbmRNZXNzYWdlUmVxdWVzdCIUChJBcHBlbmRQb3N0UmVzcG9uc2UiXAoRVXBkYXRlUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBnVwZGF0ZRgCIAEoCzIhLnJhZnRjaGF0LnYxLlVwZGF0ZU1lc3NhZ2VSZXF1ZXN0IhQKElVwZGF0ZVBvc3RSZXNwb25zZSJGChNSZWFkTWVzc2FnZXNSZXF1ZXN0Ei8KBXF1ZXJ5GAEgASgLMiAucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVxdWVzdCJHChRSZWFkTWVzc2FnZXNSZXNwb25zZRIvCgRwYWdlGAEgASgLMiEucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVzcG9uc2UiLgoPUmVhZEZpbGVSZXF1ZXN0EgsKA3VyaRgBIAEoCRIOCgZvZmZzZXQYAiABKAQiTQoQUmVhZEZpbGVSZXNwb25zZRIrCgphdHRhY2htZW50GAEgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIrYEChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSEQoJc291cmNlX2lkGAwgASgJEg4KBnB1YmxpYxgNIAEoCBIUCgxkaXJlY3RfdXNlcnMYAyADKAkSFAoMZGlzcGxheV9uYW1lGAQgASgJEg0KBXRvcGljGAUgASgJEg8KB21lbWJlcnMYBiADKAkSNAoIbWVzc2FnZXMYByADKAsyIi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2USUQoNZGlzcGxheV9uYW1lcxgIIAMoCzI6LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5EaXNwbGF5TmFtZXNFbnRyeRIVCg12YWxpZGF0ZV9vbmx5GAkgASgIEhcKD2NvbmZpcm1lZF91c2VycxgLIAMoCRJUCg91c2VyX3NvdXJjZV9pZHMYDiADKAsyOy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuVXNlclNvdXJjZUlkc0VudHJ5GjMKEURpc3BsYXlOYW1lc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaNAoSVXNlclNvdXJjZUlkc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi6AIKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRI2CglyZWFjdGlvbnMYByADKAsyIy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFJlYWN0aW9uEgwKBHRleHQYCCABKAkSEAoIbWVudGlvbnMYCSADKAkSLAoLYXR0YWNobWVudHMYCiADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkieAoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEiwKBW5vdGVzGAQgAygLMh0ucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZSJaCgpJbXBvcnROb3RlEg0KBWluZGV4GAEgASgFEi8KBGtpbmQYAiABKA4yIS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlS2luZBIMCgR0ZXh0GAMgASgJKosBCg5JbXBvcnROb3RlS2luZBIgChxJTVBPUlRfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYSU1QT1JUX05PVEVfS0lORF9DTEVBTkVEEAESGgoWSU1QT1JUX05PVEVfS0lORF9FTVBUWRACEh0KGUlNUE9SVF9OT1RFX0tJTkRfUkVKRUNURUQQAzK9BgoLSG9zdFNlcnZpY2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJhChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCSIUChJFbnN1cmVVc2VyUmVzcG9uc2UiwgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEiEKBXJ1bGVzGAUgASgLMhIucmFmdGNoYXQudjEuUnVsZXMSDwoHbWVtYmVycxgGIAMoCRIOCgZ1bnJlYWQYByABKARCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YSI1ChJFbnN1cmVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iHgoPRmluZFJvb21SZXF1ZXN0EgsKA2tleRgBIAEoCSIzChBGaW5kUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIl4KC1Bvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIpCgdtZXNzYWdlGAIgASgLMhgucmFmdGNoYXQudjEuU2VuZFJlcXVlc3QSDgoGc2VuZGVyGAMgASgJIjUKDFBvc3RSZXNwb25zZRIlCgdyZWNlaXB0GAEgASgLMhQucmFmdGNoYXQudjEuUmVjZWlwdCJcChFBcHBlbmRQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGYXBwZW5kGAIgASgLMiEucmFmdGNoYXQudjEuQXBwZW5kTWVzc2FnZVJlcXVlc3QiFAoSQXBwZW5kUG9zdFJlc3BvbnNlIlwKEVVwZGF0ZVBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZ1cGRhdGUYAiABKAsyIS5yYWZ0Y2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdCIUChJVcGRhdGVQb3N0UmVzcG9uc2UiRgoTUmVhZE1lc3NhZ2VzUmVxdWVzdBIvCgVxdWVyeRgBIAEoCzIgLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QiRwoUUmVhZE1lc3NhZ2VzUmVzcG9uc2USLwoEcGFnZRgBIAEoCzIhLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIk0KEFJlYWRGaWxlUmVzcG9uc2USKwoKYXR0YWNobWVudBgBIAEoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgCIAEoDCK2BAoVSW1wb3J0TWVzc2FnZXNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYCiABKAkSEQoJcm9vbV9uYW1lGAIgASgJEhEKCXNvdXJjZV9pZBgMIAEoCRIOCgZwdWJsaWMYDSABKAgSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjQKCG1lc3NhZ2VzGAcgAygLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlElEKDWRpc3BsYXlfbmFtZXMYCCADKAsyOi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuRGlzcGxheU5hbWVzRW50cnkSFQoNdmFsaWRhdGVfb25seRgJIAEoCBIXCg9jb25maXJtZWRfdXNlcnMYCyADKAkSVAoPdXNlcl9zb3VyY2VfaWRzGA4gAygLMjsucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LlVzZXJTb3VyY2VJZHNFbnRyeRozChFEaXNwbGF5TmFtZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjQKElVzZXJTb3VyY2VJZHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIugCCg9JbXBvcnRlZE1lc3NhZ2USCgoCaWQYASABKAkSDgoGc2VuZGVyGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgt1cGRhdGVfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YBSABKAkSEwoLdGhyZWFkX3Jvb3QYBiABKAkSNgoJcmVhY3Rpb25zGAcgAygLMiMucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEiwKC2F0dGFjaG1lbnRzGAogAygLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAsgASgJEgwKBHR5cGUYDCABKAkSDgoGcGlubmVkGA0gASgIIi4KEEltcG9ydGVkUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBXVzZXJzGAIgAygJIngKFkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USDwoHcm9vbV9pZBgBIAEoCRINCgVhZGRlZBgCIAEoBRIQCghleGlzdGluZxgDIAEoBRIsCgVub3RlcxgEIAMoCzIdLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGUiWgoKSW1wb3J0Tm90ZRINCgVpbmRleBgBIAEoBRIvCgRraW5kGAIgASgOMiEucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqLAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIdChlJTVBPUlRfTk9URV9LSU5EX1JFSkVDVEVEEAMymAcKC0hvc3RTZXJ2aWNlElkKCkVuc3VyZVVzZXISJC5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVVzZXJSZXNwb25zZRJZCgpFbnN1cmVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVzcG9uc2USUwoIRmluZFJvb20SIi5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEmIKDVJlbW92ZU1lbWJlcnMSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRJHCgRQb3N0Eh4ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaHy5yYWZ0Y2hhdC5hZG1pbi52MS5Qb3N0UmVzcG9uc2USWQoKQXBwZW5kUG9zdBIkLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElkKClVwZGF0ZVBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXNwb25zZRJfCgxSZWFkTWVzc2FnZXMSJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GicucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USUwoIUmVhZEZpbGUSIi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEmUKDkltcG9ydE1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+
+/**
+ * @generated from message raftchat.admin.v1.EnsureUserRequest
+ */
+export type EnsureUserRequest = Message<"raftchat.admin.v1.EnsureUserRequest"> & {
+  /**
+   * @generated from field: string operation_id = 1;
+   */
+  operationId: string;
+
+  /**
+   * The ID of the user, as in the tokens of the application.
+   *
+   * @generated from field: string user = 2;
+   */
+  user: string;
+
+  /**
+   * At most 256 bytes. This field and avatar_uri replace the profile that the
+   * application has supplied, unless both are empty. The user cannot change a
+   * field that has a value. A token with a profile replaces both fields again.
+   *
+   * @generated from field: string display_name = 3;
+   */
+  displayName: string;
+
+  /**
+   * At most 1,024 bytes, and not a file of the cluster.
+   *
+   * @generated from field: string avatar_uri = 4;
+   */
+  avatarUri: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.EnsureUserRequest.
+ * Use `create(EnsureUserRequestSchema)` to create a new message.
+ */
+export const EnsureUserRequestSchema: GenMessage<EnsureUserRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 0);
+
+/**
+ * @generated from message raftchat.admin.v1.EnsureUserResponse
+ */
+export type EnsureUserResponse = Message<"raftchat.admin.v1.EnsureUserResponse"> & {
+};
+
+/**
+ * Describes the message raftchat.admin.v1.EnsureUserResponse.
+ * Use `create(EnsureUserResponseSchema)` to create a new message.
+ */
+export const EnsureUserResponseSchema: GenMessage<EnsureUserResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 1);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureRoomRequest
@@ -81,7 +134,7 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
  * Use `create(EnsureRoomRequestSchema)` to create a new message.
  */
 export const EnsureRoomRequestSchema: GenMessage<EnsureRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 0);
+  messageDesc(file_raftchat_admin_v1_host, 2);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureRoomResponse
@@ -100,7 +153,7 @@ export type EnsureRoomResponse = Message<"raftchat.admin.v1.EnsureRoomResponse">
  * Use `create(EnsureRoomResponseSchema)` to create a new message.
  */
 export const EnsureRoomResponseSchema: GenMessage<EnsureRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 1);
+  messageDesc(file_raftchat_admin_v1_host, 3);
 
 /**
  * @generated from message raftchat.admin.v1.FindRoomRequest
@@ -119,7 +172,7 @@ export type FindRoomRequest = Message<"raftchat.admin.v1.FindRoomRequest"> & {
  * Use `create(FindRoomRequestSchema)` to create a new message.
  */
 export const FindRoomRequestSchema: GenMessage<FindRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 2);
+  messageDesc(file_raftchat_admin_v1_host, 4);
 
 /**
  * @generated from message raftchat.admin.v1.FindRoomResponse
@@ -138,7 +191,7 @@ export type FindRoomResponse = Message<"raftchat.admin.v1.FindRoomResponse"> & {
  * Use `create(FindRoomResponseSchema)` to create a new message.
  */
 export const FindRoomResponseSchema: GenMessage<FindRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 3);
+  messageDesc(file_raftchat_admin_v1_host, 5);
 
 /**
  * @generated from message raftchat.admin.v1.RemoveMembersRequest
@@ -167,7 +220,7 @@ export type RemoveMembersRequest = Message<"raftchat.admin.v1.RemoveMembersReque
  * Use `create(RemoveMembersRequestSchema)` to create a new message.
  */
 export const RemoveMembersRequestSchema: GenMessage<RemoveMembersRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 4);
+  messageDesc(file_raftchat_admin_v1_host, 6);
 
 /**
  * @generated from message raftchat.admin.v1.RemoveMembersResponse
@@ -180,7 +233,7 @@ export type RemoveMembersResponse = Message<"raftchat.admin.v1.RemoveMembersResp
  * Use `create(RemoveMembersResponseSchema)` to create a new message.
  */
 export const RemoveMembersResponseSchema: GenMessage<RemoveMembersResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 5);
+  messageDesc(file_raftchat_admin_v1_host, 7);
 
 /**
  * @generated from message raftchat.admin.v1.PostRequest
@@ -213,7 +266,7 @@ export type PostRequest = Message<"raftchat.admin.v1.PostRequest"> & {
  * Use `create(PostRequestSchema)` to create a new message.
  */
 export const PostRequestSchema: GenMessage<PostRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 6);
+  messageDesc(file_raftchat_admin_v1_host, 8);
 
 /**
  * @generated from message raftchat.admin.v1.PostResponse
@@ -232,7 +285,7 @@ export type PostResponse = Message<"raftchat.admin.v1.PostResponse"> & {
  * Use `create(PostResponseSchema)` to create a new message.
  */
 export const PostResponseSchema: GenMessage<PostResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 7);
+  messageDesc(file_raftchat_admin_v1_host, 9);
 
 /**
  * @generated from message raftchat.admin.v1.AppendPostRequest
@@ -259,7 +312,7 @@ export type AppendPostRequest = Message<"raftchat.admin.v1.AppendPostRequest"> &
  * Use `create(AppendPostRequestSchema)` to create a new message.
  */
 export const AppendPostRequestSchema: GenMessage<AppendPostRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 8);
+  messageDesc(file_raftchat_admin_v1_host, 10);
 
 /**
  * @generated from message raftchat.admin.v1.AppendPostResponse
@@ -272,7 +325,7 @@ export type AppendPostResponse = Message<"raftchat.admin.v1.AppendPostResponse">
  * Use `create(AppendPostResponseSchema)` to create a new message.
  */
 export const AppendPostResponseSchema: GenMessage<AppendPostResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 9);
+  messageDesc(file_raftchat_admin_v1_host, 11);
 
 /**
  * @generated from message raftchat.admin.v1.UpdatePostRequest
@@ -296,7 +349,7 @@ export type UpdatePostRequest = Message<"raftchat.admin.v1.UpdatePostRequest"> &
  * Use `create(UpdatePostRequestSchema)` to create a new message.
  */
 export const UpdatePostRequestSchema: GenMessage<UpdatePostRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 10);
+  messageDesc(file_raftchat_admin_v1_host, 12);
 
 /**
  * @generated from message raftchat.admin.v1.UpdatePostResponse
@@ -309,7 +362,7 @@ export type UpdatePostResponse = Message<"raftchat.admin.v1.UpdatePostResponse">
  * Use `create(UpdatePostResponseSchema)` to create a new message.
  */
 export const UpdatePostResponseSchema: GenMessage<UpdatePostResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 11);
+  messageDesc(file_raftchat_admin_v1_host, 13);
 
 /**
  * @generated from message raftchat.admin.v1.ReadMessagesRequest
@@ -328,7 +381,7 @@ export type ReadMessagesRequest = Message<"raftchat.admin.v1.ReadMessagesRequest
  * Use `create(ReadMessagesRequestSchema)` to create a new message.
  */
 export const ReadMessagesRequestSchema: GenMessage<ReadMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 12);
+  messageDesc(file_raftchat_admin_v1_host, 14);
 
 /**
  * @generated from message raftchat.admin.v1.ReadMessagesResponse
@@ -347,7 +400,7 @@ export type ReadMessagesResponse = Message<"raftchat.admin.v1.ReadMessagesRespon
  * Use `create(ReadMessagesResponseSchema)` to create a new message.
  */
 export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 13);
+  messageDesc(file_raftchat_admin_v1_host, 15);
 
 /**
  * @generated from message raftchat.admin.v1.ReadFileRequest
@@ -373,7 +426,7 @@ export type ReadFileRequest = Message<"raftchat.admin.v1.ReadFileRequest"> & {
  * Use `create(ReadFileRequestSchema)` to create a new message.
  */
 export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 14);
+  messageDesc(file_raftchat_admin_v1_host, 16);
 
 /**
  * @generated from message raftchat.admin.v1.ReadFileResponse
@@ -399,11 +452,11 @@ export type ReadFileResponse = Message<"raftchat.admin.v1.ReadFileResponse"> & {
  * Use `create(ReadFileResponseSchema)` to create a new message.
  */
 export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 15);
+  messageDesc(file_raftchat_admin_v1_host, 17);
 
 /**
- * ImportMessagesRequest may have up to 4 MiB. It needs exactly one of room_id,
- * room_key, room_name and direct_users.
+ * ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
+ * needs exactly one of room_id, room_key, room_name and direct_users.
  *
  * @generated from message raftchat.admin.v1.ImportMessagesRequest
  */
@@ -533,7 +586,7 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
  * Use `create(ImportMessagesRequestSchema)` to create a new message.
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 16);
+  messageDesc(file_raftchat_admin_v1_host, 18);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -644,7 +697,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 17);
+  messageDesc(file_raftchat_admin_v1_host, 19);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -672,7 +725,7 @@ export type ImportedReaction = Message<"raftchat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 18);
+  messageDesc(file_raftchat_admin_v1_host, 20);
 
 /**
  * @generated from message raftchat.admin.v1.ImportMessagesResponse
@@ -713,7 +766,7 @@ export type ImportMessagesResponse = Message<"raftchat.admin.v1.ImportMessagesRe
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 19);
+  messageDesc(file_raftchat_admin_v1_host, 21);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -748,7 +801,7 @@ export type ImportNote = Message<"raftchat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 20);
+  messageDesc(file_raftchat_admin_v1_host, 22);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -794,11 +847,15 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  * for each order. The comment of raftchat.v1.AccountService describes retries
  * and errors.
  *
- * Callers: the application, and programs with the credentials of the nodes.
- * These methods read messages and send in the name of users, who cannot notice
- * that. So they are not for the accounts of operators: the servers for users do
- * not have this service. The audit log records imports, and all calls from
- * other processes except AppendPost.
+ * Callers: the application, also from another process with a host key as the
+ * bearer token, and programs with the credentials of the nodes. These methods
+ * read messages and send in the name of users, who cannot notice that. So they
+ * are not for the accounts of operators. The audit log records imports, and all
+ * calls from other processes except AppendPost.
+ *
+ * Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
+ * password would get it. A node without host keys does not have this service on
+ * its servers for users.
  *
  * Consistency: All methods see everything that was acknowledged before, and
  * need a leader for that.
@@ -810,6 +867,24 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  * @generated from service raftchat.admin.v1.HostService
  */
 export const HostService: GenService<{
+  /**
+   * EnsureUser creates the account of a user of the application, or updates its
+   * profile. So other users see the name of a user who has never opened the
+   * chat. A call that changes nothing causes no event.
+   *
+   * Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
+   * with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
+   * has no such user.
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc raftchat.admin.v1.HostService.EnsureUser
+   */
+  ensureUser: {
+    methodKind: "unary";
+    input: typeof EnsureUserRequestSchema;
+    output: typeof EnsureUserResponseSchema;
+  },
   /**
    * EnsureRoom creates the private room with a key, or updates it and adds
    * members, in one step. Concurrent calls with one key return the same room. A

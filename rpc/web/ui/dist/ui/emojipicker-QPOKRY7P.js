@@ -1,4 +1,4 @@
-import{D as v,_ as x,c as k,d as c,e as l,ga as j,i as d,ka as z,la as q,ma as h,n as r}from"./chunk-H5FSTXIQ.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{D as v,_ as x,c as k,d as c,e as l,ga as j,i as d,ka as z,la as q,ma as h,n as r}from"./chunk-UINGCB5A.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth

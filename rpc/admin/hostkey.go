@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/rpc/client"
+)
+
+// New returns a client for a backend that has no node of its own. It shares the
+// nodes, the token and the failover of c, and works until c is closed:
+//
+//	c, err := client.New(addresses, client.WithToken(hostKey), client.WithTLS(conf))
+//	defer c.Close()
+//	room, err := admin.New(c).EnsureRoom(ctx, admin.Room{Key: "order:1"})
+//
+// With one of chat.Options.HostKeys as the token, the client can do all that the
+// application can. Only backups and changes of the servers fail with
+// [client.ErrNotAllowed]. With the session of an operator, it has the rights of
+// that account. The nodes must serve chat.Node.RegisterAdmin.
+func New(c *client.Client) *Client { return NewClient(clientConn{c}) }
+
+// clientConn carries calls over a client for users.
+type clientConn struct{ client *client.Client }
+
+func (c clientConn) Invoke(ctx context.Context, method string, req, resp any) error {
+	return c.client.Invoke(ctx, method, req.(proto.Message), resp.(proto.Message))
+}
+
+func (clientConn) Backup(context.Context, io.Writer) error {
+	return fmt.Errorf("%w: a backup needs the credentials of the nodes; use Dial", client.ErrNotAllowed)
+}
+
+func (clientConn) Close() error { return nil }
