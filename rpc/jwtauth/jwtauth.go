@@ -1,0 +1,260 @@
+// Package jwtauth lets the users of an application chat with the JSON Web
+// Tokens (RFC 7519) that they have. The application signs them with a shared
+// secret, or an OpenID Connect provider signs them with its keys:
+//
+//	tokens, err := jwtauth.New(ctx, jwtauth.Options{
+//		KeysURL:  "https://login.example/jwks",
+//		Issuer:   "https://login.example",
+//		Audience: "shop",
+//	})
+//	options.Authenticator, options.AuthenticatorStatus = tokens.Authenticate, tokens.Status
+//
+// A token needs the claims sub, aud and exp. The claims name and picture become
+// the profile of the user. Nobody can revoke a token, so keep its life short.
+// Clients renew tokens by themselves; see client.WithTokenFunc.
+//
+// The checks follow RFC 8725: the options decide about the algorithms and the
+// keys, and a token cannot choose others.
+package jwtauth
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+	lru "github.com/hashicorp/golang-lru/v2"
+	"google.golang.org/grpc/metadata"
+
+	"example.com/chat"
+	"example.com/chat/internal/base/fingerprint"
+)
+
+// Options say which tokens are valid. Secrets or KeysURL is required, and both
+// can be combined. All nodes should agree.
+type Options struct {
+	// Secrets verify the tokens that the application signs with HS256. Each has
+	// at least 32 random bytes. While the secret changes, list the new and the
+	// old one.
+	Secrets [][]byte
+
+	// KeysURL is the jwks_uri of an identity provider: a JWK Set (RFC 7517) with
+	// RSA, ECDSA or Ed25519 keys. It needs https, except on loopback. It also
+	// needs Issuer and Audience, because a provider signs for many applications.
+	KeysURL string
+
+	// Issuer must equal the claim iss of the provider's tokens. Without KeysURL,
+	// it applies to the application's own tokens, and empty accepts any issuer.
+	Issuer string
+
+	// Audience must be in the claim aud of each token. Empty means "chat".
+	Audience string
+
+	// UserClaim is the claim with the [chat.Identity.ID], which is a string or
+	// an integer. Empty means "sub".
+	UserClaim string
+
+	// Transport fetches KeysURL. nil means [http.DefaultTransport].
+	Transport http.RoundTripper
+}
+
+const (
+	// leeway is by how much the clock of the signer may differ.
+	leeway = 5 * time.Second
+
+	minSecretBytes = 32 // RFC 7518, section 3.2
+	maxTokenBytes  = 16 << 10
+
+	// maxRemembered is the number of valid tokens that a Verifier remembers.
+	maxRemembered = 1 << 16
+)
+
+// tokenHash identifies a token in memory, where the token itself would be a
+// credential.
+type tokenHash = [sha256.Size]byte
+
+// Verifier checks tokens. It is safe for concurrent use. With a KeysURL, it has
+// one goroutine, which fetches the keys.
+type Verifier struct {
+	options   Options
+	parser    *jwt.Parser
+	validator *jwt.Validator
+	secrets   jwt.VerificationKeySet
+	provider  *provider // nil without KeysURL
+
+	// The Authenticator runs for each call, and a signature costs more than the
+	// rest of a send. So valid tokens are remembered.
+	verified *lru.Cache[tokenHash, verifiedToken]
+}
+
+// verifiedToken is the result for a valid token.
+type verifiedToken struct {
+	user   chat.Identity
+	expiry time.Time
+	keys   *keySet // the result ends with these keys
+}
+
+// New returns a Verifier, or one error that describes all invalid options. It
+// does not wait for the provider. Until ctx ends, the Verifier fetches the keys
+// every five minutes, and for a token with an unknown key at most every ten
+// seconds. While the provider is down, the known keys stay valid.
+func New(ctx context.Context, o Options) (*Verifier, error) {
+	if err := o.validate(); err != nil {
+		return nil, fmt.Errorf("jwtauth: invalid options: %w", err)
+	}
+	o.Audience, o.UserClaim = cmp.Or(o.Audience, "chat"), cmp.Or(o.UserClaim, "sub")
+	v := &Verifier{options: o}
+	v.verified, _ = lru.New[tokenHash, verifiedToken](maxRemembered) // fails only for a size below 1
+	var methods []string
+	v.options.Secrets = nil
+	for _, secret := range o.Secrets {
+		secret = bytes.Clone(secret)
+		v.options.Secrets, v.secrets.Keys = append(v.options.Secrets, secret), append(v.secrets.Keys, secret)
+		methods = []string{"HS256"}
+	}
+	if o.KeysURL != "" {
+		methods = append(methods, "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA")
+		v.provider = newProvider(o.KeysURL, o.Transport)
+		go v.provider.run(ctx)
+	}
+	v.parser = jwt.NewParser(jwt.WithValidMethods(methods), jwt.WithJSONNumber(), jwt.WithoutClaimsValidation())
+	v.validator = jwt.NewValidator(jwt.WithAudience(o.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(leeway))
+	return v, nil
+}
+
+func (o Options) validate() error {
+	var errs []error
+	for i, secret := range o.Secrets {
+		if len(secret) < minSecretBytes {
+			errs = append(errs, fmt.Errorf("secret %d of Secrets has %d bytes: want at least %d random bytes",
+				i+1, len(secret), minSecretBytes))
+		}
+	}
+	switch {
+	case o.KeysURL == "" && len(o.Secrets) == 0:
+		errs = append(errs, errors.New("want Secrets or KeysURL"))
+	case o.KeysURL != "" && (o.Issuer == "" || o.Audience == ""):
+		errs = append(errs, errors.New("with KeysURL, want Issuer and Audience, "+
+			"because a provider also signs the tokens of other applications"))
+	}
+	if u, err := url.Parse(o.KeysURL); o.KeysURL != "" && (err != nil || !isProtected(u)) {
+		errs = append(errs, errors.New("want https:// and a host in KeysURL, because others could replace the keys"))
+	}
+	return errors.Join(errs...)
+}
+
+var errNoToken = errors.New("the call has no token; send the header Authorization with Bearer and a JWT")
+
+// Authenticate is the function for [chat.Options.Authenticator]. It calls
+// [Verifier.Verify] with the bearer token of a call.
+func (v *Verifier) Authenticate(ctx context.Context) (chat.Identity, error) {
+	if values := metadata.ValueFromIncomingContext(ctx, "authorization"); len(values) == 1 {
+		if scheme, token, _ := strings.Cut(values[0], " "); strings.EqualFold(scheme, "Bearer") {
+			return v.Verify(token)
+		}
+	}
+	return chat.Identity{}, errNoToken
+}
+
+// Verify returns the user of a token, for example of one in a cookie. It never
+// waits for the provider. An error gives the reason, and is fit for an
+// Authenticator: it is the status UNAVAILABLE while the Verifier cannot know yet
+// whether the provider has the token's key, because UNAUTHENTICATED would log
+// the user out. A token may have 16 KiB.
+func (v *Verifier) Verify(token string) (chat.Identity, error) {
+	if len(token) > maxTokenBytes {
+		return chat.Identity{}, fmt.Errorf("the token has %d bytes, at most %d are allowed", len(token), maxTokenBytes)
+	}
+	hash, keys := sha256.Sum256([]byte(token)), v.provider.currentKeys()
+	if t, ok := v.verified.Get(hash); ok && t.keys == keys && time.Now().Before(t.expiry) {
+		return t.user, nil
+	}
+	claims := jwt.MapClaims{}
+	var rejection error // without the prefixes that the parser adds
+	parsed, err := v.parser.ParseWithClaims(token, claims, func(t *jwt.Token) (key any, _ error) {
+		key, rejection = v.findKeys(t, keys, hash)
+		return key, rejection
+	})
+	if rejection == nil && errors.Is(err, jwt.ErrTokenSignatureInvalid) && v.isFromProvider(parsed) {
+		// The provider may have replaced a key that has no ID.
+		if _, hasID := parsed.Header["kid"]; !hasID {
+			rejection = v.provider.explainUnknownKey(keys, hash)
+		}
+	}
+	if err := cmp.Or(rejection, err); err != nil {
+		return chat.Identity{}, err
+	}
+	user, err := v.userOf(claims)
+	if err == nil {
+		expiry, _ := claims.GetExpirationTime() // findKeys has checked it
+		v.verified.Add(hash, verifiedToken{user, expiry.Time, keys})
+	}
+	return user, err
+}
+
+func (v *Verifier) isFromProvider(t *jwt.Token) bool {
+	return v.provider != nil && t != nil && t.Method != nil && t.Method.Alg() != "none" &&
+		!strings.HasPrefix(t.Method.Alg(), "HS")
+}
+
+// findKeys returns the keys that may have signed a token. It checks the claims
+// first, so that a token which no key could make valid is rejected immediately,
+// and causes no request to the provider.
+func (v *Verifier) findKeys(t *jwt.Token, keys *keySet, hash tokenHash) (any, error) {
+	if err := v.validator.Validate(t.Claims); err != nil {
+		return nil, err
+	}
+	if _, ok := t.Header["crit"]; ok { // RFC 7515, section 4.1.11
+		return nil, errors.New("the token needs an extension that this node does not know")
+	}
+	needsIssuer := v.isFromProvider(t) || v.provider == nil && v.options.Issuer != ""
+	if issuer, _ := t.Claims.GetIssuer(); needsIssuer && issuer != v.options.Issuer {
+		return nil, jwt.ErrTokenInvalidIssuer
+	}
+	if !v.isFromProvider(t) {
+		return v.secrets, nil
+	}
+	if found := keys.find(t); len(found.Keys) > 0 {
+		return found, nil
+	}
+	return nil, v.provider.explainUnknownKey(keys, hash)
+}
+
+// userOf returns the user in the claims of a valid token.
+func (v *Verifier) userOf(claims jwt.MapClaims) (user chat.Identity, err error) {
+	switch id := claims[v.options.UserClaim].(type) {
+	case string:
+		user.ID = id
+	case json.Number: // a float64 would give two large IDs one account
+		if !strings.ContainsAny(id.String(), ".eE") {
+			user.ID = id.String()
+		}
+	}
+	if user.ID == "" {
+		return user, fmt.Errorf("the token names no user: its claim %q must be a string or an integer", v.options.UserClaim)
+	}
+	user.DisplayName, _ = claims["name"].(string)
+	user.AvatarURI, _ = claims["picture"].(string)
+	return user, nil
+}
+
+// Status is the function for [chat.Options.AuthenticatorStatus]. settings
+// describes the options without their secrets, and fault says why the last
+// fetch of the keys has failed.
+func (v *Verifier) Status() (settings string, fault error) {
+	o, word := v.options, func(s string) string { return cmp.Or(strings.Join(strings.Fields(s), "_"), "none") }
+	var keysURL []string // it can contain a secret
+	if v.provider != nil {
+		keysURL, fault = []string{o.KeysURL}, v.provider.fault()
+	}
+	return fmt.Sprintf("jwt.Secrets=%s jwt.KeysURL=%s jwt.Issuer=%s jwt.Audience=%s jwt.UserClaim=%s",
+		fingerprint.Of(o.Secrets), fingerprint.Of(keysURL), word(o.Issuer), word(o.Audience), word(o.UserClaim)), fault
+}
