@@ -24,12 +24,15 @@ type testShop struct {
 }
 
 func newTestShop() *testShop {
-	s := shop{tokenKey: []byte("key of the test"), orders: new(orderTable), generate: script}
+	s := shop{orders: new(orderTable), generate: script}
+	must(0, s.useTokenKey(context.Background(), []byte("the key of the test has 32 bytes")))
 	return &testShop{s, map[*chat.Node]*shop{}}
 }
 
 // token returns a token for the user with an ID.
-func (s *testShop) token(id string) (string, error) { return s.newToken(user{id, "name of " + id}) }
+func (s *testShop) token(id string) (string, error) {
+	return s.newToken(user{ID: id, Name: "name of " + id})
+}
 
 // options returns the options for a cluster of the shop, as run sets them.
 func (s *testShop) options(opts ...grpc.ServerOption) []chattest.Option {

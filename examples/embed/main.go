@@ -16,6 +16,10 @@
 // http://localhost:11434/v1/chat/completions. Some servers also need
 // SHOP_MODEL_NAME and SHOP_MODEL_KEY.
 //
+// A user who has not read a message after a minute, or after SHOP_MAIL_DELAY,
+// gets an email. The program only logs it, unless SHOP_SMTP_URL names a server,
+// such as smtp://localhost:1025.
+//
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
@@ -24,6 +28,7 @@
 //     draws the card, and shop.css gives the chat the colors of the shop.
 //   - assistant.go is the assistant, in 30 lines. help.go gives it a room with
 //     each customer, and its texts come from script.go or model.go.
+//   - mail.go sends one email for the messages that a user has not read.
 //   - users.go, orders.go and site.go are the shop as it would be without chat.
 //   - tls.go creates a certificate for this example.
 //
@@ -89,7 +94,11 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	secret, tokenKey := make([]byte, 32), make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails
 	_, _ = rand.Read(tokenKey)
-	s := &shop{tokenKey: tokenKey, orders: new(orderTable), generate: newGenerator()}
+	s := &shop{orders: new(orderTable), generate: newGenerator()}
+	mailer, err := newMailer()
+	if err := errors.Join(err, s.useTokenKey(ctx, tokenKey)); err != nil {
+		return err
+	}
 
 	// Several nodes need a directory that they share, or s3.Open.
 	files, err := bucket.OpenDir(filepath.Join(dir, "bucket"))
@@ -110,6 +119,8 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		Authenticator:           s.authenticate, // see chat.go
 		HostStartsConversations: true,           // users talk only about their orders
 		Bots:                    s.bots(),       // see assistant.go
+
+		Sinks: map[string]chat.Sink{"mail": mailer.sink()}, // see mail.go
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"example.com/chat"
+	"example.com/chat/rpc/jwtauth"
 )
 
 // shop is one process of the shop. All processes have the same tokenKey and
@@ -20,6 +21,7 @@ import (
 type shop struct {
 	node     *chat.Node
 	tokenKey []byte
+	tokens   *jwtauth.Verifier
 	orders   *orderTable
 	generate generator // writes the texts of the assistant
 }

@@ -88,12 +88,12 @@ func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
 
 // logIn stands for the identity provider, and asks for no password.
 func (s *shop) logIn(w http.ResponseWriter, r *http.Request) {
-	i := slices.IndexFunc(users, func(u user) bool { return u.ID == r.FormValue("user") })
-	if i < 0 {
+	u := findUser(r.FormValue("user"))
+	if u.ID == "" {
 		http.Error(w, "no such user", http.StatusForbidden)
 		return
 	}
-	token, err := s.newToken(users[i])
+	token, err := s.newToken(u)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

@@ -3,25 +3,35 @@ package main
 import (
 	"context"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"example.com/chat/rpc/jwtauth"
 )
 
 // user is a user of the shop. The ID never changes.
-type user struct{ ID, Name string }
+type user struct{ ID, Name, Email string }
 
 // The users of the shop, with IDs as an identity provider assigns them.
 var (
-	alice  = user{"auth0|65f1aB", "Alice"}
-	bob    = user{"auth0|65f1Ab", "Bob"}
-	seller = user{"google-oauth2|1044", "Sam's Books"}
+	alice  = user{"auth0|65f1aB", "Alice", "alice@buyer.example"}
+	bob    = user{"auth0|65f1Ab", "Bob", "bob@buyer.example"}
+	seller = user{"google-oauth2|1044", "Sam's Books", "sam@books.example"}
 	users  = []user{alice, bob, seller}
 )
+
+// findUser returns the user with an ID, or the zero user.
+func findUser(id string) user {
+	for _, u := range users {
+		if u.ID == id {
+			return u
+		}
+	}
+	return user{}
+}
 
 const (
 	// tokenCookie is the name of the cookie with the token of a browser.
@@ -49,20 +59,25 @@ func (s *shop) newToken(u user) (string, error) {
 	}, u.Name}).SignedString(s.tokenKey)
 }
 
+// useTokenKey sets the key with which the shop signs and verifies tokens. With
+// an identity provider, set KeysURL and Issuer instead.
+func (s *shop) useTokenKey(ctx context.Context, key []byte) (err error) {
+	s.tokenKey = key
+	s.tokens, err = jwtauth.New(ctx, jwtauth.Options{Secrets: [][]byte{key}, Audience: tokenAudience})
+	return err
+}
+
 // currentUser returns the user who makes a gRPC call or an HTTP request. It
 // checks the token each time, so that a stream does not outlive its token.
 func (s *shop) currentUser(ctx context.Context) (user, error) {
-	token, hasCookie := ctx.Value(cookieKey{}).(string)
-	if !hasCookie {
-		token = strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
+	id, err := s.tokens.Authenticate(ctx)
+	if token, hasCookie := ctx.Value(cookieKey{}).(string); hasCookie {
+		id, err = s.tokens.Verify(token)
 	}
-	var c claims
-	_, err := jwt.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) { return s.tokenKey, nil },
-		jwt.WithValidMethods([]string{"HS256"}), jwt.WithAudience(tokenAudience), jwt.WithExpirationRequired())
 	if err != nil {
 		return user{}, status.Errorf(codes.Unauthenticated, "log in to the shop: %v", err)
 	}
-	return user{c.Subject, c.Name}, nil
+	return user{ID: id.ID, Name: id.DisplayName}, nil
 }
 
 // cookieKey is the context key of the token from the cookie.

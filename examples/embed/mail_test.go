@@ -1,0 +1,92 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// startMailScene lets the seller write three messages to Alice and to Bob, and
+// kills the leader. Only Bob reads them. Alice is online, but does not look.
+func startMailScene(t *testing.T, m *mailer) (write func(to user)) {
+	t.Helper()
+	c, ctx := chattest.New(t, 3, append(newTestShop().options(), chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Sinks = map[string]chat.Sink{"mail": m.sink()}
+	}))...), t.Context()
+	sam, reader := c.Client(seller.ID), c.Client(bob.ID)
+	must(c.Client(alice.ID).Subscribe(ctx, client.SubscribeOptions{}))
+	var last client.Receipt
+	write = func(to user) {
+		must(c.Leader().Admin().EnsureRoom(ctx, admin.Room{Key: to.ID, DisplayName: "Order 1", Members: []string{to.ID, seller.ID}}))
+		last = must(sam.Send(ctx, client.ToKey(to.ID), client.Draft{Text: "confidential"}))
+	}
+	for range 3 {
+		write(bob)
+		assert.NoError(t, reader.MarkRead(ctx, last.RoomID, last.Seq))
+		write(alice)
+		time.Sleep(m.delay / 20)
+	}
+	c.Leader().Kill()
+	return write
+}
+
+func TestMail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent, failures, start := make(chan string, 10), 2, time.Now()
+		write := startMailScene(t, &mailer{delay: 10 * time.Minute, send: func(_ context.Context, to user, subject string) error {
+			if failures--; failures >= 0 {
+				return errors.New("the mail server is down")
+			}
+			sent <- to.Email + ": " + subject
+			return nil
+		}})
+		assert.Equal(t, "alice@buyer.example: You have unread messages: Order 1", <-sent)
+		assert.Equal(t, 10*time.Minute, time.Since(start).Truncate(20*time.Second), "the failover has changed the delay")
+		time.Sleep(5 * time.Minute)
+		assert.Zero(t, len(sent))
+		write(alice)
+		time.Sleep(11 * time.Minute)
+		assert.Equal(t, 1, len(sent))
+	})
+}
+
+// TestMail_SMTP sends to a real server, which prints the emails.
+func TestMail_SMTP(t *testing.T) {
+	if os.Getenv("CHAT_DEPLOY") != "required" {
+		t.Skip("needs aiosmtpd; set CHAT_DEPLOY=required")
+	}
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	assert.NoError(t, l.Close())
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", l.Addr().String())
+	server.Env, server.Stderr = append(os.Environ(), "PYTHONUNBUFFERED=1"), t.Output()
+	lines := bufio.NewScanner(must(server.StdoutPipe()))
+	assert.NoError(t, server.Start())
+	defer func() { cancel(); _ = server.Wait() }() // reports the signal
+	t.Setenv("SHOP_SMTP_URL", "smtp://"+l.Addr().String())
+	t.Setenv("SHOP_MAIL_DELAY", "10s")
+	startMailScene(t, must(newMailer()))
+
+	// An email to Bob would come first.
+	var email string
+	for !strings.Contains(email, "END MESSAGE") && lines.Scan() {
+		email += lines.Text() + "\n"
+	}
+	assert.Contains(t, email, "To: <alice@buyer.example>")
+	assert.Contains(t, email, "Subject: You have unread messages: Order 1")
+	assert.NotContains(t, email, "confidential")
+}
