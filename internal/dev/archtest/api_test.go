@@ -15,7 +15,7 @@ import (
 )
 
 // publicPackages are the packages that other modules use.
-var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest", module + "/rpc/webpush", module + "/rpc/slackhook", module + "/rpc/admin/importer"}
+var publicPackages = []string{module, module + "/rpc/client", module + "/rpc/chattest", module + "/rpc/chatpb", module + "/rpc/adminpb", module + "/rpc/admin", module + "/membership/cluster", module + "/fsm/offline", module + "/fsm/bucket", module + "/fsm/bucket/s3", module + "/fsm/bucket/buckettest", module + "/rpc/webpush", module + "/rpc/jwtauth", module + "/rpc/webhook", module + "/rpc/slackhook", module + "/rpc/admin/importer"}
 
 // privateTypes lists the exported identifiers of a package that have a type of
 // another package of this module, unless that package is public. go doc does

@@ -1,17 +1,15 @@
-package main
+package webhook
 
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"strings"
 	"time"
 
+	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"example.com/chat"
-	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
 
@@ -28,32 +26,24 @@ const (
 	// may work.
 	confirmations = 5
 
-	// gracePeriod is the age up to which an event is retried after a failure
-	// that may be temporary.
+	// gracePeriod is how long after its Delay an event is retried after a
+	// failure that may be temporary.
 	gracePeriod = 2 * time.Minute
 )
 
-// delivery is an event during one call of deliver.
-type delivery struct {
-	chat.Event
-	failedAsProbe bool
-}
-
-// retryOrSkip handles an event that has failed with err. It returns nil if a
-// retry succeeds, or if the event keeps failing while a probe keeps succeeding.
-func (s sender) retryOrSkip(ctx context.Context, d *delivery, later []*delivery, err error) error {
-	if !d.mayBePoison(err) {
-		return err
-	}
-	var probe *chatpb.Event
+// retryOrSkip handles an element of a request that has failed. It returns nil
+// if a retry succeeds, or if the element keeps failing while a probe keeps
+// succeeding.
+func (s *sender) retryOrSkip(ctx context.Context, e *element, later []*element) (err error) {
+	var probe *element
 	// The second round covers a receiver that has recovered just before the
 	// first probe.
 	for range 2 {
-		if err = s.retry(ctx, d); !d.mayBePoison(err) {
+		if err = s.retry(ctx, e); !s.mayBePoison(e, err) {
 			return err
 		}
 		if probe == nil {
-			probe = s.findProbe(ctx, d, later)
+			probe = s.findProbe(ctx, e, later)
 		}
 		for range confirmations {
 			if probe == nil || s.post(ctx, probe) != nil {
@@ -61,53 +51,58 @@ func (s sender) retryOrSkip(ctx context.Context, d *delivery, later []*delivery,
 			}
 		}
 	}
-	slog.Warn("skipped an event that the webhook receiver rejects; check its size limit and its validation",
-		"cursor", d.Cursor, "kind", d.Kind, "user", d.User, "room", d.RoomID, "seq", d.Message.Seq, "error", err)
+	s.options.Logger.Warn("skipped an event that the webhook receiver rejects; check its size limit and its validation",
+		zap.String("cursor", e.Cursor), zap.Stringer("kind", e.Kind), zap.String("user", e.User),
+		zap.String("room", e.RoomID), zap.Uint64("seq", e.Message.Seq), zap.Error(err))
 	return nil
 }
 
-func (d *delivery) mayBePoison(err error) bool {
-	return errors.Is(err, errRejected) ||
-		err != nil && !errors.Is(err, errRetryLater) && time.Since(d.Time) > gracePeriod
+func (s *sender) mayBePoison(e *element, err error) bool {
+	return errors.Is(err, errRejected) || err != nil && !errors.Is(err, errRetryLater) && !s.isInGracePeriod(e)
 }
 
-// retry sends an event until it succeeds, or its failure is confirmed. One
+func (s *sender) isInGracePeriod(e *element) bool {
+	return time.Since(e.Time) <= s.options.Delay+gracePeriod
+}
+
+// retry sends an element until it succeeds, or its failure is confirmed. One
 // timeout is enough for that, because deliver has only a minute.
-func (s sender) retry(ctx context.Context, d *delivery) (err error) {
+func (s *sender) retry(ctx context.Context, e *element) (err error) {
 	for range confirmations {
-		if err = s.post(ctx, d.Proto); !d.mayBePoison(err) || errors.Is(err, context.DeadlineExceeded) {
+		if err = s.post(ctx, e); !s.mayBePoison(e, err) || errors.Is(err, context.DeadlineExceeded) {
 			break
 		}
 	}
 	return err
 }
 
-// findProbe returns a later event that the receiver has accepted. That is a
+// findProbe returns a later element that the receiver has accepted. That is a
 // message or an event of the same kind, because a broken receiver may still
 // accept the kinds that it ignores.
 //
 // There may be no later event, or a user may fill the whole batch with poison.
 // The probe is then a stub of the event, or nil during the grace period.
-func (s sender) findProbe(ctx context.Context, d *delivery, later []*delivery) *chatpb.Event {
+func (s *sender) findProbe(ctx context.Context, e *element, later []*element) *element {
 	for _, other := range later {
-		if other.failedAsProbe || other.Kind != d.Kind && other.Kind != client.MessageSent {
+		if other.failedAsProbe || other.Kind != e.Kind && other.Kind != client.MessageSent {
 			continue
 		}
-		switch err := s.post(ctx, other.Proto); {
+		switch err := s.post(ctx, other); {
 		case err == nil:
-			return other.Proto
+			return other
 		case errors.Is(err, errRetryLater):
 			return nil
 		}
 		other.failedAsProbe = true
 	}
-	if time.Since(d.Time) <= gracePeriod {
+	if s.isInGracePeriod(e) {
 		return nil
 	}
-	stub := proto.CloneOf(d.Proto)
+	stub := proto.CloneOf(e.Proto)
 	stub.Cursor += ".stub" // so that the event itself is no duplicate of it
 	removeContent(stub.ProtoReflect())
-	return stub
+	data, _ := encodeElement(stub, nil, true) // the event itself could be encoded
+	return &element{json: data}
 }
 
 // removeContent removes what users have written. A text keeps an ordinary size,

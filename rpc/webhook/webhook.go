@@ -1,0 +1,287 @@
+// Package webhook sends the events of a chat to another program, signed as
+// Standard Webhooks (https://www.standardwebhooks.com):
+//
+//	sink, err := webhook.New(webhook.Options{URL: url, Secrets: []string{secret}})
+//	options.Sinks = map[string]chat.Sink{"webhook": sink}
+//
+// A request is a POST with many events in order, in up to 64 KiB unless one
+// event is larger:
+//
+//	{"events": [{"id": "01J…", "event": {"message": {…}}, "notify": ["sam"]}]}
+//
+// event is a raftchat.v1.Event. Those that are private to one user, such as
+// read markers, are not sent. notify has the users with
+// [chat.ShowNotification]; above 100 users, further elements repeat the event.
+//
+// Delivery is at least once, and each repetition of an event has the same id.
+// For 24 hours, id is also an operation ID: a reply that uses it appears once.
+//
+// The receiver responds within 15 seconds with one of these statuses:
+//
+//   - 2xx if it has processed the events, also those that it ignores.
+//   - 429, or 5xx with the header Retry-After, if it has a fault of its own.
+//     The events are retried with backoff, and later events wait.
+//   - 4xx if it can never process one of the events.
+//
+// An event that always gets 4xx is skipped and logged, but only while the
+// receiver accepts others. So a receiver that rejects everything loses nothing.
+// examples/docs/howto/webhooks.md has the details.
+package webhook
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+	"go.uber.org/zap"
+
+	"example.com/chat"
+	"example.com/chat/rpc/client"
+)
+
+// Options configure a webhook. URL and Secrets are required.
+type Options struct {
+	// URL is the address of the receiver, with https or http. Redirects are not
+	// followed. Errors and logs have only its host.
+	URL string
+
+	// Secrets sign the requests. Each is "whsec_" and at least 24 random bytes in
+	// base64. While the secret changes, list the new and the old one, and each
+	// request has both signatures.
+	Secrets []string
+
+	// Delay is the [chat.Sink.Delay]. With a delay, notify has the users who have
+	// still not read the message. 0 means none.
+	Delay time.Duration
+
+	// Transport sends the requests. nil means [http.DefaultTransport].
+	Transport http.RoundTripper
+
+	// Logger receives a warning for each skipped event; nil discards it.
+	Logger *zap.Logger
+}
+
+const (
+	// maxBodyBytes is below the limit that common web frameworks have for a body.
+	maxBodyBytes = 64 << 10
+
+	// maxQueueBytes is the size from which encoded events are sent before more
+	// are encoded. Only events for thousands of users reach it.
+	maxQueueBytes = 8 << 20
+
+	// maxDone limits sender.done, which keeps the events of a failed call if
+	// another node delivers them.
+	maxDone = 4096
+
+	requestTimeout = 15 * time.Second
+	minSecretBytes = 24 // as Standard Webhooks demands
+)
+
+// errRetryLater is the only failure that cannot be the fault of an event.
+var errRetryLater = errors.New("the receiver asks for a later retry")
+
+// errRejected stands for a status with which a receiver blames the request.
+var errRejected = errors.New("the request was rejected")
+
+// sender sends events to one receiver.
+type sender struct {
+	options Options
+	client  *http.Client
+	signers []*standardwebhooks.Webhook
+
+	// done has the cursors of the events that failed calls have delivered or
+	// skipped. The node passes these events again, but perhaps without the
+	// later events that have exposed a poison event. Calls never overlap.
+	done map[string]bool
+}
+
+// New returns a sink for [chat.Options.Sinks], or an error that names the
+// invalid option. Each node needs a sink of its own, and so does each receiver,
+// so that a slow receiver does not delay the others. Events wait for seven days
+// unless you change MaxLag.
+func New(o Options) (chat.Sink, error) {
+	s, err := newSender(o)
+	if err != nil {
+		return chat.Sink{}, fmt.Errorf("webhook: invalid options: %w", err)
+	}
+	deliver := func(ctx context.Context, node *chat.Node, events []chat.Event) error {
+		return s.deliver(ctx, events, func(e chat.Event) ([]string, error) { return usersToNotify(ctx, node, e) })
+	}
+	return chat.Sink{Deliver: deliver, Delay: o.Delay}, nil
+}
+
+func newSender(o Options) (*sender, error) {
+	if u, err := url.Parse(o.URL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, errors.New("want a URL such as https://shop.example/webhook")
+	}
+	if len(o.Secrets) == 0 {
+		return nil, errors.New("want Secrets, because the receiver could not tell our requests from forged ones")
+	}
+	o.Logger = cmp.Or(o.Logger, zap.NewNop())
+	s := &sender{options: o, done: map[string]bool{}, client: &http.Client{
+		Transport: o.Transport, Timeout: requestTimeout,
+		// A redirect could turn the POST into a GET, which would succeed without
+		// delivering the events.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+	for i, text := range o.Secrets {
+		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(text, "whsec_"))
+		if err != nil || len(secret) < minSecretBytes {
+			return nil, fmt.Errorf("secret %d of Secrets: want whsec_ and at least %d random bytes in base64",
+				i+1, minSecretBytes)
+		}
+		signer, _ := standardwebhooks.NewWebhookRaw(secret) // fails only without a secret
+		s.signers = append(s.signers, signer)
+	}
+	return s, nil
+}
+
+func usersToNotify(ctx context.Context, node *chat.Node, e chat.Event) (users []string, err error) {
+	for r, err := range node.Recipients(ctx, e) {
+		if err != nil {
+			return nil, err
+		}
+		if r.Action == chat.ShowNotification {
+			users = append(users, r.User)
+		}
+	}
+	return users, nil
+}
+
+// deliver needs no backoff, because the node retries the call after an error.
+func (s *sender) deliver(ctx context.Context, events []chat.Event, notify func(chat.Event) ([]string, error)) error {
+	if len(s.done) > maxDone {
+		clear(s.done)
+	}
+	var queue []*element
+	size := 0
+	for _, e := range events {
+		if isPrivate(e) || s.done[e.Cursor] {
+			continue
+		}
+		users, err := notify(e)
+		if err != nil {
+			return err
+		}
+		elements, err := newElements(e, users)
+		if err != nil {
+			return err
+		}
+		if queue, size = append(queue, elements...), size+bodySize(elements); size > maxQueueBytes {
+			if err := s.sendAll(ctx, queue); err != nil {
+				return err
+			}
+			queue, size = nil, 0
+		}
+	}
+	if err := s.sendAll(ctx, queue); err != nil {
+		return err
+	}
+	for _, e := range events {
+		delete(s.done, e.Cursor)
+	}
+	return nil
+}
+
+// isPrivate reports whether an event concerns only its own user. Read markers
+// would also be most of the events.
+func isPrivate(e chat.Event) bool {
+	return e.Kind == client.MarkerMoved || e.Kind == client.MessagesHidden || e.Kind == client.SettingsChanged ||
+		e.Kind == client.BlocksChanged
+}
+
+// sendAll sends a queue in as few requests as possible.
+func (s *sender) sendAll(ctx context.Context, queue []*element) error {
+	for len(queue) > 0 {
+		n := 1
+		for size := bodySize(queue[:1]); n < len(queue) && size+len(queue[n].json)+1 <= maxBodyBytes; n++ {
+			size += len(queue[n].json) + 1
+		}
+		if err := s.send(ctx, queue, n); err != nil {
+			return err
+		}
+		queue = queue[n:]
+	}
+	return nil
+}
+
+// send sends the first n elements of a queue in one request. If one of them may
+// be the cause of a failure, it divides them until it has found that element.
+func (s *sender) send(ctx context.Context, queue []*element, n int) error {
+	err := s.post(ctx, queue[:n]...)
+	switch {
+	case err == nil:
+		s.markDone(queue[:n]...)
+		return nil
+	case !s.mayBePoison(queue[0], err):
+		return err
+	case n > 1 && !errors.Is(err, context.DeadlineExceeded): // deliver has no time for more timeouts
+		if err := s.send(ctx, queue, n/2); err != nil {
+			return err
+		}
+		return s.send(ctx, queue[n/2:], n-n/2)
+	}
+	for i, e := range queue[:n] {
+		if err := s.retryOrSkip(ctx, e, queue[i+1:]); err != nil {
+			return err
+		}
+		s.markDone(e)
+	}
+	return nil
+}
+
+func (s *sender) markDone(elements ...*element) {
+	for _, e := range elements {
+		if e.isLast {
+			s.done[e.Cursor] = true
+		}
+	}
+}
+
+// post sends one request. Its errors appear in the log and in the status of the
+// cluster, so they do not contain the URL, which often has a secret.
+func (s *sender) post(ctx context.Context, elements ...*element) error {
+	body, now := encodeBody(elements), time.Now()
+	id := fmt.Sprintf("%.16x", sha256.Sum256(body))
+	var signatures []string
+	for _, signer := range s.signers {
+		signature, err := signer.Sign(id, now, body)
+		if err != nil {
+			return err
+		}
+		signatures = append(signatures, signature)
+	}
+	req, _ := http.NewRequestWithContext(ctx, http.MethodPost, s.options.URL, bytes.NewReader(body)) // New has parsed the URL
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set(standardwebhooks.HeaderWebhookID, id)
+	req.Header.Set(standardwebhooks.HeaderWebhookTimestamp, strconv.FormatInt(now.Unix(), 10))
+	req.Header.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
+	res, err := s.client.Do(req)
+	if err != nil {
+		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
+	}
+	// Only the status counts, but a connection with an unread body is closed.
+	_, _ = io.CopyN(io.Discard, res.Body, 4<<10)
+	_ = res.Body.Close()
+	switch code := res.StatusCode; {
+	case code/100 == 2:
+		return nil
+	case code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
+		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, res.Status, errRetryLater)
+	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
+		return fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)
+	default:
+		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, res.Status)
+	}
+}

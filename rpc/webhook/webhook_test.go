@@ -1,0 +1,361 @@
+package webhook
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+const (
+	testSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+	oldSecret  = "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+)
+
+// These statuses stand for no response.
+const reset, hang = -1, -2
+
+// received is an element as a receiver sees it.
+type received struct {
+	ID    string
+	Event struct {
+		Message struct{ RoomID, Sender, Text string }
+	}
+	Notify []string
+}
+
+// proxy is a receiver that rejects some requests.
+type proxy struct {
+	status func(body string) int // 0 accepts the request; see also reset and hang
+
+	mu       sync.Mutex // guards the fields below
+	messages []received // with repetitions
+	sizes    []int      // of the accepted requests
+}
+
+func newProxy(status func(body string) int) *proxy { return &proxy{status: status} }
+
+func (p *proxy) options() Options {
+	return Options{URL: "http://receiver.example/?key=confidential", Secrets: []string{oldSecret, testSecret}, Transport: p}
+}
+
+func (p *proxy) sender() *sender { return must.Get(newSender(p.options())) }
+
+// deliverAll delivers events that notify nobody.
+func (s *sender) deliverAll(ctx context.Context, events []chat.Event) error {
+	return s.deliver(ctx, events, func(chat.Event) ([]string, error) { return nil, nil })
+}
+
+func (p *proxy) RoundTrip(r *http.Request) (*http.Response, error) {
+	w, body := httptest.NewRecorder(), must.Get(io.ReadAll(r.Body))
+	switch status := p.status(string(body)); status {
+	case 0:
+	case reset:
+		return nil, io.ErrUnexpectedEOF
+	case hang:
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	default:
+		w.Header().Set("Location", "/")
+		w.WriteHeader(status)
+		return w.Result(), nil
+	}
+	must.Do(must.Get(standardwebhooks.NewWebhook(testSecret)).Verify(body, r.Header))
+	var request struct{ Events []received }
+	must.Do(json.Unmarshal(body, &request))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sizes = append(p.sizes, len(body))
+	p.messages = append(p.messages, slices.DeleteFunc(request.Events, func(e received) bool { return e.Event.Message.Text == "" })...)
+	return w.Result(), nil
+}
+
+// texts returns the texts of the received messages, deduplicated by their IDs.
+func (p *proxy) texts() (texts []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	seen := map[string]bool{}
+	for _, m := range p.messages {
+		if !seen[m.ID] {
+			seen[m.ID], texts = true, append(texts, m.Event.Message.Text)
+		}
+	}
+	return texts
+}
+
+func withWebhook(options Options) chattest.Option {
+	return chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Sinks = map[string]chat.Sink{"webhook": must.Get(New(options))}
+	})
+}
+
+// newEvent returns an event with a message.
+func newEvent(sender, text string) chat.Event {
+	cursor, message := rand.Text(), &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}
+	return chat.Event{
+		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: cursor},
+		Proto: &chatpb.Event{Cursor: cursor, Time: timestamppb.Now(), Kind: message},
+	}
+}
+
+// A slow receiver misses nothing when the leader dies, and a reply with the ID
+// of an event appears once.
+func TestWebhook_Failover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(func(string) int { time.Sleep(50 * time.Millisecond); return 0 })
+		c, ctx := chattest.New(t, 3, withWebhook(p.options())), t.Context()
+		ann, _ := c.Client("ann"), c.Client("sam")
+		var want []string
+		for i := range 40 {
+			if want = append(want, fmt.Sprint(i)); i == 20 {
+				c.Leader().Kill()
+			}
+			must.Get(ann.Send(ctx, client.ToUser("sam"), client.Draft{Text: want[i]}))
+		}
+		c.Until("all events have arrived", func() bool { return len(p.texts()) == len(want) })
+		assert.Equal(t, want, p.texts())
+		p.mu.Lock()
+		first := p.messages[0]
+		p.mu.Unlock()
+		assert.Equal(t, []string{"sam"}, first.Notify)
+		for _, isRepetition := range []bool{false, true} {
+			reply := client.Draft{Text: "reply", OperationID: first.ID}
+			assert.Equal(t, isRepetition, must.Get(c.Leader().Admin().Post(ctx, first.Event.Message.RoomID, reply)).Duplicate)
+		}
+	})
+}
+
+func TestDeliver_Batches(t *testing.T) {
+	p := newProxy(func(string) int { return 0 })
+	events := []chat.Event{{Event: client.Event{Kind: client.MarkerMoved}}, {Event: client.Event{Kind: client.BlocksChanged}}}
+	for range 100 {
+		events = append(events, newEvent("ann", strings.Repeat("<", 1000)))
+	}
+	var users []string
+	for i := range 250 {
+		users = append(users, fmt.Sprint(i))
+	}
+	assert.NoError(t, p.sender().deliver(t.Context(), events, func(e chat.Event) ([]string, error) {
+		if e.Cursor == events[2].Cursor {
+			return users, nil
+		}
+		return nil, nil
+	}))
+	assert.Equal(t, 100, len(p.texts()))
+	assert.Equal(t, 2, len(p.sizes))
+	assert.True(t, p.sizes[0] <= maxBodyBytes)
+	for i, part := range [][]string{users[:100], users[100:200], users[200:]} {
+		assert.Equal(t, part, p.messages[i].Notify)
+		assert.Equal(t, p.messages[0].ID, p.messages[i].ID)
+	}
+}
+
+// A receiver that fails for all events loses none, however old they are.
+func TestDeliver_Fails(t *testing.T) {
+	for _, status := range []int{302, 401, 404, 500, reset, hang} {
+		synctest.Test(t, func(t *testing.T) {
+			events := []chat.Event{newEvent("ann", "a"), newEvent("ann", "b")}
+			time.Sleep(time.Hour)
+			err := newProxy(func(string) int { return status }).sender().deliverAll(t.Context(), events)
+			assert.Error(t, err)
+			assert.NotContains(t, err.Error(), "confidential")
+		})
+	}
+}
+
+// A receiver rejects everything, also across a failover. Afterwards it gets all
+// events in order, except for several in a row that are too large.
+func TestDeliver_PoisonEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		repair := time.Now().Add(10 * time.Second)
+		p := newProxy(func(body string) int {
+			if len(body) > 10_000 || time.Now().Before(repair) {
+				return http.StatusRequestEntityTooLarge
+			}
+			return 0
+		})
+		core, logs := observer.New(zap.WarnLevel)
+		options := p.options()
+		options.Logger = zap.New(core)
+		c := chattest.New(t, 3, withWebhook(options))
+		eve, large := c.Client("eve"), strings.Repeat("x", 10_000)
+		for _, text := range []string{"first", large, large, large, "last"} {
+			must.Get(eve.Send(t.Context(), client.ToUser("eve"), client.Draft{Text: text}))
+		}
+		time.Sleep(2 * time.Second)
+		c.Leader().Kill()
+		time.Sleep(40 * time.Second)
+		assert.Equal(t, []string{"first", "last"}, p.texts())
+		assert.Equal(t, 3, logs.Len())
+		assert.NotContains(t, fmt.Sprint(logs.All()), "xxx")
+	})
+}
+
+// However a poison event fails, it blocks others only for the grace period.
+func TestDeliver_AnyFailure(t *testing.T) {
+	for _, status := range []int{400, 500, 503, reset, hang} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProxy(func(body string) int {
+				if strings.Contains(body, "poison") || !strings.Contains(body, "text") {
+					return status
+				}
+				return 0
+			})
+			good, bad := newEvent("alice", "hi"), newEvent("eve", "poison")
+			cases := map[string][]chat.Event{
+				"content": {bad, good}, "last event": {bad}, "sender": {newEvent("poison", "hi"), good},
+			}
+			if status != hang {
+				for range 20 {
+					cases["flood"] = append(cases["flood"], newEvent("eve", "poison"))
+				}
+			}
+			if err := p.sender().deliverAll(t.Context(), cases["content"]); (err == nil) != (status == 400) {
+				t.Errorf("%d during the grace period: got %v", status, err)
+			}
+			time.Sleep(gracePeriod + time.Second)
+			for name, events := range cases {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				if err := p.sender().deliverAll(ctx, events); err != nil {
+					t.Errorf("%s with %d: %v", name, status, err)
+				}
+				cancel()
+			}
+		})
+	}
+}
+
+// An event that is not at fault is either accepted, or fails and is retried.
+func TestDeliver_LosesNothing(t *testing.T) {
+	events := []chat.Event{
+		newEvent("alice", "first"+strings.Repeat("x", 200)), {Proto: &chatpb.Event{Cursor: "other", Time: timestamppb.Now()}},
+		newEvent("alice", strings.Repeat("x", 200)),
+	}
+	events[0].Time = time.Time{} // after a long outage
+	check := func(name string, status int, fails func(request int, body string) bool) {
+		for n := range events {
+			requests, accepted := 0, false
+			p := newProxy(func(body string) int {
+				if requests++; fails(requests, body) {
+					return status
+				}
+				accepted = accepted || strings.Contains(body, "first")
+				return 0
+			})
+			if p.sender().deliverAll(t.Context(), events[:n+1]) == nil && !accepted {
+				t.Errorf("%s with %d: the first of %d events is lost", name, status, n+1)
+			}
+		}
+	}
+	for _, status := range []int{400, 401, 413, 500, reset} {
+		check("tiny size limit", status, func(_ int, body string) bool { return len(body) > 250 })
+		check("only other kinds work", status, func(_ int, body string) bool { return strings.Contains(body, "text") })
+		for n := 1; n < 25; n++ {
+			check("recovery", status, func(i int, _ string) bool { return i <= n })
+			check("one good instance", status, func(i int, _ string) bool { return i%n != 0 })
+		}
+	}
+	check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
+}
+
+// A receiver is too slow for a whole batch, and rejects a user's event and also
+// its stub. So each call fails, unless it knows the progress of earlier calls.
+func TestDeliver_PoisonBeforeBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(func(body string) int {
+			if strings.Contains(body, "poison") {
+				return http.StatusBadRequest
+			} else if strings.Contains(body, "slow") {
+				return hang
+			}
+			return 0
+		})
+		s := p.sender()
+		events := []chat.Event{newEvent("poison", "hi"), newEvent("alice", "hi"), newEvent("alice", "slow")}
+		if s.deliverAll(t.Context(), events) == nil {
+			t.Fatal("the batch has succeeded")
+		}
+		// After a failure, the node continues with single events.
+		for i := range 2 {
+			if err := s.deliverAll(t.Context(), events[i:i+1]); err != nil {
+				t.Errorf("event %d: %v", i, err)
+			}
+		}
+	})
+}
+
+// A receiver whose database is down still accepts the messages that it ignores.
+// With Retry-After, they are no proof that the other messages are poison.
+func TestDeliver_PartialOutage(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(string(must.Get(io.ReadAll(r.Body))), "/order") {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	defer server.Close()
+	events := []chat.Event{newEvent("alice", "/order"), newEvent("alice", "hi")}
+	events[0].Time = time.Now().Add(-time.Hour)
+	s := must.Get(newSender(Options{URL: server.URL, Secrets: []string{testSecret}}))
+	assert.IsError(t, s.deliverAll(t.Context(), events), errRetryLater)
+}
+
+func TestNew_InvalidOptions(t *testing.T) {
+	for want, o := range map[string]Options{
+		"want a URL":          {URL: "shop.example/confidential", Secrets: []string{testSecret}},
+		"want Secrets":        {URL: "https://shop.example"},
+		"secret 2 of Secrets": {URL: "https://shop.example", Secrets: []string{testSecret, "whsec_c2hvcnQ="}},
+	} {
+		_, err := New(o)
+		assert.Error(t, err)
+		assert.Contains(t, err.Error(), want)
+	}
+}
+
+// BenchmarkBacklog measures how fast a node delivers the messages that have
+// waited for a receiver which needs 50 ms for each request.
+func BenchmarkBacklog(b *testing.B) {
+	const messages = 5000
+	for b.Loop() {
+		start := make(chan struct{})
+		p := newProxy(func(string) int { <-start; time.Sleep(50 * time.Millisecond); return 0 })
+		c := chattest.New(b, 1, withWebhook(p.options()))
+		c.Client("ann")
+		host := c.Leader().Admin()
+		room := must.Get(host.EnsureRoom(b.Context(), admin.Room{Key: "order:1", Members: []string{"ann"}}))
+		var senders sync.WaitGroup
+		for range 100 {
+			senders.Go(func() {
+				for range messages / 100 {
+					must.Get(host.Post(b.Context(), room.ID, client.Draft{Text: strings.Repeat("x", 100)}))
+				}
+			})
+		}
+		senders.Wait()
+		close(start)
+		elapsed := c.Until("all events have arrived", func() bool { return len(p.texts()) == messages })
+		b.ReportMetric(messages/elapsed.Seconds(), "events/s")
+	}
+}
