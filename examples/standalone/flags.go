@@ -30,6 +30,7 @@ type flags struct {
 	leave, readReplica, restore     bool
 	verbose, stopWithStdin          bool
 	tls                             config.TLS
+	backend                         backendFlags
 	servers                         map[string]string // addresses by node ID, from --config-file
 
 	readOnlyBucket bool // only for a drill
@@ -61,7 +62,7 @@ parent of its data directory, for example in data/cluster.secret. Nodes and
 tools on other machines need a copy of this file. Instead of the file, the
 variable CHAT_CLUSTER_SECRET can contain the secret, at least 32 bytes.
 
-` + config.BackupKeyHelp
+` + backendHelp + "\n\n" + config.BackupKeyHelp
 
 // newCommand returns the program with all its commands. It calls serve to run a
 // node or the demo, after it has stored their flags in f.
@@ -137,6 +138,7 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 	s.BoolVar(&f.leave, "leave", false, "when the node is stopped, remove it from its cluster for good")
 	s.BoolVar(&f.readReplica, "read-replica", false, "never become a voter, but have all data and serve clients")
 	f.tls.AddFlags(s)
+	f.backend.addFlags(s)
 	s.BoolVar(&f.verbose, "verbose", false, "log also informational messages")
 	s.BoolVar(&f.stopWithStdin, "stop-with-stdin", false, "stop when the standard input is closed")
 	s.StringVar(&f.configFile, "config-file", "", "a JSON `file` with the nodes that form the cluster, and with "+
@@ -162,6 +164,9 @@ func (f *flags) resolve(cmd *cobra.Command, _ []string) (err error) {
 	}
 	if err != nil {
 		return config.UsageErrorf("%w", err)
+	}
+	if f.id == "" {
+		return f.backend.ignoreSecrets()
 	}
 	return nil
 }

@@ -111,16 +111,24 @@ func TestCompletion(t *testing.T) {
 
 // TestReference checks that the command reference is up to date.
 func TestReference(t *testing.T) {
-	const file = "../docs/reference/commands.md"
-	want := reference(new(flags).newCommand(nil))
-	if *update {
-		assert.NoError(t, os.WriteFile(file, []byte(want), 0o666))
-	}
-	if got, err := os.ReadFile(file); string(got) != want {
-		t.Errorf("%s is stale (%v); run go test ./examples/standalone -run TestReference -update", file, err)
-	}
-	if words := len(strings.Fields(want)); words >= 4000 {
-		t.Errorf("the reference has %d words, want fewer than 4,000", words)
+	// The command node has so many flags that it gets a page of its own.
+	const heading = "\n## node\n"
+	before, rest, _ := strings.Cut(reference(new(flags).newCommand(nil)), heading)
+	node, after, _ := strings.Cut(rest, "\n## ")
+	for name, want := range map[string]string{
+		"commands.md": before + heading + "\nRun one node. [Its flags](node.md) have a page of their own.\n\n## " + after,
+		"node.md":     "# standalone node\n\nThis page is the help of one of the [commands](commands.md).\n" + node,
+	} {
+		file := "../docs/reference/" + name
+		if *update {
+			assert.NoError(t, os.WriteFile(file, []byte(want), 0o666))
+		}
+		if got, err := os.ReadFile(file); string(got) != want {
+			t.Errorf("%s is stale (%v); run go test ./examples/standalone -run TestReference -update", file, err)
+		}
+		if words := len(strings.Fields(want)); words >= 4000 {
+			t.Errorf("%s has %d words, want fewer than 4,000", file, words)
+		}
 	}
 }
 

@@ -45,7 +45,12 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if o.BackupKey, o.OldBackupKeys, err = config.BackupKeys(); err != nil {
 		return err
 	}
-	o.Logger = logger
+	o.Logger, o.Sinks = logger, map[string]chat.Sink{}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := f.backend.apply(ctx, &o); err != nil {
+		return err
+	}
 	site := &website{scheme: "http", addr: o.Advertise}
 	if o.PeerTLS != nil {
 		site.scheme = "https"
@@ -95,6 +100,10 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	_, _ = fmt.Fprintf(out, "%s listens on %s and stores its data in %s; Ctrl-C stops it\n",
 		o.NodeID, cmp.Or(f.listen, o.Advertise), o.DataDir)
 	printBucket(o, out)
+	if o.Authenticator != nil {
+		_, _ = fmt.Fprintf(out, "%s accepts the tokens of your users, so nobody can register\n", o.NodeID)
+		go closeRegistration(ctx, node, logger)
+	}
 	_, _ = fmt.Fprintf(out, "chat in the browser: %s\n", site.url())
 
 	err = watchNode(ctx, node, failed, o.DataDir, out)

@@ -33,7 +33,7 @@ func addPushSink(o *chat.Options, contact string, out io.Writer) (*webpush.Sende
 	}
 	// The name contains a part of the key, so that the finding OPTIONS_DIFFER
 	// reports a node with another secret.
-	o.Sinks = map[string]chat.Sink{"push-" + push.PublicKey()[2:10]: {Deliver: push.Deliver, MaxLag: time.Hour}}
+	o.Sinks["push-"+push.PublicKey()[2:10]] = chat.Sink{Deliver: push.Deliver, MaxLag: time.Hour}
 	return push, nil
 }
 

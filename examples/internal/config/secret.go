@@ -101,17 +101,7 @@ func FindSecrets(named, standard string) (Secrets, error) {
 // ReadSecrets reads a file with one secret, or with the current and the old
 // secret on two lines. It rejects a file that all users can access.
 func ReadSecrets(name string) (s Secrets, err error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return s, err
-	}
-	// Group access is allowed, because some service managers need it. On
-	// Windows, the mode says nothing about other users.
-	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
-		return s, fmt.Errorf("%s is accessible to all users of this machine, who could join the cluster; "+
-			"run chmod 600 on it", name)
-	}
-	text, err := os.ReadFile(name)
+	text, err := ReadPrivateFile(name)
 	if err != nil {
 		return s, err
 	}
@@ -119,6 +109,22 @@ func ReadSecrets(name string) (s Secrets, err error) {
 		err = fmt.Errorf("%s has %w", name, err)
 	}
 	return s, err
+}
+
+// ReadPrivateFile returns the content of a file, unless all users can access
+// the file.
+func ReadPrivateFile(name string) ([]byte, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil, err
+	}
+	// Group access is allowed, because some service managers need it. On
+	// Windows, the mode says nothing about other users.
+	if info.Mode().Perm()&0o007 != 0 && runtime.GOOS != "windows" {
+		return nil, fmt.Errorf("%s is accessible to all users of this machine, who could misuse its secret; "+
+			"run chmod 600 on it", name)
+	}
+	return os.ReadFile(name)
 }
 
 // CreateSecret writes a new secret to a file. It never changes an existing

@@ -24,9 +24,9 @@ type cluster struct {
 	nodes      []*exec.Cmd
 }
 
-// startCluster starts a cluster with a sink, and waits until all nodes are
-// ready.
-func startCluster(t *testing.T) cluster {
+// startCluster starts a cluster with a sink and further flags, and waits until
+// all nodes are ready.
+func startCluster(t *testing.T, flags ...string) cluster {
 	t.Helper()
 	dir := t.TempDir()
 	c := cluster{addrs: freeAddrs(t, 3), secretFile: filepath.Join(dir, "secret")}
@@ -40,7 +40,7 @@ func startCluster(t *testing.T) cluster {
 			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com",
 			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin",
 		}
-		c.nodes = append(c.nodes, startNode(t, args))
+		c.nodes = append(c.nodes, startNode(t, append(args, flags...)))
 	}
 	for _, addr := range c.addrs {
 		waitUntilReady(t, addr)

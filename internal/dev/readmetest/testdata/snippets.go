@@ -11,14 +11,18 @@ import (
 	"regexp"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/jwtauth"
+	"example.com/chat/rpc/webhook"
 )
 
 // These names stand for the program of the reader.
@@ -33,6 +37,8 @@ var (
 	stopping    chan struct{}
 	tlsConfig   *tls.Config
 	password    string
+	hostKey     string
+	secret      string
 	c, bot      *client.Client
 	modelOutput io.Reader
 	message     client.Message

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+
+	"example.com/chat"
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/jwtauth"
+	"example.com/chat/rpc/webhook"
+)
+
+const backendHelp = `A backend in any language signs the tokens of its users with CHAT_JWT_SECRET,
+calls with CHAT_HOST_KEY, and verifies webhooks with CHAT_WEBHOOK_SECRET. While
+a secret changes, its second line has the old secret.
+See examples/docs/howto/backend.md.`
+
+const defaultWebhookDelay = 5 * time.Minute
+
+// backendFlags connect a node with an application in another process.
+type backendFlags struct {
+	jwt                     jwtauth.Options
+	usersStart              bool
+	webhook, delayedWebhook string
+	webhookDelay            time.Duration
+
+	jwtSecret, hostKey, webhookSecret secretFlag
+}
+
+// secretFlag is a secret that comes from a file or from a variable.
+type secretFlag struct{ flag, variable, file string }
+
+func (f *backendFlags) addFlags(s *pflag.FlagSet) {
+	f.jwtSecret.add(s, "jwt-secret", "accept the tokens that your backend signs with HS256 and the secret")
+	s.StringVar(&f.jwt.KeysURL, "jwt-keys", "", "accept the tokens of the identity provider whose JWK Set is at this `URL`")
+	s.StringVar(&f.jwt.Issuer, "jwt-issuer", "", "the `issuer` of the tokens; required with --jwt-keys")
+	s.StringVar(&f.jwt.Audience, "jwt-audience", "", "the `audience` of the tokens; required with --jwt-keys, "+
+		"and otherwise chat by default")
+	s.StringVar(&f.jwt.UserClaim, "jwt-user-claim", "", "the `claim` with the ID of the user (default sub)")
+	s.BoolVar(&f.usersStart, "users-start-conversations", false,
+		"let users with tokens create rooms and invite others; otherwise only the backend does")
+	f.hostKey.add(s, "host-key", "let your backend create users and rooms, and post, with the key")
+	s.StringVar(&f.webhook, "webhook", "", "send the events of all rooms to this `URL`")
+	s.StringVar(&f.delayedWebhook, "delayed-webhook", "", "send the events to this `URL` after --webhook-delay, "+
+		"with the users who have still not read them, for example for email")
+	s.DurationVar(&f.webhookDelay, "webhook-delay", 0, "the `time` by which --delayed-webhook waits (default 5m)")
+	f.webhookSecret.add(s, "webhook-secret", "sign webhooks with the secret")
+}
+
+func (f *secretFlag) add(s *pflag.FlagSet, name, usage string) {
+	f.flag, f.variable = name+"-file", "CHAT_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+	s.StringVar(&f.file, f.flag, "", usage+" in this `file` (default the variable "+f.variable+")")
+}
+
+// read returns the secret and, during a change, the old secret. An empty
+// variable is an error, because a deployment has probably lost its value.
+func (f secretFlag) read() (lines []string, err error) {
+	text, isSet := os.LookupEnv(f.variable)
+	if f.file != "" {
+		data, err := config.ReadPrivateFile(f.file)
+		if err != nil {
+			return nil, fmt.Errorf("--%s: %w", f.flag, err)
+		}
+		text, isSet = string(data), true
+	}
+	lines = strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
+	if isSet && (len(lines) == 0 || len(lines) > 2) {
+		return nil, config.UsageErrorf("%s has %d lines, but want one with the secret and, while it changes, "+
+			"one with the old secret", f.source(), len(lines))
+	}
+	return lines, nil
+}
+
+func (f secretFlag) source() string { return cmp.Or(f.file, f.variable) }
+
+// ignoreSecrets keeps the secrets of a backend from the nodes of the demo, whose
+// users have passwords.
+func (f backendFlags) ignoreSecrets() error {
+	return errors.Join(os.Unsetenv(f.jwtSecret.variable), os.Unsetenv(f.hostKey.variable))
+}
+
+// apply adds the users, the keys and the webhooks of the backend to the options
+// of a node. The keys of an identity provider are fetched until ctx ends.
+func (f backendFlags) apply(ctx context.Context, o *chat.Options) (err error) {
+	if o.HostKeys, err = f.hostKey.read(); err != nil {
+		return err
+	}
+	for _, key := range o.HostKeys {
+		if len(key) < 32 {
+			return config.UsageErrorf("%s has a key of %d bytes, but want at least 32; "+
+				"create one with openssl rand -hex 32", f.hostKey.source(), len(key))
+		}
+	}
+	return cmp.Or(f.applyTokens(ctx, o), f.applyWebhooks(o))
+}
+
+func (f backendFlags) applyTokens(ctx context.Context, o *chat.Options) error {
+	secrets, err := f.jwtSecret.read()
+	if err != nil || len(secrets) == 0 && !f.usersStart && f.jwt.KeysURL+f.jwt.Issuer+f.jwt.Audience+f.jwt.UserClaim == "" {
+		return err
+	}
+	for _, secret := range secrets {
+		f.jwt.Secrets = append(f.jwt.Secrets, []byte(secret))
+	}
+	tokens, err := jwtauth.New(ctx, f.jwt)
+	if err != nil {
+		return inOurTerms(err, "Secrets", f.jwtSecret.source(), "KeysURL", "--jwt-keys", "Issuer", "--jwt-issuer",
+			"Audience", "--jwt-audience")
+	}
+	o.Authenticator, o.AuthenticatorStatus = tokens.Authenticate, tokens.Status
+	o.PublicDirectory, o.HostStartsConversations = false, !f.usersStart
+	return nil
+}
+
+func (f backendFlags) applyWebhooks(o *chat.Options) error {
+	if f.webhookDelay < 0 || f.webhookDelay > 0 && f.delayedWebhook == "" {
+		return config.UsageErrorf("--webhook-delay must be positive, and needs --delayed-webhook with a URL")
+	}
+	for name, w := range map[string]webhook.Options{
+		"webhook":         {URL: f.webhook},
+		"delayed-webhook": {URL: f.delayedWebhook, Delay: cmp.Or(f.webhookDelay, defaultWebhookDelay)},
+	} {
+		if w.URL == "" {
+			continue
+		}
+		var err error
+		if w.Secrets, err = f.webhookSecret.read(); err != nil {
+			return err
+		}
+		w.Logger = o.Logger.Named(name)
+		if o.Sinks[name], err = webhook.New(w); err != nil {
+			return inOurTerms(fmt.Errorf("--%s: %w", name, err), "Secrets", f.webhookSecret.source())
+		}
+	}
+	return nil
+}
+
+// inOurTerms returns a usage error in which flags and variables replace the
+// names of a package's options.
+func inOurTerms(err error, oldNew ...string) error {
+	oldNew = append(oldNew, "jwtauth: invalid options: ", "tokens: ", "webhook: invalid options: ", "")
+	return config.UsageErrorf("%s", strings.NewReplacer(oldNew...).Replace(err.Error()))
+}
+
+// closeRegistration closes the registration in the settings of the cluster, and
+// retries until ctx ends. Otherwise a node that starts without its JWT settings
+// would let anybody register, and list the users of the backend.
+func closeRegistration(ctx context.Context, node *chat.Node, log *zap.Logger) {
+	for node.Ready(ctx) == nil {
+		resp, err := node.Admin().GetSettings(ctx, &adminpb.GetSettingsRequest{})
+		if err == nil && !resp.Settings.GetRegistrationClosed() {
+			_, err = node.Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{RegistrationClosed: new(true)})
+		}
+		if err == nil {
+			return
+		}
+		log.Info("cannot close the registration; trying again", zap.Error(err))
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
