@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -20,63 +21,54 @@ const bodyStart, bodyEnd = `{"events":[`, `]}`
 // element is one entry in the list of a request, during one call of deliver.
 type element struct {
 	chat.Event
-	json          []byte
+	notify []string
+
+	// head and tail are the JSON. The elements of one event share the head,
+	// because an event can have thousands of elements.
+	head, tail []byte
+
 	isLast        bool // among the elements of its event
 	failedAsProbe bool
 }
 
 // newElements returns the elements for an event and its users; at least one.
-func newElements(e chat.Event, notify []string) (elements []*element, err error) {
-	for isLast := false; !isLast; {
+func (s *sender) newElements(e chat.Event, notify []string) (elements []*element, err error) {
+	head, err := s.encodeHead(e.Proto)
+	for isLast := false; !isLast && err == nil; {
 		n := min(len(notify), maxNotify)
-		data, err := encodeElement(e.Proto, notify[:n], false)
-		if err != nil {
-			return nil, err
-		}
-		notify, isLast = notify[n:], n == len(notify)
-		elements = append(elements, &element{Event: e, json: data, isLast: isLast})
+		users, _ := json.Marshal(append([]string{}, notify[:n]...)) // cannot fail for strings
+		isLast = n == len(notify)
+		elements = append(elements, &element{
+			Event: e, notify: notify[:n], head: head, tail: fmt.Appendf(nil, `"notify":%s}`, users), isLast: isLast,
+		})
+		notify = notify[n:]
 	}
-	return elements, nil
+	return elements, err
 }
 
-func encodeElement(e *chatpb.Event, notify []string, isProbe bool) ([]byte, error) {
+// encodeHead returns the start of an element, with the ID and the event. An
+// event has another ID after a delay, so that a receiver of both webhooks does
+// not take the second delivery for a duplicate.
+func (s *sender) encodeHead(e *chatpb.Event) ([]byte, error) {
 	event, err := protojson.Marshal(e)
 	if err != nil {
 		return nil, err
 	}
-	hash := sha256.Sum256([]byte(e.Cursor))
+	hash := sha256.Sum256(fmt.Append(nil, e.Cursor, s.options.Delay > 0))
 	id, err := ulid.New(ulid.Timestamp(e.Time.AsTime()), bytes.NewReader(hash[:]))
-	if err != nil {
-		return nil, err
-	}
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	encoder.SetEscapeHTML(false) // or a text of "<" would have six times its size
-	err = encoder.Encode(struct {
-		ID     ulid.ULID       `json:"id"`
-		Event  json.RawMessage `json:"event"`
-		Notify []string        `json:"notify"`
-		Probe  bool            `json:"probe,omitempty"`
-	}{id, event, append([]string{}, notify...), isProbe})
-	return bytes.TrimSpace(data.Bytes()), err
+	return fmt.Appendf(nil, `{"id":"%s","event":%s,`, id, event), err
 }
 
+// size returns the bytes of an element in a body, with its comma.
+func (e *element) size() int { return len(e.head) + len(e.tail) + 1 }
+
 func encodeBody(elements []*element) []byte {
-	body := append(make([]byte, 0, bodySize(elements)), bodyStart...)
+	body := []byte(bodyStart)
 	for i, e := range elements {
 		if i > 0 {
 			body = append(body, ',')
 		}
-		body = append(body, e.json...)
+		body = append(append(body, e.head...), e.tail...)
 	}
 	return append(body, bodyEnd...)
-}
-
-// bodySize returns the size of the body for one element or more.
-func bodySize(elements []*element) int {
-	size := len(bodyStart) + len(bodyEnd) - 1
-	for _, e := range elements {
-		size += len(e.json) + 1
-	}
-	return size
 }

@@ -45,6 +45,9 @@ func (s *sender) retryOrSkip(ctx context.Context, e *element, later []*element) 
 		if probe == nil {
 			probe = s.findProbe(ctx, e, later)
 		}
+		if probe == nil && errors.Is(err, errRejected) && !s.isInGracePeriod(e) {
+			probe = s.newStub(e)
+		}
 		for range confirmations {
 			if probe == nil || s.post(ctx, probe) != nil {
 				return err
@@ -65,26 +68,23 @@ func (s *sender) isInGracePeriod(e *element) bool {
 	return time.Since(e.Time) <= s.options.Delay+gracePeriod
 }
 
-// retry sends an element until it succeeds, or its failure is confirmed. One
-// timeout is enough for that, because deliver has only a minute.
+// retry sends an element until it succeeds, or its failure is confirmed.
 func (s *sender) retry(ctx context.Context, e *element) (err error) {
 	for range confirmations {
-		if err = s.post(ctx, e); !s.mayBePoison(e, err) || errors.Is(err, context.DeadlineExceeded) {
+		if err = s.post(ctx, e); !s.mayBePoison(e, err) {
 			break
 		}
 	}
 	return err
 }
 
-// findProbe returns a later element that the receiver has accepted. That is a
-// message or an event of the same kind, because a broken receiver may still
-// accept the kinds that it ignores.
-//
-// There may be no later event, or a user may fill the whole batch with poison.
-// The probe is then a stub of the event, or nil during the grace period.
+// findProbe returns a later element that the receiver has accepted, or nil. A
+// broken receiver may still accept what it ignores. So a probe is a message or
+// an event of the same kind, and has users to notify if the element has.
 func (s *sender) findProbe(ctx context.Context, e *element, later []*element) *element {
 	for _, other := range later {
-		if other.failedAsProbe || other.Kind != e.Kind && other.Kind != client.MessageSent {
+		if other.failedAsProbe || other.Kind != e.Kind && other.Kind != client.MessageSent ||
+			len(other.notify) == 0 && len(e.notify) > 0 {
 			continue
 		}
 		switch err := s.post(ctx, other); {
@@ -95,14 +95,19 @@ func (s *sender) findProbe(ctx context.Context, e *element, later []*element) *e
 		}
 		other.failedAsProbe = true
 	}
-	if s.isInGracePeriod(e) {
-		return nil
-	}
+	return nil
+}
+
+// newStub returns a probe for the case that there is no later event, or that a
+// user has filled the whole batch with poison. A receiver does no work for a
+// stub, and would accept it even while its database is down. So a stub confirms
+// only a rejection, and no 5xx.
+func (s *sender) newStub(e *element) *element {
 	stub := proto.CloneOf(e.Proto)
 	stub.Cursor += ".stub" // so that the event itself is no duplicate of it
 	removeContent(stub.ProtoReflect())
-	data, _ := encodeElement(stub, nil, true) // the event itself could be encoded
-	return &element{json: data}
+	head, _ := s.encodeHead(stub) // the event itself could be encoded
+	return &element{head: head, tail: []byte(`"notify":[],"probe":true}`)}
 }
 
 // removeContent removes what users have written. A text keeps an ordinary size,

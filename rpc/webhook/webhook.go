@@ -39,6 +39,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,20 +77,20 @@ const (
 	// maxBodyBytes is below the limit that common web frameworks have for a body.
 	maxBodyBytes = 64 << 10
 
-	// maxQueueBytes is the size from which encoded events are sent before more
-	// are encoded. Only events for thousands of users reach it.
-	maxQueueBytes = 8 << 20
+	// maxQueued is the number of elements from which they are sent before more
+	// events are encoded. Only events for hundreds of users reach it.
+	maxQueued = 1024
 
-	// maxDone limits sender.done, which keeps the events of a failed call if
-	// another node delivers them.
-	maxDone = 4096
+	// maxProgress limits sender.progress, which keeps the events of a failed call
+	// if another node delivers them.
+	maxProgress = 4096
 
 	requestTimeout = 15 * time.Second
 	minSecretBytes = 24 // as Standard Webhooks demands
 )
 
-// errRetryLater is the only failure that cannot be the fault of an event.
-var errRetryLater = errors.New("the receiver asks for a later retry")
+// errRetryLater stands for the failures that are never the fault of an event.
+var errRetryLater = errors.New("the events wait")
 
 // errRejected stands for a status with which a receiver blames the request.
 var errRejected = errors.New("the request was rejected")
@@ -100,10 +101,19 @@ type sender struct {
 	client  *http.Client
 	signers []*standardwebhooks.Webhook
 
-	// done has the cursors of the events that failed calls have delivered or
-	// skipped. The node passes these events again, but perhaps without the
-	// later events that have exposed a poison event. Calls never overlap.
-	done map[string]bool
+	// progress has what failed calls have delivered or skipped, by cursor. The
+	// node passes these events again, but perhaps without the later events that
+	// have exposed a poison event. Calls never overlap.
+	progress map[string]progress
+}
+
+// progress describes the delivery of one event.
+type progress struct {
+	isDone bool
+
+	// notified has the users of the elements that are done. An event for very
+	// many users needs more than the minute of one call.
+	notified map[string]bool
 }
 
 // New returns a sink for [chat.Options.Sinks], or an error that names the
@@ -129,7 +139,7 @@ func newSender(o Options) (*sender, error) {
 		return nil, errors.New("want Secrets, because the receiver could not tell our requests from forged ones")
 	}
 	o.Logger = cmp.Or(o.Logger, zap.NewNop())
-	s := &sender{options: o, done: map[string]bool{}, client: &http.Client{
+	s := &sender{options: o, progress: map[string]progress{}, client: &http.Client{
 		Transport: o.Transport, Timeout: requestTimeout,
 		// A redirect could turn the POST into a GET, which would succeed without
 		// delivering the events.
@@ -161,35 +171,35 @@ func usersToNotify(ctx context.Context, node *chat.Node, e chat.Event) (users []
 
 // deliver needs no backoff, because the node retries the call after an error.
 func (s *sender) deliver(ctx context.Context, events []chat.Event, notify func(chat.Event) ([]string, error)) error {
-	if len(s.done) > maxDone {
-		clear(s.done)
+	if len(s.progress) > maxProgress {
+		clear(s.progress)
 	}
 	var queue []*element
-	size := 0
 	for _, e := range events {
-		if isPrivate(e) || s.done[e.Cursor] {
+		p := s.progress[e.Cursor]
+		if isPrivate(e) || p.isDone {
 			continue
 		}
 		users, err := notify(e)
 		if err != nil {
 			return err
 		}
-		elements, err := newElements(e, users)
+		elements, err := s.newElements(e, slices.DeleteFunc(users, func(user string) bool { return p.notified[user] }))
 		if err != nil {
 			return err
 		}
-		if queue, size = append(queue, elements...), size+bodySize(elements); size > maxQueueBytes {
+		if queue = append(queue, elements...); len(queue) >= maxQueued {
 			if err := s.sendAll(ctx, queue); err != nil {
 				return err
 			}
-			queue, size = nil, 0
+			queue = nil
 		}
 	}
 	if err := s.sendAll(ctx, queue); err != nil {
 		return err
 	}
 	for _, e := range events {
-		delete(s.done, e.Cursor)
+		delete(s.progress, e.Cursor)
 	}
 	return nil
 }
@@ -204,9 +214,9 @@ func isPrivate(e chat.Event) bool {
 // sendAll sends a queue in as few requests as possible.
 func (s *sender) sendAll(ctx context.Context, queue []*element) error {
 	for len(queue) > 0 {
-		n := 1
-		for size := bodySize(queue[:1]); n < len(queue) && size+len(queue[n].json)+1 <= maxBodyBytes; n++ {
-			size += len(queue[n].json) + 1
+		n, size := 1, len(bodyStart)+queue[0].size()+len(bodyEnd)
+		for ; n < len(queue) && size+queue[n].size() <= maxBodyBytes; n++ {
+			size += queue[n].size()
 		}
 		if err := s.send(ctx, queue, n); err != nil {
 			return err
@@ -226,26 +236,30 @@ func (s *sender) send(ctx context.Context, queue []*element, n int) error {
 		return nil
 	case !s.mayBePoison(queue[0], err):
 		return err
-	case n > 1 && !errors.Is(err, context.DeadlineExceeded): // deliver has no time for more timeouts
+	case n > 1:
 		if err := s.send(ctx, queue, n/2); err != nil {
 			return err
 		}
 		return s.send(ctx, queue[n/2:], n-n/2)
 	}
-	for i, e := range queue[:n] {
-		if err := s.retryOrSkip(ctx, e, queue[i+1:]); err != nil {
-			return err
-		}
-		s.markDone(e)
+	if err = s.retryOrSkip(ctx, queue[0], queue[1:]); err == nil {
+		s.markDone(queue[0])
 	}
-	return nil
+	return err
 }
 
 func (s *sender) markDone(elements ...*element) {
 	for _, e := range elements {
-		if e.isLast {
-			s.done[e.Cursor] = true
+		p := s.progress[e.Cursor]
+		if p.isDone = e.isLast; !p.isDone {
+			if p.notified == nil {
+				p.notified = map[string]bool{}
+			}
+			for _, user := range e.notify {
+				p.notified[user] = true
+			}
 		}
+		s.progress[e.Cursor] = p
 	}
 }
 
@@ -268,7 +282,9 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	req.Header.Set(standardwebhooks.HeaderWebhookTimestamp, strconv.FormatInt(now.Unix(), 10))
 	req.Header.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
 	res, err := s.client.Do(req)
-	if err != nil {
+	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil && err != nil {
+		return fmt.Errorf("%s does not respond: %w", req.URL.Host, errRetryLater)
+	} else if err != nil {
 		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
 	}
 	// Only the status counts, but a connection with an unread body is closed.
@@ -277,7 +293,7 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	switch code := res.StatusCode; {
 	case code/100 == 2:
 		return nil
-	case code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
+	case code/100 == 3, code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
 		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, res.Status, errRetryLater)
 	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
 		return fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)

@@ -159,7 +159,7 @@ func TestDeliver_Batches(t *testing.T) {
 	}
 	assert.NoError(t, p.sender().deliver(t.Context(), events, func(e chat.Event) ([]string, error) {
 		if e.Cursor == events[2].Cursor {
-			return users, nil
+			return slices.Clone(users), nil
 		}
 		return nil, nil
 	}))
@@ -213,9 +213,9 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 	})
 }
 
-// However a poison event fails, it blocks others only for the grace period.
+// A poison event with any status blocks others only for the grace period.
 func TestDeliver_AnyFailure(t *testing.T) {
-	for _, status := range []int{400, 500, 503, reset, hang} {
+	for _, status := range []int{400, 500, 503, reset} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newProxy(func(body string) int {
 				if strings.Contains(body, "poison") || !strings.Contains(body, "text") {
@@ -225,9 +225,10 @@ func TestDeliver_AnyFailure(t *testing.T) {
 			})
 			good, bad := newEvent("alice", "hi"), newEvent("eve", "poison")
 			cases := map[string][]chat.Event{
-				"content": {bad, good}, "last event": {bad}, "sender": {newEvent("poison", "hi"), good},
+				"content": {bad, good}, "sender": {newEvent("poison", "hi"), good},
 			}
-			if status != hang {
+			if status == 400 { // these cases need a stub
+				cases["last event"] = []chat.Event{bad}
 				for range 20 {
 					cases["flood"] = append(cases["flood"], newEvent("eve", "poison"))
 				}
@@ -320,6 +321,52 @@ func TestDeliver_PartialOutage(t *testing.T) {
 	events[0].Time = time.Now().Add(-time.Hour)
 	s := must.Get(newSender(Options{URL: server.URL, Secrets: []string{testSecret}}))
 	assert.IsError(t, s.deliverAll(t.Context(), events), errRetryLater)
+}
+
+// A receiver whose mail server is down fails only if it has somebody to notify.
+// Neither the other events nor a stub may count as proof of poison.
+func TestDeliver_NotificationsFail(t *testing.T) {
+	for _, status := range []int{500, reset, hang} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProxy(func(body string) int {
+				if strings.Contains(body, `"notify":["sam"]`) {
+					return status
+				}
+				return 0
+			})
+			events := []chat.Event{newEvent("ann", "unread"), newEvent("ann", "read")}
+			time.Sleep(time.Hour)
+			assert.Error(t, p.sender().deliver(t.Context(), events, func(e chat.Event) ([]string, error) {
+				if e.Cursor == events[0].Cursor {
+					return []string{"sam"}, nil
+				}
+				return nil, nil
+			}))
+		})
+	}
+}
+
+// An event for so many users that it needs several calls names each user once.
+func TestDeliver_ManyUsers(t *testing.T) {
+	var users, notified []string
+	for i := range 5000 {
+		users = append(users, fmt.Sprint(i))
+	}
+	requests := 0
+	p := newProxy(func(string) int {
+		if requests++; requests%5 == 0 {
+			return http.StatusTooManyRequests
+		}
+		return 0
+	})
+	s, events := p.sender(), []chat.Event{newEvent("ann", strings.Repeat("x", 16_000))}
+	for s.deliver(t.Context(), events, func(chat.Event) ([]string, error) { return slices.Clone(users), nil }) != nil {
+		assert.True(t, requests < 100, "the delivery makes no progress")
+	}
+	for _, m := range p.messages {
+		notified = append(notified, m.Notify...)
+	}
+	assert.Equal(t, users, notified)
 }
 
 func TestNew_InvalidOptions(t *testing.T) {
