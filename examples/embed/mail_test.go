@@ -54,7 +54,12 @@ func TestMail(t *testing.T) {
 			sent <- to.Email + ": " + subject
 			return nil
 		}})
-		assert.Equal(t, "alice@buyer.example: You have unread messages: Order 1", <-sent)
+		select {
+		case email := <-sent:
+			assert.Equal(t, "alice@buyer.example: You have unread messages: Order 1", email)
+		case <-time.After(10 * time.Minute):
+			t.Fatal("no email")
+		}
 		assert.Equal(t, 10*time.Minute, time.Since(start).Truncate(20*time.Second), "the failover has changed the delay")
 		time.Sleep(5 * time.Minute)
 		assert.Zero(t, len(sent))

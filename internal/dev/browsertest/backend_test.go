@@ -107,20 +107,33 @@ func TestBackend(t *testing.T) {
 	ann.reload()
 	ann.hasOnce("The order is placed.")
 	questions = 0 // the page has placed another order
-	start := time.Now()
 	ann.run(`const canvas = new OffscreenCanvas(64, 64);
 	  canvas.getContext("2d").fillRect(0, 0, 32, 32);
 	  globalThis.photo = new File([await canvas.convertToBlob()], "photo.png", { type: "image/png" })`)
 	ann.paste("[photo]") // the next question is its caption
-	for i := 0; i < 3 || time.Since(start) < 20*time.Second; i++ {
-		restart := c.kill(t, fmt.Sprint("node", i%3+1))
+	for i := range 3 {
+		restart := c.kill(t, fmt.Sprint("node", i+1))
 		ask()
 		waitForAnswers()
-		restart()
+		if restart(); i == 0 {
+			ann.waitFor(`$$(".row img").some((image) => image.naturalWidth > 0)`)
+			time.Sleep(15 * time.Second) // until the nodes reject the first token
+		}
 	}
-	ann.waitFor(`$$(".row img").some((image) => image.naturalWidth > 0)`)
 	ann.screenshot("backend")
 	ann.expect(`performance.getEntriesByName(location.origin + "/token").length > 1`, "true")
+
+	// The application's logout removes the push token of this browser.
+	ann.run(`const ui = await import("%s/chat/ui.js");
+	  await ui.session.client.accounts.updateSession({ pushToken: "browser" });
+	  const request = fetch;
+	  globalThis.fetch = async (url, options) => {
+	    const response = await request(url, options);
+	    if (/UpdateSession/.test(url) && response.ok) globalThis.sessionUpdate = await new Response(options.body).text();
+	    return response;
+	  };
+	  await ui.logout()`, c.url)
+	ann.expect(isRemoval+` && sessionUpdate.includes("browser")`, "true")
 }
 
 // oidcProvider signs access tokens with the first of the keys that its arguments

@@ -68,7 +68,7 @@ func TestOperations_Configuration(t *testing.T) {
 	fields := func(name string) []string {
 		return findAll(`(?m)^\t(\w+) `, findAll(`(?s)\ntype `+name+` struct (.*?)\n}`, source)[0])
 	}
-	flags := findAll(`(?s)\nstandalone node \[flags\](.*?)\nExamples`, readDocument(t, "examples/docs/reference/commands.md"))
+	flags := findAll(`(?s)\nstandalone node \[flags\](.*?)\nExamples`, readDocument(t, "examples/docs/reference/node.md"))
 	names := slices.Concat(fields("Options"), fields("WebOptions"), fields("Limits"), findAll(`(?m)^ {6}(--[a-z-]+)`, flags[0]))
 	if len(names) < 50 {
 		t.Fatalf("found only the names %q", names)

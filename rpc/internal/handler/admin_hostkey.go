@@ -61,7 +61,6 @@ var (
 // requireHostKey returns an error unless a call has a host key, and has carried
 // it as safely as a password.
 func (s *Service) requireHostKey(ctx context.Context) error {
-	// This check comes first, so that its error does not confirm a key.
 	if err := s.requireSecureTransport(ctx); err != nil {
 		return err
 	}

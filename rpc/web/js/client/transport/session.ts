@@ -57,7 +57,7 @@ export class Session {
   end() {
     this.#login.abort();
     this.#login = new AbortController();
-    this.token = "";
+    this.token = this.pushToken = "";
   }
 
   /**
