@@ -150,6 +150,23 @@ func TestHostKey_Frozen(t *testing.T) {
 	})
 }
 
+// TestNew_TokenFunc: a client that has not waited for its first token gets one
+// for its first call and its first subscription.
+func TestNew_TokenFunc(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, withBackend(nil)...)
+		newClient := func() *client.Client {
+			ann := must.Get(client.New([]string{c.Nodes[0].Addr}, client.WithDialer(c.Dialer("ann")), client.WithTrustedNetwork(),
+				client.WithTokenFunc(func(context.Context) (string, error) { return "user:ann", nil })))
+			t.Cleanup(func() { _ = ann.Close() })
+			return ann
+		}
+		events := must.Get(newClient().Subscribe(t.Context(), client.SubscribeOptions{}))
+		must.Get(newClient().Send(t.Context(), client.ToUser("ann"), client.Draft{Text: "hello"}))
+		assert.NotZero(t, len(takeEvents(t, events)))
+	})
+}
+
 // TestDial_FrozenNode: a call whose deadline a frozen node has used up is the
 // last one that goes to this node.
 func TestDial_FrozenNode(t *testing.T) {
