@@ -281,7 +281,8 @@ func (p *production) send(addr, text string) {
 func (p *production) expectTexts(addr string, want ...string) {
 	p.Helper()
 	var got []string
-	for m, err := range p.dial(addr, p.token).History(p.ctx, client.ToRoom(p.room), client.Query{}) {
+	ctx := client.WithConsistency(p.ctx, client.Linearizable) // a new client does not know what others have written
+	for m, err := range p.dial(addr, p.token).History(ctx, client.ToRoom(p.room), client.Query{}) {
 		assert.NoError(p, err)
 		if m.Text != "" {
 			got = append(got, m.Text)
