@@ -27,7 +27,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 		s, ctx := newTestShop(), t.Context()
 		c := chattest.New(t, 3, s.options()...)
 		placeOrder := func(node int, buyer user) {
-			asBuyer := metadata.NewIncomingContext(ctx, metadata.Pairs("authorization", must(s.token(buyer.ID))))
+			asBuyer := metadata.NewIncomingContext(ctx, metadata.Pairs("authorization", "Bearer "+must(s.token(buyer.ID))))
 			must(s.processes[c.Nodes[node%3].Node].placeOrder(asBuyer, "a book"))
 		}
 		placeOrder(0, alice)

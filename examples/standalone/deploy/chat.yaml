@@ -50,6 +50,7 @@ spec:
             - --data-dir=/data/chat # not /data, which belongs to root
             - --expect=3 # for the first start; keep it when you change the number of replicas
             - --join=chat-0.chat-nodes:8443,chat-1.chat-nodes:8443,chat-2.chat-nodes:8443
+            # - --webhook=http://shop/webhook # for a backend beside the nodes
           env:
             - {name: CHAT_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: CHAT_HOST, value: $(CHAT_ID).chat-nodes}
@@ -59,11 +60,10 @@ spec:
             # - {name: CHAT_BUCKET, value: "s3://my-bucket/chat?region=eu-west-1"} # for files
             # - {name: CHAT_BACKUP_WINDOW, value: 7d} # for a continuous backup in the bucket
             # - {name: CHAT_RESTORE, value: "true"} # restores that backup after the loss of all volumes
-            # - {name: CHAT_WEBHOOK, value: "http://shop/webhook"} # examples/docs/howto/backend.md
             - {name: CHAT_SERVERS, value: "localhost:8443"} # for kubectl exec chat-0 -- /standalone status
           envFrom:
             - secretRef: {name: chat-bucket, optional: true} # the credentials for the bucket
-            - secretRef: {name: chat-backend, optional: true} # CHAT_JWT_SECRET, CHAT_HOST_KEY and CHAT_WEBHOOK_SECRET
+            - secretRef: {name: chat-backend, optional: true} # the secrets of examples/docs/howto/backend.md
           ports: [{name: chat, containerPort: 8443}, {name: metrics, containerPort: 9100}]
           startupProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 5, failureThreshold: 720} # one hour
           readinessProbe: {httpGet: {path: /readyz, port: chat}, periodSeconds: 5}
