@@ -57,7 +57,7 @@ func TestStorm(t *testing.T) {
 			}}))
 			users = append(users, user)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(3 * time.Second) // the first lease of the bucket adds a log entry
 		before := leader.Status()
 		isKilled.Store(true)
 		follower.Kill()
