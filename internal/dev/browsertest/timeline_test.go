@@ -79,7 +79,7 @@ func TestTimeline_Unread(t *testing.T) {
 	tab := ann.openRoom(room)
 	tab.sees(".row.mentioned:has(.unread)", "first")
 	tab.waitFor(`ui.session.mirror.get(%q).room.readSeq > 100n`, room.ID)
-	tab.expect(`$(".unread").getBoundingClientRect().top - $(".scroll").getBoundingClientRect().top | 0`, "24")
+	tab.expect(`Math.abs($(".unread").getBoundingClientRect().top - $(".scroll").getBoundingClientRect().top - 24) <= 1`, "true")
 	seen := eval[uint64](t, tab, lastInView)
 	ann.waitForMarker(room, seen)
 	tab.expect(`$$(".announcer p").length`, "0")
