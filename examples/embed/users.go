@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat"
 	"example.com/chat/rpc/jwtauth"
 )
 
@@ -69,15 +70,18 @@ func (s *shop) useTokenKey(ctx context.Context, key []byte) (err error) {
 
 // currentUser returns the user who makes a gRPC call or an HTTP request. It
 // checks the token each time, so that a stream does not outlive its token.
-func (s *shop) currentUser(ctx context.Context) (user, error) {
-	id, err := s.tokens.Authenticate(ctx)
+func (s *shop) currentUser(ctx context.Context) (_ user, err error) {
+	var id chat.Identity
 	if token, hasCookie := ctx.Value(cookieKey{}).(string); hasCookie {
 		id, err = s.tokens.Verify(token)
+	} else {
+		id, err = s.tokens.Authenticate(ctx)
 	}
-	if err != nil {
-		return user{}, status.Errorf(codes.Unauthenticated, "log in to the shop: %v", err)
+	// UNAVAILABLE means that the keys of a provider are pending, so clients retry.
+	if err != nil && status.Code(err) != codes.Unavailable {
+		err = status.Errorf(codes.Unauthenticated, "log in to the shop: %v", err)
 	}
-	return user{ID: id.ID, Name: id.DisplayName}, nil
+	return user{ID: id.ID, Name: id.DisplayName}, err
 }
 
 // cookieKey is the context key of the token from the cookie.

@@ -2,11 +2,26 @@ package main
 
 import (
 	"context"
+	"crypto/ed25519"
 	"testing"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/golang-jwt/jwt/v5"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/rpc/jwtauth"
 )
+
+// A shop with an identity provider logs nobody out while it lacks the keys.
+func TestCurrentUser_KeysPending(t *testing.T) {
+	s := shop{tokens: must(jwtauth.New(t.Context(), jwtauth.Options{KeysURL: "http://127.0.0.1:0", Issuer: "login", Audience: "shop"}))}
+	claims := jwt.MapClaims{"sub": alice.ID, "iss": "login", "aud": "shop", "exp": time.Now().Add(time.Hour).Unix()}
+	token := must(jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(ed25519.NewKeyFromSeed(make([]byte, 32))))
+	_, err := s.currentUser(context.WithValue(t.Context(), cookieKey{}, token))
+	assert.Equal(t, codes.Unavailable, status.Code(err))
+}
 
 func TestCurrentUser_RejectsTokens(t *testing.T) {
 	s, later := newTestShop(), time.Now().Add(time.Hour).Unix()
