@@ -32,7 +32,8 @@ func withOwner(t *testing.T, test func(t *testing.T, host *buckettest.Memory, a 
 		a := newCluster(t, "a", host, 3)
 		a.backup = nodeinfo.Backup{Window: time.Hour, Position: 7}
 		want(t, put(t.Context(), a.start().node(1), baseKey), nil)
-		time.Sleep(LeaseTime + time.Second)
+		// The test must not act at the same instant as a renewal.
+		time.Sleep(LeaseTime + time.Second + pollInterval/2)
 		test(t, host, a)
 	})
 }
@@ -370,7 +371,10 @@ func TestLease_DeposedMark(t *testing.T) {
 			must.Do(writeLease(t.Context(), host, before)) // as if the successor had read before this leader's write
 			a.beforeProposal.Store(new(func() { close(successorHasWritten); time.Sleep(time.Millisecond) }))
 			a.elect(1)
-			<-successorHasWritten
+			select {
+			case <-successorHasWritten:
+			case <-time.After(LeaseTime): // a successor that has seen the lease change keeps the mark
+			}
 		}))
 		a.kill()
 		a.start()
