@@ -96,9 +96,10 @@ long-s3:
 long-race:
 	$(RACE) ./...
 
-# long-browser has no retry, so it fails for the flaky tests that test-browser lets pass. It needs chromium and npm.
+# long-browser has no retry, so it fails for the flaky tests that test-browser lets pass. It needs npm, and Debian's chromium,
+# firefox-esr, webkit2gtk-driver, xvfb and xauth.
 long-browser: client
-	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -count=1 -timeout 20m ./...
+	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -tags long -count=1 -timeout 30m ./...
 
 # fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the fix.
 # Go 1.26 sometimes reports the end of FUZZTIME as a failure, with a line that no test prints (golang/go#75804).
@@ -165,11 +166,14 @@ checkclient: client
 	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/js/gen rpc/web/js/ui/emoji/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
 # picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
+# TestShop draws those of the tutorial.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \
 	-js "$$(cat internal/dev/browsertest/shot/picture.js)"
 picture:
 	$(SHOT) -out ../../../.github/page-light.webp
 	$(SHOT) -out ../../../.github/page-dark.webp -dark
+	mkdir -p examples/docs/pictures
+	CHAT_SCREENSHOTS=$(CURDIR)/examples/docs/pictures $(GO) -C internal/dev/browsertest test -count=1 -run '^TestShop$$'
 
 smoke:
 	$(GO) run ./examples/standalone --smoke

@@ -15,6 +15,7 @@ jobs:
         with:
           go-version-file: go.mod
       - uses: mamba-org/setup-micromamba@v2 # for the S3 servers
+      - run: sudo add-apt-repository -y ppa:mozillateam/ppa && sudo apt-get install -y firefox-esr webkit2gtk-driver xvfb
       - run: make --keep-going long # the runner's image has chromium and npm
       - name: Keep the inputs that a fuzz target has found
         if: failure()

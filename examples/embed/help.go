@@ -62,7 +62,7 @@ func helpKey(userID string) string { return "help:" + userID }
 // greeting.
 func (s *shop) openHelp(ctx context.Context, u user) error {
 	room, err := s.node.Admin().EnsureRoom(ctx, admin.Room{
-		Key: helpKey(u.ID), DisplayName: "Help for " + u.Name, Members: []string{u.ID, assistantName},
+		Key: helpKey(u.ID), DisplayName: "Help", Members: []string{u.ID, assistantName},
 	})
 	if err == nil && room.LastSeq == 0 {
 		greeting := client.Draft{Text: "Hello! How can I help you?", Choices: choices}

@@ -11,8 +11,8 @@
 // in as the seller, and answer. Safari cannot log in, because it needs HTTPS
 // for the cookie of the shop.
 //
-// The page "Help" has an assistant, whose texts come from a script. To use a
-// model, set SHOP_MODEL_URL to a server with the chat completions API, such as
+// The popup of a buyer has an assistant, whose texts come from a script. To use
+// a model, set SHOP_MODEL_URL to a server with the chat completions API, such as
 // http://localhost:11434/v1/chat/completions. Some servers also need
 // SHOP_MODEL_NAME and SHOP_MODEL_KEY.
 //
@@ -25,7 +25,8 @@
 //   - main.go starts the chat node and the servers, and shuts them down.
 //   - chat.go connects users, orders and pages, in less than 40 lines.
 //   - page.html has the tags of the chat. In the directory static, shop.js
-//     draws the card, and shop.css gives the chat the colors of the shop.
+//     draws the cards, and shop.css gives the chat the colors of the shop.
+//   - offer.go adds a feature of the shop's own to the chat: "Make an offer".
 //   - assistant.go is the assistant, in 30 lines. help.go gives it a room with
 //     each customer, and its texts come from script.go or model.go.
 //   - mail.go sends one email for the messages that a user has not read.

@@ -81,6 +81,16 @@ func (t *orderTable) of(u user) []order {
 	return slices.DeleteFunc(slices.Clone(t.rows), func(o order) bool { return o.Buyer.ID != u.ID && o.Seller.ID != u.ID })
 }
 
+// find returns one of the orders of a user.
+func (t *orderTable) find(u user, id string) (_ order, found bool) {
+	for _, o := range t.of(u) {
+		if o.ID == id {
+			return o, true
+		}
+	}
+	return order{}, false
+}
+
 var errNoSuchItem = status.Error(codes.InvalidArgument, "the shop has no such item; order a book or a pen")
 
 // placeOrder orders an item for the caller, and returns the ID of the order.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"html/template"
 	"net/http"
-	"slices"
 )
 
 var (
@@ -34,12 +33,13 @@ func (s *shop) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.servePage)
 	mux.HandleFunc("GET /messages", s.requireUser(s.servePage))
-	mux.HandleFunc("GET /help", s.requireUser(s.serveHelp))
 	mux.HandleFunc("GET /orders/{id}", s.requireUser(s.servePage))
 	mux.Handle("GET /static/", http.FileServerFS(staticFiles))
 	mux.HandleFunc("POST /login", s.logIn)
 	mux.HandleFunc("POST /logout", logOut)
 	mux.HandleFunc("POST /orders", s.requireUser(s.serveOrder))
+	mux.HandleFunc("POST /orders/{id}/offers", s.requireUser(s.serveOffer))
+	mux.HandleFunc("POST /help", s.requireUser(s.serveHelp))
 	s.addChat(mux)
 	return http.NewCrossOriginProtection().Handler(withCookie(mux))
 }
@@ -55,25 +55,26 @@ func (s *shop) requireUser(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// servePage shows a form to log in, the catalog, an order, the help or all
-// messages.
+// servePage shows a form to log in, the catalog, an order or all messages.
 func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
 	u, _ := s.currentUser(r.Context()) // a visitor has no ID
-	orders := s.orders.of(u)
-	data := map[string]any{"Path": r.URL.Path, "User": u, "Users": users, "Catalog": catalog, "Orders": orders}
+	data := map[string]any{
+		"Path": r.URL.Path, "User": u, "IsSeller": u.ID == seller.ID, "Users": users, "Catalog": catalog, "Orders": s.orders.of(u),
+	}
 	if id := r.PathValue("id"); id != "" {
-		i := slices.IndexFunc(orders, func(o order) bool { return o.ID == id })
-		if i < 0 {
+		o, found := s.orders.find(u, id)
+		if !found {
 			http.NotFound(w, r)
 			return
 		}
-		data["Order"] = orders[i]
+		data["Order"] = o
 	}
 	w.Header().Set("Content-Security-Policy", policy)
 	_ = page.Execute(w, data) // fails if the browser has disconnected
 }
 
-// serveHelp shows the conversation with the assistant.
+// serveHelp creates the conversation with the assistant. A script calls it, so
+// that no page of the shop waits for chat.
 func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
 	u, err := s.currentUser(r.Context())
 	if err == nil {
@@ -81,9 +82,7 @@ func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
 	}
-	s.servePage(w, r)
 }
 
 // logIn stands for the identity provider, and asks for no password.

@@ -78,7 +78,9 @@ func TestSite(t *testing.T) {
 		t.Errorf("the first message is %q, %v", lines.Text(), lines.Err())
 	}
 
-	expectStatus(call("/help", server.URL, nil), http.StatusOK)
+	expectStatus(call("/help", server.URL, url.Values{}), http.StatusOK)
+	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusOK)
+	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20. Accepted"}}), http.StatusBadRequest)
 
 	expectStatus(call("/logout", server.URL, url.Values{}), http.StatusOK)
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
@@ -87,4 +89,5 @@ func TestSite(t *testing.T) {
 	}
 	call("/login", server.URL, url.Values{"user": {bob.ID}})
 	expectStatus(call("/orders/1", server.URL, nil), http.StatusNotFound)
+	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusBadRequest)
 }

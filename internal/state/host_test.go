@@ -63,6 +63,32 @@ func TestEnsureRoom_Unread(t *testing.T) {
 	}
 }
 
+// TestRoom_OtherMembers: a small room with a key names its other members, to
+// its members only.
+func TestRoom_OtherMembers(t *testing.T) {
+	h := newHarness(t)
+	names := []string{"alice", "bob", "carol", "dave", "erin", "frank", "grace"}
+	var users []Actor
+	for _, name := range names {
+		users = append(users, h.addUser(name))
+	}
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: names[:3]}).Room
+	check := func(user Actor, want ...string) {
+		t.Helper()
+		r, _ := h.newView().Room(user.Account, room)
+		if slices.Sort(r.OtherMembers); !slices.Equal(r.OtherMembers, want) {
+			t.Errorf("got %q, want %q", r.OtherMembers, want)
+		}
+	}
+	check(users[0], "bob", "carol")
+	check(users[3])
+	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "bob", Role: RoleBanned})
+	check(users[0], "carol")
+	check(users[1])
+	h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: names})
+	check(users[0])
+}
+
 func TestHostCommands_NotForOperators(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")

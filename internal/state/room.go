@@ -271,6 +271,9 @@ type Room struct {
 	// that account is deleted.
 	Peer    string
 	Inviter string // name of the account that sent the open invitation
+	// OtherMembers has the names of the other members, if the room has a key and
+	// at most maxNamedMembers members.
+	OtherMembers []string
 	// LastMessage is the newest message that the account can read, or nil.
 	LastMessage *Message
 	Settings    *NotificationSettings // nil for the default settings
@@ -307,6 +310,26 @@ func (v *View) addMemberFields(r *Room, rec *fsmpb.Room, account uint64, m *fsmp
 	r.ReadSeq, r.Settings, r.Archived = readSeq(rec, m), m.Settings, m.Archived
 	r.Unread, r.UnreadMentions = v.countUnread(r.ID, rec, account, m)
 	r.LastMessage = v.lastMessage(r.ID, rec, account, m)
+	if r.Key != "" && r.Members <= maxNamedMembers {
+		r.OtherMembers = v.otherMembers(r.ID, account)
+	}
+}
+
+// maxNamedMembers is the size of the largest room with [Room.OtherMembers].
+const maxNamedMembers = 5
+
+// otherMembers returns the names of the members of a small room, except for an
+// account and for deleted accounts.
+func (v *View) otherMembers(room, account uint64) (names []string) {
+	_, _ = v.scanIDs(key(keyRoster, room), 0, maxNamedMembers, func(member uint64, _ []byte) bool { // v.err has the error
+		if member != account {
+			if name := v.accountName(member); name != "" {
+				names = append(names, name)
+			}
+		}
+		return true
+	})
+	return names
 }
 
 // Room returns a room that an account can read. For other rooms it returns

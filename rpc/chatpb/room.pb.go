@@ -322,7 +322,11 @@ type Room struct {
 	Key string `protobuf:"bytes,45,opt,name=key,proto3" json:"key,omitempty"`
 	// The caller has this room, or the parent of this thread, in the archive; see
 	// RoomService.ArchiveRoom. Not set in events.
-	Archived      bool `protobuf:"varint,50,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,50,opt,name=archived,proto3" json:"archived,omitempty"`
+	// The other members of a room with a key, if it has at most five members. So
+	// a list can show the buyer's name beside each of a seller's orders, without
+	// a call for each room. Not set in events.
+	OtherMembers  []string `protobuf:"bytes,51,rep,name=other_members,json=otherMembers,proto3" json:"other_members,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -523,6 +527,13 @@ func (x *Room) GetArchived() bool {
 		return x.Archived
 	}
 	return false
+}
+
+func (x *Room) GetOtherMembers() []string {
+	if x != nil {
+		return x.OtherMembers
+	}
+	return nil
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
@@ -2538,7 +2549,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xe6\x06\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\x8b\a\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2568,7 +2579,8 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"threadRoot\x12V\n" +
 	"\x15notification_settings\x18\x14 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
 	"\x03key\x18- \x01(\tR\x03key\x12\x1a\n" +
-	"\barchived\x182 \x01(\bR\barchived\"\xcd\x01\n" +
+	"\barchived\x182 \x01(\bR\barchived\x12#\n" +
+	"\rother_members\x183 \x03(\tR\fotherMembers\"\xcd\x01\n" +
 	"\x14NotificationSettings\x124\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +

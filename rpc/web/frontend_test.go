@@ -69,7 +69,7 @@ func firstLoad(t *testing.T) []string {
 
 func TestFrontend_FirstLoad(t *testing.T) {
 	// Browsers accept Brotli only with HTTPS and on localhost.
-	const maxBytes, maxGzipBytes, maxFiles = 140_000, 160_000, 4
+	const maxBytes, maxGzipBytes, maxFiles = 150_000, 175_000, 4
 	node, names, size, gzipSize := newFrontend(), firstLoad(t), 0, 0
 	for _, name := range names {
 		res := getFile(t, node, name, "Accept-Encoding", "gzip, deflate, br, zstd")

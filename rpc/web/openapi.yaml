@@ -4882,6 +4882,14 @@ definitions:
         description: |-
           The caller has this room, or the parent of this thread, in the archive; see
           RoomService.ArchiveRoom. Not set in events.
+      otherMembers:
+        type: array
+        items:
+          type: string
+        description: |-
+          The other members of a room with a key, if it has at most five members. So
+          a list can show the buyer's name beside each of a seller's orders, without
+          a call for each room. Not set in events.
     description: Room is a conversation.
   RoomKind:
     type: string

@@ -29,14 +29,14 @@ func TestRoom_States(t *testing.T) {
 	ann, ben := s.newUser("ann"), s.newUser("ben")
 	order := s.newKeyRoom("Order 1", ann)
 	order.post(client.Draft{Text: "Order placed", Type: "order", Data: "{}"})
-	tab := ann.open(fmt.Sprintf(`<chat-room key=%q></chat-room>`, order.Key))
+	tab := ann.open(fmt.Sprintf(`<chat-room room-key=%q></chat-room>`, order.Key))
 	set := func(name, value string) { tab.run(`$("chat-room").setAttribute(%q, %q)`, name, value) }
 	tab.sees("header", "Order 1")
-	tab.sees(".row:has(.tag)", "Order placed")
+	tab.sees(".row:has(.sign)", "Order placed")
 
 	// The host program creates this room after the page has asked for it.
 	later := admin.Room{Key: "order:" + randomName(), DisplayName: "Order 2", Members: []string{ann.name}}
-	set("key", later.Key)
+	set("room-key", later.Key)
 	tab.sees(".vacant", "does not exist, or you are not a member")
 	_, err := s.node.Admin().EnsureRoom(t.Context(), later)
 	assert.NoError(t, err)
@@ -135,13 +135,15 @@ func TestRoom_Messages(t *testing.T) {
 
 	plan := ben.send(room, "the **plan**")
 	tab.sees(".announcer", ben.name+": the plan")
+	ben.send(room, "any thoughts?") // a reply does not quote the message directly above it
+	tab.sees(".announcer", "any thoughts?")
 	tab.hover(".body", "the plan")
 	tab.click(".row:hover .actions [title=Reply]", "")
 	tab.say("I like it")
 	tab.sees(".row:not(.pending) .quote", "the plan")
-	assert.NoError(t, ben.MarkRead(t.Context(), room.ID, plan+1))
+	assert.NoError(t, ben.MarkRead(t.Context(), room.ID, plan+2))
 	tab.sees(".receipt", "Read by")
-	tab.expect(`$$(".announcer p").length`, "1")
+	tab.expect(`$$(".announcer p").length`, "2")
 
 	_, err := ben.React(t.Context(), room.ID, plan, "❤")
 	assert.NoError(t, err)
@@ -167,7 +169,7 @@ func TestRoom_Messages(t *testing.T) {
 
 	// The focus stays in the list, and the keys move it.
 	tab.waitFor(`$focused().matches(".scroll")`)
-	tab.press("ArrowUp", "ArrowUp")
+	tab.press("ArrowUp", "ArrowUp", "ArrowUp")
 	tab.sees(".row:focus", "the plan")
 	tab.press("Escape")
 	tab.waitFor(`$focused().matches("textarea")`)

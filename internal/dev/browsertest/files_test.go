@@ -110,6 +110,13 @@ func TestFiles_Upload(t *testing.T) {
 		addFile(name, content)
 	}
 	addFile("large.png", noisePNG(t, 1200, 600))
+	// A large animation has no thumbnail, which would stand still. A decoder
+	// ignores this chunk with a color profile.
+	animation, err := os.ReadFile("testdata/media/animation.webp")
+	assert.NoError(t, err)
+	animation = append(binary.LittleEndian.AppendUint32(append(animation, "ICCP"...), 120_000), make([]byte, 120_000)...)
+	binary.LittleEndian.PutUint32(animation[4:], uint32(len(animation)-8))
+	addFile("large.webp", animation)
 	tab.willChoose("originals")
 	tab.click("chat-composer button", "Attach files")
 	tab.fill("textarea", "holidays")
@@ -126,9 +133,15 @@ func TestFiles_Upload(t *testing.T) {
 		got = append(got, fmt.Sprint(a.MediaType, " ", a.Width*a.Height, " ", a.ThumbnailURI != ""))
 	}
 	const want = "image/jpeg 512 false, image/avif 512 true, image/png 512 false, image/webp 512 false, " +
-		"image/gif 512 true, video/mp4 512 true, image/png 720000 true"
+		"image/gif 512 true, video/mp4 512 true, image/png 720000 true, image/webp 512 false"
 	if got := strings.Join(got, ", "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+
+	// The client does the same for a page with its own interface.
+	for keep, want := range map[bool]string{false: "photo.jpg,false", true: "photo.jpg,true"} {
+		tab.expect(fmt.Sprintf(`chat.files.upload(originals[0], { keepMetadata: %t }).then(async ({ name, uri }) =>
+		  [name, (await (await chat.files.download(uri)).text()).includes("SECRET")])`, keep), want)
 	}
 
 	tab.expect(`[sent[0].width, sent[0].height]`, "16,32") // turned by its orientation

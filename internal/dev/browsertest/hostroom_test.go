@@ -21,5 +21,5 @@ func TestHostRoom(t *testing.T) {
 	  globalThis.room = (await chat.rooms.getRoom({ roomKey: %[1]q })).room`, room.Key)
 	tab.expect(`[refusal, room.key, room.lastSeq]`, "NOT_ALLOWED,"+room.Key+",2")
 	tab.sees(".row", "Order placed")
-	tab.sees(".row .tag", "system")
+	tab.misses(".row .tag", "")
 }

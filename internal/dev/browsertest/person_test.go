@@ -293,13 +293,13 @@ func (a person) setDark(dark bool) {
 	call(a, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}})
 }
 
-// screenshot writes the picture NAME.png into the directory CHAT_SCREENSHOTS,
+// screenshot writes the picture NAME.webp into the directory CHAT_SCREENSHOTS,
 // if this variable of the environment is set.
 func (a person) screenshot(name string) {
 	a.t.Helper()
 	if dir := os.Getenv("CHAT_SCREENSHOTS"); dir != "" {
-		picture := call(a, page.CaptureScreenshot, page.CaptureScreenshotParams{})
-		assert.NoError(a.t, os.WriteFile(filepath.Join(dir, name+".png"), picture.Data, 0o600))
+		picture := call(a, page.CaptureScreenshot, page.CaptureScreenshotParams{Format: "webp", Quality: new(int64(85))})
+		assert.NoError(a.t, os.WriteFile(filepath.Join(dir, name+".webp"), picture.Data, 0o600))
 	}
 }
 

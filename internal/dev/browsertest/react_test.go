@@ -69,7 +69,7 @@ func checkReactFeatures(t *testing.T, dir string) {
 	other.post(client.Draft{Text: "in the second room"})
 
 	html := runCommand(t, dir, "node", "compiled/features/server.js", room.Key)
-	if want := fmt.Sprintf(`<chat-room key="%s"`, room.Key); !strings.Contains(strings.ToLower(html), want) {
+	if want := fmt.Sprintf(`room-key="%s"`, room.Key); !strings.Contains(html, want) {
 		t.Fatalf("the server has rendered %s, want %s", html, want)
 	}
 	built, prefix := filepath.Join(dir, "features/dist"), "/react-"+randomName()+"/"

@@ -58,16 +58,16 @@ func TestRoomList_Find(t *testing.T) {
 	tab.write(field, "announce")
 	tab.sees(".result", "announcements #evil")
 	tab.press("Enter")
-	tab.sees(".rooms [aria-current]", "announcements #evil")
+	tab.sees(".conversations [aria-current]", "announcements #evil")
 	tab.waitFor(`$focused().localName === "textarea"`)
 
 	tab.press("Control+k")
 	tab.typeText("marta")
 	tab.sees(".result", "Marta")
 	tab.press("ArrowDown", "Enter")
-	tab.sees(".directRooms [aria-current]", "Marta Lindqvist @u48213")
-	tab.press("Control+k", "ArrowDown", "Enter")
-	tab.sees(".rooms [aria-current]", "announcements")
+	tab.sees(".conversations [aria-current]", "Marta Lindqvist @u48213")
+	tab.press("Control+k", "ArrowDown", "ArrowDown", "Enter")
+	tab.sees(".conversations [aria-current]", "Łódź") // the second newest
 
 	tab.click("chat-rooms .icon", "Add rooms")
 	tab.click(".menu button", "Show all rooms and users")
@@ -82,7 +82,7 @@ func TestRoomList_Find(t *testing.T) {
 		tab.click("chat-finder button", "Create room")
 		tab.sees("dialog", "")
 		tab.press("Enter")
-		tab.sees(".rooms [aria-current]", c[0])
+		tab.sees(".conversations [aria-current]", c[0])
 		tab.waitFor(`/^%s$/.test(ui.session.mirror.get($("chat-app").room).room.name)`, c[1])
 	}
 }
@@ -94,7 +94,7 @@ func TestRoomList_BesideRoom(t *testing.T) {
 	ann, ben, room := newPair(t)
 	order := ann.site.newKeyRoom("Order 1", ann)
 	root := ann.send(room, "Lunch on **Friday**?")
-	tab := ann.open(fmt.Sprintf(`<chat-room-list for="r"></chat-room-list><chat-room id="r" key=%q></chat-room>`, order.Key),
+	tab := ann.open(fmt.Sprintf(`<chat-room-list for="r"></chat-room-list><chat-room id="r" room-key=%q></chat-room>`, order.Key),
 		pageOptions{script: recordEvents})
 	tab.sees("[aria-current]", "Order 1")
 	tab.sees(".preview", "Lunch on Friday?")
@@ -111,11 +111,11 @@ func TestRoomList_BesideRoom(t *testing.T) {
 	tab.expect(`last["chat-open"].room`, secret.ID)
 
 	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "@" + ann.name, Mentions: []string{ann.name}})
-	tab.sees(".rooms .mentions", "1 mention")
+	tab.sees(".conversations .mentions", "1 mention")
 	ben.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: "at noon"})
-	tab.click(".threads .unread", "Lunch on Friday?")
+	tab.click(".conversations .unread", "Lunch on Friday?")
 	tab.sees("chat-room >>> .thread", "at noon")
-	tab.misses(".threads .unread", "")
+	tab.misses(".conversations .unread", "Lunch on Friday?")
 	tab.click(".entry", "Order 1")
 	tab.expect(`last["chat-open"].key`, order.Key)
 
@@ -148,20 +148,20 @@ func TestRoomList_Archive(t *testing.T) {
 	tab.sees(".topic", "Archived")
 	ann.send(room, "Or on Monday?")
 	tab.sees(".message", "Or on Monday?")
-	tab.sees(".rooms .entry", room.Name)
+	tab.sees(".conversations .entry", room.Name)
 	tab.misses(".topic", "Archived")
 
 	tab.click("button.title", room.Name)
 	tab.click("chat-panel button", "Archive room")
 	tab.click("dialog button", "Archive")
-	tab.misses(".rooms .entry", room.Name)
+	tab.misses(".conversations .entry", room.Name)
 	tab.click("chat-rooms .icon", "Add rooms")
 	tab.click(".menu button", "Show archived rooms")
 	tab.click(".result", room.Name)
 	tab.click("button.title", room.Name)
 	tab.click("chat-panel button", "Restore from archive")
 	tab.click("dialog button", "Restore")
-	tab.sees(".rooms .entry", room.Name)
+	tab.sees(".conversations .entry", room.Name)
 }
 
 // TestUnread: a badge counts all rooms or one, also if the mirror has not
@@ -174,8 +174,8 @@ func TestUnread(t *testing.T) {
 	for range 50 { // the number of rooms with which a mirror starts
 		ann.site.newKeyRoom("newer", ann)
 	}
-	tab := ann.open(fmt.Sprintf(`<chat-unread id="all"></chat-unread><chat-unread id="order" key=%q></chat-unread>
-	  <chat-unread id="none" key="order:none"></chat-unread>`, order.Key), pageOptions{script: recordEvents})
+	tab := ann.open(fmt.Sprintf(`<chat-unread id="all"></chat-unread><chat-unread id="order" room-key=%q></chat-unread>
+	  <chat-unread id="none" room-key="order:none"></chat-unread>`, order.Key), pageOptions{script: recordEvents})
 	tab.sees("#order >>> .badge", "2 unread messages")
 	tab.sees("#all >>> .badge", "2 unread messages")
 	ben.send(room, "hello")

@@ -172,7 +172,7 @@ func TestTutorial_Runs(t *testing.T) {
 	s.fetch("sam", "GET", ":8002/chat/ready", "", "")
 	s.fetch("sam", "GET", ":8003/chat/ready", "", "")
 
-	key := s.fetch("alice", "POST", ":8001/orders", "", `<chat-room key="(order:\w+)"`)
+	key := s.fetch("alice", "POST", ":8001/orders", "", `<chat-room room-key="(order:\w+)"`)
 	id := s.fetch("alice", "PUT", ":8001/chat/files/list.txt", "tea", `chat-file:(\w+)`)
 	target := `{"target": {"roomKey": "` + key + `"}`
 	s.fetch("alice", "POST", ":8001/chat/raftchat.v1.MessageService/Send",

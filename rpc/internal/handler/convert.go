@@ -94,6 +94,7 @@ func toRoom(r state.Room) *chatpb.Room {
 		LastSeq:              r.LastSeq,
 		Role:                 chatpb.MemberRole(r.Role),
 		Inviter:              r.Inviter,
+		OtherMembers:         r.OtherMembers,
 		ReadSeq:              r.ReadSeq,
 		Unread:               r.Unread,
 		UnreadMentions:       r.UnreadMentions,

@@ -19,7 +19,13 @@ export type { Files, ShowOptions, UploadOptions } from "./client/api/files.ts";
 export { findLiterals, type Literal } from "./client/base/literal.ts";
 export { findMentions, findRoomMentions, type Mentions } from "./client/api/mention.ts";
 export { Mirror, type MirrorOptions } from "./client/store/mirror.ts";
-export { isFollowed, threadKey, type MirroredRoom, type OutgoingMessage } from "./client/store/mirroredroom.ts";
+export {
+  compareRooms,
+  isFollowed,
+  threadKey,
+  type MirroredRoom,
+  type OutgoingMessage,
+} from "./client/store/mirroredroom.ts";
 export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./client/base/notifications.ts";
 export type { Draft, DraftMentions } from "./client/store/outbox.ts";
 export type { TokenFunction } from "./client/transport/renewal.ts";

@@ -1,7 +1,7 @@
 "use client";
 /**
- * This module has the elements of chat-client/ui as components for React 19,
- * and a hook for their mirror. It can be imported on a server, where the
+ * This module has the elements of chat-client/ui as components for React 18
+ * and later, and a hook for their mirror. It can be imported on a server, where the
  * components are empty tags.
  *
  *     <ChatRoom roomKey="order:4711" cards={{ order: OrderCard }} />
@@ -11,7 +11,7 @@
 import type { Message, Mirror } from "chat-client";
 import * as React from "react";
 import { createPortal } from "react-dom";
-import { registerCard, session, type Card } from "./ui/index.ts";
+import { registerCard, session, type Card, type MessageActions } from "./ui/index.ts";
 
 export { addStrings, configure, logout, session } from "./ui/index.ts";
 
@@ -30,7 +30,7 @@ export interface CardProps<Data = any> {
  */
 export type Cards = Record<string, React.ComponentType<CardProps>>;
 
-type Tag = "chat-app" | "chat-room" | "chat-room-list" | "chat-unread";
+type Tag = "chat-app" | "chat-popup" | "chat-room" | "chat-room-list" | "chat-unread";
 
 type ElementProps<T extends Tag> = React.HTMLAttributes<HTMLElementTagNameMap[T]> &
   React.RefAttributes<HTMLElementTagNameMap[T]> & {
@@ -43,8 +43,17 @@ const events = { onOpen: "chat-open", onTitle: "chat-title", onUnread: "chat-unr
 
 /** Props has the props of all components. Each of them has a selection. */
 interface Props {
-  /** The key of a room, such as "order:4711". React keeps the name key. */
+  /** The key of a room, such as "order:4711". */
   roomKey?: string;
+
+  /** Whether texts are in bubbles. Only ChatPopup has them by default. */
+  layout?: "rows" | "bubbles";
+
+  /** The names of the built-in actions to leave out, such as "thread pin". */
+  hideActions?: string;
+
+  /** messageActions returns further items for the menu of a message. */
+  messageActions?: MessageActions;
 
   /** The id of the ChatRoom that shows the chosen conversation. */
   for?: string;
@@ -62,8 +71,13 @@ interface Props {
   onUnread?(detail: HTMLElementEventMap["chat-unread"]["detail"]): void;
 }
 
+type ConversationProps = "cards" | "layout" | "hideActions" | "messageActions";
+
 /** ChatRoom shows one complete conversation. */
-export const ChatRoom = component<"chat-room", "roomKey" | "cards">("chat-room");
+export const ChatRoom = component<"chat-room", ConversationProps | "roomKey">("chat-room");
+
+/** ChatPopup shows a button that opens one conversation, or their list. */
+export const ChatPopup = component<"chat-popup", ConversationProps | "roomKey" | "onOpen" | "onUnread">("chat-popup");
 
 /** ChatRoomList shows and finds the conversations of the user. */
 export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-room-list");
@@ -72,31 +86,45 @@ export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-
 export const ChatUnread = component<"chat-unread", "roomKey" | "onUnread">("chat-unread");
 
 /** ChatApp shows the list of conversations beside the open one. */
-export const ChatApp = component<"chat-app", "cards" | "onOpen" | "onTitle">("chat-app");
+export const ChatApp = component<"chat-app", ConversationProps | "onOpen" | "onTitle">("chat-app");
+
+/** React 18 warns of a layout effect on a server. */
+const useLayoutEffect = globalThis.document ? React.useLayoutEffect : React.useEffect;
 
 function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<ElementProps<T> & Pick<Props, P>> {
-  function Component(props: Props & React.RefAttributes<HTMLElement>) {
-    const { roomKey, cards, ref, onOpen, onTitle, onUnread, ...attributes } = props;
+  function Component(props: Props & React.HTMLAttributes<HTMLElement>, ref: React.Ref<HTMLElement>) {
+    const { roomKey, hideActions, messageActions, cards, onOpen, onTitle, onUnread, className, hidden, ...rest } =
+      props;
     const element = React.useRef<HTMLElement>(null);
     React.useImperativeHandle(ref, () => element.current!, []);
     // React would not add listeners for custom events to HTML from a server.
-    React.useLayoutEffect(() => {
-      const removed = new AbortController();
-      for (const [prop, type] of Object.entries(events)) {
+    useLayoutEffect(() => {
+      const target = element.current!;
+      const removers = Object.entries(events).map(([prop, type]) => {
         const listener = (e: Event) => props[prop as keyof typeof events]?.((e as CustomEvent).detail);
-        element.current!.addEventListener(type, listener, { signal: removed.signal });
-      }
-      return () => removed.abort();
+        target.addEventListener(type, listener);
+        return () => target.removeEventListener(type, listener);
+      });
+      return () => removers.forEach((remove) => remove());
     }, [onOpen, onTitle, onUnread]);
+    // React 18 writes each prop of a custom element as a text with its own name.
+    useLayoutEffect(() => void Object.assign(element.current!, { messageActions }), [messageActions]);
+    const attributes = {
+      "room-key": roomKey,
+      "hide-actions": hideActions,
+      class: className,
+      hidden: hidden || undefined,
+    };
+    // The element would add this attribute, which the HTML of a server must match.
+    const tabIndex = tag === "chat-unread" ? undefined : 0;
     return React.createElement(
       React.Fragment,
       null,
-      // HTML ignores the case of attributes, so KEY sets the attribute key.
-      React.createElement(tag, { ...attributes, KEY: roomKey, ref: element }),
+      React.createElement(tag, { tabIndex, ...rest, ...attributes, ref: element }),
       cards && React.createElement(CardPortals, { element, cards }),
     );
   }
-  return Object.assign(Component, { displayName: tag }) as React.FC<ElementProps<T> & Pick<Props, P>>;
+  return Object.assign(React.forwardRef(Component), { displayName: tag }) as React.FC<any>;
 }
 
 /** ShownCard is a card that an element shows, and its place on the page. */
@@ -144,7 +172,7 @@ class CardStore {
 function CardPortals({ element, cards }: { element: React.RefObject<HTMLElement | null>; cards: Cards }) {
   const [store] = React.useState(() => new CardStore());
   const types = Object.keys(cards);
-  React.useLayoutEffect(() => {
+  useLayoutEffect(() => {
     const removers = types.map((type) => registerCard(type, store.render, element.current!));
     return () => removers.forEach((remove) => remove());
   }, [JSON.stringify(types)]);
@@ -195,17 +223,20 @@ function subscribe(listener: () => void) {
  *     const rooms = useMirror((mirror) => mirror.rooms);
  */
 export function useMirror<T>(select: (mirror: Mirror) => T): T | undefined {
+  // Like an element, the component first lets the session confirm its user.
+  const [isConfirmed, setConfirmed] = React.useState(false);
+  React.useEffect(() => void Promise.resolve(session.confirmUser()).then(() => setConfirmed(true)), []);
   // select may return a new object each time, but React needs the same result
   // until something has changed.
   const read = React.useMemo(() => {
     let last: { version: number; value?: T } | undefined;
     return () => {
       if (last?.version !== version) {
-        last = { version, value: session.state === "open" ? select(session.mirror) : undefined };
+        last = { version, value: isConfirmed && session.state === "open" ? select(session.mirror) : undefined };
       }
       return last.value;
     };
-  }, [select]);
+  }, [select, isConfirmed]);
   return React.useSyncExternalStore(subscribe, read, () => undefined);
 }
 
@@ -213,9 +244,10 @@ declare module "react" {
   namespace JSX {
     interface IntrinsicElements {
       "chat-app": ElementProps<"chat-app">;
-      "chat-room": ElementProps<"chat-room">;
+      "chat-popup": ElementProps<"chat-popup"> & { "room-key"?: string };
+      "chat-room": ElementProps<"chat-room"> & { "room-key"?: string };
       "chat-room-list": ElementProps<"chat-room-list"> & Pick<Props, "for">;
-      "chat-unread": ElementProps<"chat-unread">;
+      "chat-unread": ElementProps<"chat-unread"> & { "room-key"?: string };
     }
   }
 }

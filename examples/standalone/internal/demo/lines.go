@@ -52,16 +52,16 @@ var lines = []line{
 			"- the upgrade from 1.x\n- what happens when a server *fails*",
 	},
 	{
-		place: launch, sender: "carol", text: "I have found the photo for the blog post.", hasPhoto: true,
-		reactions: []reaction{{"🚀", "alice"}, {"🚀", "bob"}, {"🚀", "dave"}, {"😍", "dave"}},
-	},
-	{
 		place: launch, sender: "bob",
 		text: "The shop announces it with this call. What if a server fails just then?\n\n" +
 			"```go\nd := client.Draft{Text: \"2.0!\"}\nreturn shop.Send(ctx, all, d)\n```",
 	},
 	{
-		place: launch, sender: "alice", replyTo: 4, reactions: []reaction{{"👀", "bob"}},
+		place: launch, sender: "carol", text: "I have found the photo for the blog post.", hasPhoto: true,
+		reactions: []reaction{{"🚀", "alice"}, {"🚀", "bob"}, {"🚀", "dave"}, {"😍", "dave"}},
+	},
+	{
+		place: launch, sender: "alice", replyTo: 3, reactions: []reaction{{"👀", "bob"}},
 		text: "Another one takes over, and it arrives **exactly once**. Try the red button.",
 	},
 	{place: launch, threadOf: 5, sender: "carol", text: "How long does that take?"},

@@ -24,6 +24,8 @@ function describe(part) {
     }
     case "cell":
       return `${part.isHeader ? "th" : "td"}(${inner})`;
+    case "formula":
+      return `${part.isBlock ? "Math" : "math"}(${part.tex})`;
     case "codeblock":
       return `pre[${part.label}](${inner})`;
     case "link":
@@ -111,6 +113,52 @@ for (const unit of ["*a* ", "*a _b ", "- a\n", "`a` ", "a\n\n", "www.a.b "]) {
   test(`Markdown: 16 kB of ${JSON.stringify(unit)} are too much to format`, () => {
     const text = unit.repeat(16_000 / unit.length) + "b_ a*";
     assert.equal(outline(text), `p(${text})`);
+  });
+}
+
+// The texts of bots and of the application are standard Markdown with formulas.
+const standardTexts = [
+  ["[your order](/orders/7)", "p(a[https://page/orders/7](your order))"],
+  ["[call us](tel:+15550100)", "p(a[tel:+15550100](call us))"],
+  ["[a][1] <https://a.org>\n\n[1]: https://b.org", "p(a[https://b.org/](a) a[https://a.org/](https://a.org))"],
+  ["| a |\n|---|\n| one<br>two |", "table(tr(th(a))tr(td(one\ntwo)))"],
+  ["Overview\n========\n\n    code $x$", "heading(Overview)pre[](code $x$)"],
+  ["__bold__ 2*3*4 \\_a\\_ &amp; &#35; &#xfdd0;0&#xfdd1;", "p(strong(bold) 2em(3)4 _a_ & # \ufffd0\ufffd)"],
+  ["3. a\n\n   b\n3. c\n- [x] d", "ol(li[3](p(a)p(b))li[4](p(c)))ul(li([Done]p(d)))"],
+  ["- [x] a\n\n- [ ] b", "ul(li([Done]p(a))li([Not done]p(b)))"],
+  ["The area is \\( \\frac{a}{2} \\).", "p(The area is math(\\frac{a}{2}).)"],
+  ["\\[\ny = 2x\n- 3\n\\]", "p(Math(y = 2x\n- 3))"],
+  ["> $$a_1 *\n> b_2 * c$$ and $|x|$", "blockquote(p(Math(a_1 *\nb_2 * c) and math(|x|)))"],
+  ["`$a` and `b$` \\[1\\]", "p(code($a) and code(b$) [1])"],
+  ["from $5 to $10, $5-$10, $5/$.50, $HOME/$USER, $HOME/$(pwd)"],
+  ["$$\nx\n> 0\n$$ \\[ x \\] $$\\$5$$", "p(Math(x\n> 0) Math(x) Math(\\$5))"],
+  ["|a|b|\n|-|-|\n|$$|$$|\n|$5|10$|", "table(tr(th(a)th(b))tr(td($$)td($$))tr(td($5)td(10$)))"],
+  ["A: $$ cheap\n\nB: $$$", "p(A: $$ cheap)p(B: $$$)"],
+  ["**注意：**请看https://a.com。然后", "p(strong(注意：)请看a[https://a.com/](https://a.com)。然后)"],
+  ["a[^1]\n\n[^1]: note\n\n[Name]: none", "p(a[^1])p([^1]: note)p([Name]: none)"],
+  [`*a*\n\n\`\`\`\n${"x".repeat(3000)}\n\`\`\``, `p(em(a))pre[](${"x".repeat(3000)})`],
+  [
+    "[$a$](https://evil.org) [555](tel:900)",
+    "p(a[https://evil.org/](math(a) target((evil.org))) a[tel:900](555 target((900))))",
+  ],
+  ["<b>a</b> <img src=x onerror=alert(1)> [a](javascript:alert(1)) [b](java&#115;cript:x) [c](data:text/html,x)"],
+  ["![cat](https://a.org/c.png)", "p(a[https://a.org/c.png](cat))"],
+  ["[![a](https://a.org)](https://b.org)", "p(a[https://b.org/](a))"],
+  [
+    "[bank.com](//evil.org) [bank.com](tel:1)",
+    "p(a[https://evil.org/](bank.com target((evil.org))) a[tel:1](bank.com target((1))))",
+  ],
+];
+
+for (const [text, want = `p(${text})`] of standardTexts) {
+  const got = () => parse(text, [], true).map(describe).join("");
+  test(`standard Markdown: ${JSON.stringify(text.slice(0, 80))}`, () => assert.equal(got(), want));
+}
+
+for (const unit of ["*a _b ", "[a](", "> ", "- ", "a|", " ", "$a$ ", "[[a]] "]) {
+  test(`standard Markdown: 16 kB of ${JSON.stringify(unit)} are too much to format`, () => {
+    const text = unit.repeat(16_000 / unit.length) + "b";
+    assert.deepEqual(parse(text, [], true), [{ kind: "paragraph", parts: [text] }]);
   });
 }
 

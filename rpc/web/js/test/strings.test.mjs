@@ -3,12 +3,16 @@ import { test } from "node:test";
 import ar from "../ui/core/strings/ar.ts";
 import de from "../ui/core/strings/de.ts";
 import { en } from "../ui/core/strings/en.ts";
+import es from "../ui/core/strings/es.ts";
+import fr from "../ui/core/strings/fr.ts";
 import ja from "../ui/core/strings/ja.ts";
+import pt from "../ui/core/strings/pt.ts";
+import zh from "../ui/core/strings/zh.ts";
 
 const formsOf = (text) => (text.other ? text : { other: text });
 const placeholders = (text) => [...new Set(text.match(/\{\w+\}/g))].sort();
 
-for (const [language, table] of Object.entries({ ar, de, ja })) {
+for (const [language, table] of Object.entries({ ar, de, es, fr, ja, pt, zh })) {
   test(`${language}.ts has the keys of en.ts`, () => {
     const translated = Object.keys(table).filter((key) => table[key]);
     assert.deepEqual(translated.sort(), Object.keys(en).sort());

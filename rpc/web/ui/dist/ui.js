@@ -6,7 +6,8 @@
   lit-element: BSD-3-Clause
   lit-html: BSD-3-Clause
   marked: MIT
+  temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-UINGCB5A.js";
-export * from "./ui/index-6ASFKSM3.js";
+import "./ui/chunk-U6GSMCHT.js";
+export * from "./ui/index-DG57MU6J.js";

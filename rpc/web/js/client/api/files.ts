@@ -2,6 +2,7 @@ import { anySignal } from "../base/abort.ts";
 import { ChatError } from "../base/errors.ts";
 import { URLCache } from "./fileurls.ts";
 import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
+import { removeMetadata } from "./metadata.ts";
 import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
 import { download, upload, type TransferOptions } from "../transport/transfer.ts";
@@ -17,6 +18,12 @@ export interface UploadOptions extends TransferOptions {
    * application can reject the file before it is transferred.
    */
   roomId?: string;
+
+  /**
+   * Whether a photo or a video keeps what its camera has recorded, such as the
+   * place. Everybody who can download the file can read that.
+   */
+  keepMetadata?: boolean;
 }
 
 /** ShowOptions configures {@link Files.show}. */
@@ -67,12 +74,17 @@ export class Files {
    * only the user can download the file, and it expires after a day. So after
    * an error, simply upload the file again. A file can be used only once.
    *
+   * A photo or a video loses its metadata, such as the place, before it leaves
+   * the device; see {@link UploadOptions.keepMetadata}. Its pixels stay as they
+   * are. If that is impossible, upload fails with FILE_CORRUPT.
+   *
    * In a browser, the result for an image has its width and height. With
    * Options.fetch, a browser reports no progress before the end.
    */
   async upload(file: Blob, o: UploadOptions = {}): Promise<Attachment> {
     const query = new URLSearchParams({ name: o.name ?? (file as File).name ?? "" });
     if (o.roomId) query.set("room_id", o.roomId);
+    if (!o.keepMetadata) file = await withoutMetadata(file);
     const attachment = await upload(this.#transport, file, String(query), o);
     if (!attachment.mediaType.startsWith("image/")) return attachment;
     // The size is optional, and the browser may not know the format.
@@ -162,6 +174,15 @@ export class Files {
       .catch((err) => writer.abort(err));
     return readable;
   }
+}
+
+async function withoutMetadata(file: Blob): Promise<Blob> {
+  // React Native cannot read a Blob.
+  if (!file.arrayBuffer && !/^(image|video)\//.test(file.type)) return file;
+  return removeMetadata(file).catch((err) => {
+    const text = "the metadata of the file cannot be removed; select the file again, or set keepMetadata";
+    throw new ChatError("FILE_CORRUPT", text, err);
+  });
 }
 
 /** setSource sets a URL. With resume, audio and video continue to play. */

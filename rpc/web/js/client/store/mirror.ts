@@ -34,6 +34,7 @@ import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { ProfileCache } from "./profiles.ts";
 import { retry } from "../base/retry.ts";
 import { RoomStore } from "./roomstore.ts";
+import type { FailoverTransport } from "../transport/transport.ts";
 import { TypingTracker } from "./typing.ts";
 import { contains, keepNewest, keepOldest, maxWindowSize, windowSize, withMessages } from "./window.ts";
 import type { MessageWindow } from "./window.ts";
@@ -181,6 +182,11 @@ export class Mirror {
     // A page that is closed or reloaded would lose the markers that still wait.
     const sendMarkers = () => document.hidden && [...this.#store.markers.keys()].forEach((id) => this.#sendMarker(id));
     globalThis.document?.addEventListener("visibilitychange", sendMarkers, { signal });
+    // No event tells an invited user that the room is deleted.
+    const { onMissingRoom } = client.transport as FailoverTransport;
+    const check = (roomId: string) => this.get(roomId) && this.#reload(roomId);
+    onMissingRoom.add(check);
+    signal.addEventListener("abort", () => onMissingRoom.delete(check));
     void this.#run();
   }
 

@@ -282,8 +282,8 @@ export function keepQuoted(old: MirroredRoom, messages: readonly Message[]): Mir
 
 /** compareRooms sorts the room with the newest message first. */
 export function compareRooms(a: MirroredRoom, b: MirroredRoom): number {
-  const time = ({ room, last }: MirroredRoom) => (last?.createTime ?? room.createTime)?.seconds ?? 0n;
-  return Number(time(b) - time(a)) || (a.key < b.key ? -1 : 1);
+  const [x, y] = [a, b].map(({ room, last }) => last?.createTime ?? room.createTime ?? { seconds: 0n, nanos: 0 });
+  return Number(y.seconds - x.seconds) || y.nanos - x.nanos || (a.key < b.key ? -1 : 1);
 }
 
 /** hasEvents reports whether events keep a room or a thread current. */

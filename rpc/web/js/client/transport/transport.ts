@@ -4,7 +4,7 @@ import type { StreamResponse, Transport, UnaryResponse } from "@connectrpc/conne
 import { createConnectTransport } from "@connectrpc/connect-web";
 import { anySignal, throwIfAborted, timeoutSignal } from "../base/abort.ts";
 import type { Endpoint, EndpointList } from "./endpoints.ts";
-import { ChatError, maxDeniedTime, retryable, Streak, toFailure, type Failure } from "../base/errors.ts";
+import { ChatError, maxDeniedTime, reason, retryable, Streak, toFailure, type Failure } from "../base/errors.ts";
 import { createOperationId } from "../base/operation.ts";
 import { hasCredentials, tlsRequired } from "../base/plaintext.ts";
 import { AttemptTokens } from "./renewal.ts";
@@ -64,6 +64,9 @@ export interface Call {
  * of a subscription if the node has one, and otherwise HTTP.
  */
 export class FailoverTransport implements Transport {
+  /** These functions receive the ID of a room after NO_SUCH_ROOM. */
+  readonly onMissingRoom = new Set<(roomId: string) => void>();
+
   constructor(
     readonly endpoints: EndpointList,
     readonly session: Session,
@@ -86,6 +89,11 @@ export class FailoverTransport implements Transport {
     if (method.name === "Logout") init = { ...init, pushToken };
     if (method.name === "UpdateSession") init = { ...init, oldPushToken: oldPushToken || this.session.pushToken };
     const call = this.#call(method, signal, timeoutMs, header, init);
+    call.catch((err) => {
+      const { roomId, room, target } = init as Record<string, any>;
+      const id = roomId ?? (room ?? target?.to)?.value;
+      if (reason(err) === "NO_SUCH_ROOM" && typeof id === "string") for (const f of this.onMissingRoom) f(id);
+    });
     if (method.name === "UpdateSession") {
       await call;
       this.session.pushToken = pushToken;

@@ -1,11 +1,12 @@
 import { cleanText, type Message, type OutgoingMessage } from "chat-client";
 import { html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
-import { mayEdit, type ComposerElement } from "../message/actions.ts";
+import { mayEdit, offers, type ComposerElement } from "../message/actions.ts";
 import { composerStyles } from "./composerstyles.ts";
 import { ask } from "../widgets/dialog.ts";
 import { draftOf, type Content, type Draft, type Typed } from "./drafts.ts";
-import { ChatElement, define, isComposing, isTouch } from "../core/element.ts";
+import { ChatElement, define, isTouch } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { pickEmoji } from "../emoji/emoji.ts";
 import { explain } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
@@ -13,7 +14,7 @@ import { loadExtras } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
 import { plainText } from "../message/markdown.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
-import { isDirect, maySend, parentRoom, title } from "../core/room.ts";
+import { addressee, isDirect, maySend, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "../core/session.ts";
 import type { Suggestion, Suggestions } from "./suggestions.ts";
@@ -157,6 +158,7 @@ export class Composer extends ChatElement implements ComposerElement {
       ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="queue">${waiting.map((c) => this.#renderWaiting(c))}</div>
       <div class="notice" role="alert">${this.#renderNotice(rejection)}</div>
+      ${rejection || this.key.includes("/") ? nothing : html`<slot name="composer"></slot>`}
       <form part="composer" @submit=${(e: Event) => (e.preventDefault(), this.#submit())}>
         ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
         <div class="line">
@@ -179,7 +181,7 @@ export class Composer extends ChatElement implements ComposerElement {
   #describeTarget(): string {
     const room = parentRoom(this.key);
     if (!room) return t("loading");
-    return room.id === this.key ? t("sendTo", { name: isolate(title(room)) }) : t("sendToThread");
+    return room.id === this.key ? t("sendTo", { name: isolate(addressee(room)) }) : t("sendToThread");
   }
 
   /** #describeRejection says why the user cannot write here, or returns "". */
@@ -355,7 +357,7 @@ export class Composer extends ChatElement implements ComposerElement {
   #editLast() {
     const mirrored = session.mirror.get(this.key);
     const m = mirrored?.current && mirrored.messages.findLast((m) => m.sender === session.user && !m.deleteTime);
-    if (m && mayEdit(m, this.key)) this.edit(m);
+    if (m && mayEdit(m, this.key) && offers(this, "edit")) this.edit(m);
   }
 
   #complete({ text, chosen }: Suggestion) {

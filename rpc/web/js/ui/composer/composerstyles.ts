@@ -14,6 +14,8 @@ export const composerStyles = css`
   }
   chat-composer form:has(textarea:focus) { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   chat-composer form:has(textarea:disabled) { border-color: var(--line); background: var(--side); }
+  chat-composer > slot { display: flex; flex: none; flex-wrap: wrap; gap: 0 6px; }
+  chat-composer > ::slotted(*) { margin-block: 2px 8px; }
   chat-composer small { color: var(--soft); font-size: 0.83em; }
   chat-composer .line { display: flex; align-items: flex-end; gap: 2px; min-height: 42px; padding: 5px; }
   chat-composer .send { margin-inline-start: 2px; }

@@ -17,7 +17,7 @@ let dialog: HTMLDialogElement | undefined;
  * them.
  */
 export function showStranded(element: PublicElement) {
-  if (session.state !== "open" || dialog?.isConnected) return;
+  if (!element.hasUser || dialog?.isConnected) return;
   const { mirror } = session;
   const messages = mirror.listStranded().filter((m) => !seen.has(m));
   // A dialog in a hidden element would block the page, and could not be closed.

@@ -4,7 +4,8 @@ import { keyed } from "lit/directives/keyed.js";
 import { composerOf } from "../message/actions.ts";
 import { prepareAnnouncer } from "../message/announcer.ts";
 import "../composer/composer.ts";
-import { ChatElement, define, isComposing, isTouch, type Place } from "../core/element.ts";
+import { ChatElement, define, isTouch, type Place } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { headerStyles, renderBack, renderRoomHeader, renderThreadHeader } from "./header.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
@@ -151,7 +152,7 @@ export class Conversation extends ChatElement {
     const r = mirror.get(roomKey);
     if (r || !roomKey) this.#lookup = undefined;
     else if (mirror.state === "live" && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
-    if (r) watchPeople([r.room.peer, ...r.readMarkers.keys()]);
+    if (r) watchPeople([r.room.peer, ...r.room.otherMembers, ...r.readMarkers.keys()]);
     // If the call fails, the mark stays.
     if (r?.key !== this.#shown && r?.room.notificationSettings?.markedUnread)
       mirror.updateSettings(roomKey, { markedUnread: false }).catch(() => {});

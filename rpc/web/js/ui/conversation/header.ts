@@ -3,11 +3,11 @@ import { css, html, nothing } from "lit";
 import { onDemand, showError } from "../widgets/dialog.ts";
 import { navigate } from "../core/element.ts";
 import { icon, iconButton } from "../core/icons.ts";
-import { t } from "../core/locale.ts";
+import { formatList, t } from "../core/locale.ts";
 import { openMenu } from "../widgets/menu.ts";
 import { notificationItems } from "../account/notifications.ts";
-import { isolate, presenceText, renderName } from "../core/person.ts";
-import { isDirect, renderSign, title, uniqueName } from "../core/room.ts";
+import { isolate, nameText, presenceText, renderName } from "../core/person.ts";
+import { isDirect, partnerOf, renderSign, title, uniqueName } from "../core/room.ts";
 import { session } from "../core/session.ts";
 
 export const headerStyles = css`
@@ -40,9 +40,12 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
     void onDemand(b, (m) => m.showDetails(b, room.id));
   };
   const search = (b: Element) => onDemand(b, (m) => m.showSearch(b, room.id));
-  const topic = isDirect(room) ? presenceText(room.peer) : room.topic || t("memberCount", { count: room.members });
-  const about = [room.archived && t("archived"), uniqueName(room), topic].filter((text) => !!text) as string[];
-  const name = isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`;
+  const hasPartner = isDirect(room) || !!partnerOf(room);
+  const lines = hasPartner
+    ? [room.displayName, room.topic, presenceText(partnerOf(room))]
+    : [uniqueName(room), room.topic || describeMembers(room)];
+  const about = [room.archived ? t("archived") : "", ...lines].filter(Boolean);
+  const name = hasPartner ? renderName(partnerOf(room)) : html`<bdi>${title(room)}</bdi>`;
   return html`<header part="header">
     ${hasBack ? renderBack() : nothing}
     <h2><button type="button" class="title" title=${t("showDetails")} @click=${details}>${renderSign(room)}<span
@@ -52,6 +55,12 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
     ${iconButton(isMuted(room) ? "muted" : "bell", t("notifications"), (b) => openMenu(b, notificationItems(b, room)))}
   </header>`;
 }
+
+/** A small room of the application names its members. */
+const describeMembers = ({ key, members, otherMembers }: Room) =>
+  key && (otherMembers.length || members < 2)
+    ? formatList(otherMembers.map(nameText))
+    : t("memberCount", { count: members });
 
 /** renderThreadHeader shows the buttons above a thread of a room. */
 export function renderThreadHeader({ key, room: thread }: MirroredRoom, room: Room) {

@@ -34,7 +34,7 @@ export class Scroller {
   // because a change can remove rows.
   #top = 0;
   #max = 0;
-  #anchors: [Element, number][] = [];
+  #anchors: [HTMLElement, number][] = [];
 
   /** The position that {@link moveTo} has asked for. */
   #goal?: () => number;
@@ -69,6 +69,7 @@ export class Scroller {
    * row has its size. Without a row, it goes to the end.
    */
   moveTo(row?: HTMLElement, isCentered = false) {
+    if (row) this.isAtEnd = false; // A list that is on its way follows no new rows.
     this.#goal = () => {
       if (!row?.isConnected) return Infinity;
       return this.#offset(row) - Math.max(24, isCentered ? (this.#view.clientHeight - row.offsetHeight) / 2 : 0);
@@ -107,25 +108,29 @@ export class Scroller {
   }
 
   #findAnchors() {
-    const { top, bottom } = this.#view.getBoundingClientRect();
+    const [top, bottom] = [this.#top, this.#top + this.#view.clientHeight];
     const rows = this.#list.children as HTMLCollectionOf<HTMLElement>;
     let first = 0;
     for (let end = rows.length; first < end; ) {
       const middle = (first + end) >> 1;
-      if (rows[middle].getBoundingClientRect().bottom > top) end = middle;
+      if (this.#offset(rows[middle]) + rows[middle].offsetHeight > top) end = middle;
       else first = middle + 1;
     }
     this.visible = [];
-    for (let i = first; rows[i]?.getBoundingClientRect().top < bottom; i++) this.visible.push(rows[i]);
+    for (let i = first; rows[i] && this.#offset(rows[i]) < bottom; i++) this.visible.push(rows[i]);
     // A row can lose its date and its sender when earlier rows arrive, so the
     // anchor is its text. A row that begins above the view is the last choice,
     // because it would push the others away if it grew.
-    const texts = this.visible.map((row) => row.querySelector(".body") ?? row);
-    if (texts[0]?.getBoundingClientRect().top < top) texts.push(texts.shift()!);
+    const texts = this.visible.map((row) => row.querySelector<HTMLElement>(".body") ?? row);
+    if (texts[0] && this.#offset(texts[0]) < top) texts.push(texts.shift()!);
     this.#anchors = texts.map((e) => [e, this.#offset(e)]);
   }
 
-  #offset(e: Element): number {
-    return e.getBoundingClientRect().top - this.#view.firstElementChild!.getBoundingClientRect().top;
+  /**
+   * #offset returns the distance from the top of the content. Rectangles would
+   * be wrong while the page scales the element, as when it opens a popup.
+   */
+  #offset(e: HTMLElement | null): number {
+    return e && e !== this.#view ? e.offsetTop + this.#offset(e.offsetParent as HTMLElement | null) : 0;
   }
 }

@@ -5,8 +5,10 @@ import { actionStyles, composerOf } from "../message/actions.ts";
 import { announce } from "../message/announcer.ts";
 import { answerStyles, isOpen } from "../message/answer.ts";
 import { Backlog } from "./backlog.ts";
+import { bubbleStyles } from "../message/bubbles.ts";
 import { showError } from "../widgets/dialog.ts";
-import { ChatElement, define, isComposing } from "../core/element.ts";
+import { ChatElement, define } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { explain } from "../core/errors.ts";
 import { icon } from "../core/icons.ts";
 import { formatUnread, t } from "../core/locale.ts";
@@ -78,7 +80,7 @@ export class Timeline extends ChatElement {
   static properties = { key: {} };
   declare key: string;
 
-  static styles = [styles, messageStyles, actionStyles, answerStyles];
+  static styles = [styles, messageStyles, actionStyles, answerStyles, bubbleStyles];
 
   #scroller!: Scroller;
   #sight = new Sight(this);
@@ -94,7 +96,7 @@ export class Timeline extends ChatElement {
   #announced?: bigint;
 
   /** The move to another place that waits for its messages. */
-  #move?: object;
+  #move?: { seq?: bigint };
 
   /** Whether a jump has left out unread messages. */
   #hasSkipped = false;
@@ -165,7 +167,7 @@ export class Timeline extends ChatElement {
    * without one. It returns the row of the message.
    */
   async #moveTo(seq?: bigint, isCentered = false): Promise<HTMLElement | undefined> {
-    const move = (this.#move = {});
+    const move = (this.#move = { seq });
     const { mirror } = session;
     const { messages = [], complete, current } = this.#room ?? {};
     const hasLater = current || (!!seq && messages.some((m) => m.seq >= seq));
@@ -209,7 +211,7 @@ export class Timeline extends ChatElement {
     const { unread, readSeq, lastSeq } = r.room;
     if (before && (lastSeq === before.lastSeq || !unread)) return;
     // A reader who is at the end and watches it needs no line.
-    const isAtEnd = !before || this.#scroller?.isAtEnd;
+    const isAtEnd = !before || (this.#scroller?.isAtEnd && !this.#move?.seq);
     if (before && isAtEnd && !missed && this.#sight.sees()) return void (r.current || this.#moveTo());
     const first = missed || (unread && readSeq < lastSeq ? readSeq + 1n : 0n);
     if (!before?.unread || readSeq >= before.lastSeq) this.#firstUnread = first;
@@ -245,7 +247,7 @@ export class Timeline extends ChatElement {
             >${repeat(
               listRows(r, this.#firstUnread),
               (row) => row.id,
-              (row) => renderRow(row, this.key, isActive(`${row.id}`)),
+              (row) => renderRow(row, this, isActive(`${row.id}`)),
             )}</ol>
           ${r.current && !this.#isOpening ? renderReceipt(r) : this.#renderEdge()}
         </div>

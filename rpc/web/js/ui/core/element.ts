@@ -1,5 +1,7 @@
-import { html, LitElement, nothing, type CSSResult, type CSSResultOrNative } from "lit";
+import { html, LitElement, nothing, type CSSResult, type CSSResultOrNative, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
+import { isBrowser } from "./browser.ts";
+import { entryFromBehind, keepInput } from "./input.ts";
 import { loadExtras } from "./lazy.ts";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
@@ -24,7 +26,7 @@ export class ChatElement extends LitElement {
 
   /** The public element that contains this element. */
   get host(): PublicElement {
-    return (this.getRootNode() as ShadowRoot).host as PublicElement;
+    return hostOf(this);
   }
 
   protected createRenderRoot(): HTMLElement | DocumentFragment {
@@ -68,31 +70,65 @@ export abstract class PublicElement extends ChatElement {
       this.addEventListener(type, () => loadExtras().catch(() => {}));
   }
 
+  /** Whether the element may show the session, which is open. */
+  get hasUser(): boolean {
+    return session.state === "open" && !this.#confirmation;
+  }
+
+  /** Whether the user can move between rooms in this element. */
+  get listsRooms(): boolean {
+    return false;
+  }
+
+  /** Whether the element has parts that take the focus. */
+  protected readonly takesFocus: boolean = true;
+
+  #confirmation?: Promise<void>;
+  #isMoving = false; // whether the element has only just left the page
+
   protected createRenderRoot() {
-    const root = this.attachShadow({ mode: "open" });
-    // To the page, a key comes from this element and not from a field, so a
-    // shortcut such as "/" would take it. Its dialogs need Tab and Escape.
-    const keep = (e: Event) => {
-      const { key, ctrlKey, metaKey, target } = e as KeyboardEvent & { target: Element };
-      const isTyped = !ctrlKey && !metaKey && key !== "Tab" && key !== "Escape";
-      if (isTyped && root.contains(target) && target.matches("input, textarea")) e.stopPropagation();
-    };
-    for (const type of ["keydown", "keypress", "keyup"]) root.addEventListener(type, keep);
+    const root = this.attachShadow({ mode: "open", delegatesFocus: true });
+    keepInput(root);
     return root;
+  }
+
+  focus(options?: FocusOptions) {
+    const last = entryFromBehind(this.shadowRoot);
+    if (last) last.focus(options);
+    else super.focus(options);
   }
 
   /** A page can change its language without loading again. */
   #languages = new MutationObserver(() => this.#readLanguage());
 
+  /**
+   * A page that morphs its DOM, as Turbo does, removes the attributes and the
+   * cards that its HTML lacks. That HTML may also be for another user.
+   */
+  #morphs = new MutationObserver(() => {
+    if (this.takesFocus && !this.hasAttribute("tabindex")) void session.confirmUser();
+    session.notify();
+  });
+
   connectedCallback() {
+    const confirmation = this.#isMoving ? undefined : session.confirmUser();
+    if (confirmation) this.#confirmation = confirmation;
+    void confirmation?.then(() => {
+      if (this.#confirmation === confirmation) this.#confirmation = undefined;
+      this.requestUpdate();
+    });
     super.connectedCallback();
     this.#languages.observe(document, { subtree: true, attributeFilter: ["lang", "dir"] });
+    this.#morphs.observe(this, { childList: true, attributeFilter: ["tabindex"] });
     this.#readLanguage();
   }
 
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#languages.disconnect();
+    this.#morphs.disconnect();
+    this.#isMoving = true;
+    queueMicrotask(() => (this.#isMoving = false));
   }
 
   #readLanguage() {
@@ -105,9 +141,16 @@ export abstract class PublicElement extends ChatElement {
     const direction = this.closest("[dir]") ? nothing : locale.direction;
     // Nothing of one session, not even an open dialog, may stay for the next.
     return keyed(
-      session.state === "open" && session.mirror,
-      html`<div class="frame" part="frame" lang=${locale.language} dir=${direction}>${this.content()}</div>`,
+      this.hasUser && session.mirror,
+      html`<div class="frame" part="frame" lang=${locale.language} dir=${direction}
+        tabindex=${this.takesFocus ? -1 : nothing}>${this.content()}</div>`,
     );
+  }
+
+  protected update(changed: PropertyValues) {
+    // A dialog does not look into shadow roots for the stops of Tab.
+    if (this.takesFocus && !this.hasAttribute("tabindex")) this.tabIndex = 0;
+    super.update(changed);
   }
 
   /** content returns everything that the element shows. */
@@ -118,6 +161,9 @@ export abstract class PublicElement extends ChatElement {
 export function navigate(from: Element, place: Place) {
   from.dispatchEvent(new CustomEvent("navigate", { detail: place, bubbles: true }));
 }
+
+/** hostOf returns the public element that contains a node. */
+export const hostOf = (e: Node) => (e.getRootNode() as ShadowRoot).host as PublicElement;
 
 /** frameOf returns the outermost element in the shadow root of an element. */
 export const frameOf = (e: Node) => (e.getRootNode() as ShadowRoot).querySelector<HTMLElement>(".frame")!;
@@ -136,14 +182,8 @@ export function adopt(node: Node, ...styles: CSSResultOrNative[]) {
 
 /** define registers an element, unless the page has loaded it twice. */
 export function define(tag: string, element: CustomElementConstructor) {
-  if (!customElements.get(tag)) customElements.define(tag, element);
+  if (isBrowser && !customElements.get(tag)) customElements.define(tag, element);
 }
-
-/**
- * isComposing reports whether a key belongs to an input method. Safari ends the
- * composition before it reports the key, which then has only the code 229.
- */
-export const isComposing = (e: KeyboardEvent) => e.isComposing || e.keyCode === 229;
 
 /** isTouch reports whether the device has a touch screen and no mouse. */
 export const isTouch = () => matchMedia("(pointer: coarse)").matches;

@@ -17,7 +17,11 @@ export type Strings = Record<keyof typeof en | keyof typeof admin, Text>;
 const builtIn: Record<string, () => Promise<{ default: Partial<Strings> }>> = {
   ar: () => retry(import("./strings/ar.ts")),
   de: () => retry(import("./strings/de.ts")),
+  es: () => retry(import("./strings/es.ts")),
+  fr: () => retry(import("./strings/fr.ts")),
   ja: () => retry(import("./strings/ja.ts")),
+  pt: () => retry(import("./strings/pt.ts")),
+  zh: () => retry(import("./strings/zh.ts")),
 };
 
 /** The English texts. Those of admin.ts are missing until addEnglish. */
@@ -75,7 +79,7 @@ async function loadStrings() {
   const table = await builtIn[base]?.().catch(() => undefined);
   if (language !== locale.language) return;
   locale.strings = { ...english, ...table?.default, ...added.get(base), ...added.get(language) };
-  if (globalThis.document) session.notify();
+  session.notify();
 }
 
 /** t returns a text in the language of the page, with its placeholders set. */

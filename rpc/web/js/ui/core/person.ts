@@ -56,8 +56,9 @@ export const senderName = (m: Message) => (m.system ? t("system") : nameText(m.s
  */
 export function renderName(user: string) {
   const chosen = hasID(user) ? "" : displayName(profile(user));
-  const unique = chosen ? html` <bdi class="unique">@${user}</bdi>` : nothing;
   const kind = profile(user)?.kind;
+  const repeats = kind === AccountKind.BOT && chosen.toLowerCase() === user;
+  const unique = chosen && !repeats ? html` <bdi class="unique">@${user}</bdi>` : nothing;
   const tag = kind === AccountKind.GUEST ? t("guest") : kind === AccountKind.BOT ? t("bot") : "";
   return html`<span class="person" part="name"><bdi>${chosen || shortName(user)}</bdi>${unique}${
     tag ? html` <span class="tag">${tag}</span>` : nothing
@@ -102,12 +103,19 @@ export function loadNames(users: readonly string[]): Promise<void> {
  */
 export function renderAvatar(user: string) {
   const label = displayName(profile(user)) || (user ? shortName(user) : "–");
+  return renderFace(user, label, profile(user)?.avatarUri ?? "", presenceState(user));
+}
+
+/**
+ * renderFace shows the picture of a user or a room, or else the first letter of
+ * its label in the color of its ID.
+ */
+export function renderFace(id: string, label: string, uri: string, presence = "") {
   let hash = 7;
-  for (const c of user) hash = (hash * 31 + c.codePointAt(0)!) % 9973;
+  for (const c of id) hash = (hash * 31 + c.codePointAt(0)!) % 9973;
   const hue = (hash * 137.5) % 360; // neighboring numbers get distant colors
-  const uri = profile(user)?.avatarUri ?? "";
-  return html`<span class="avatar" part="avatar" aria-hidden="true" data-presence=${presenceState(user)}
-    ${style({ "--hue": hue })}>${[...label][0].toUpperCase()}${keyed(uri, renderPicture(uri))}</span>`;
+  return html`<span class="avatar" part="avatar" aria-hidden="true" data-presence=${presence}
+    ${style({ "--hue": hue })}>${[...label][0]?.toUpperCase()}${keyed(uri, renderPicture(uri))}</span>`;
 }
 
 /** A picture without a text for screen readers is invisible if it fails. */
@@ -116,10 +124,14 @@ function renderPicture(uri: string) {
   return picturePath.test(uri) ? html`<img alt="" src=${uri} />` : nothing;
 }
 
-/** presenceState returns "" if the presence of a user is unknown or hidden. */
+/**
+ * presenceState returns "" if the presence of a user is unknown or hidden. A bot
+ * is never offline, because it answers without a connection.
+ */
 export function presenceState(user: string): "online" | "away" | "offline" | "" {
   const state = session.mirror.presence(user)?.state;
   if (state === PresenceState.ONLINE) return "online";
+  if (profile(user)?.kind === AccountKind.BOT) return "";
   return state === PresenceState.AWAY ? "away" : state === PresenceState.OFFLINE ? "offline" : "";
 }
 

@@ -1,7 +1,8 @@
-import { MemberRole, reason, RoomKind, type Room } from "chat-client";
+import { AccountKind, MemberRole, reason, RoomKind, type Room } from "chat-client";
 import { html, nothing } from "lit";
+import { hostOf } from "./element.ts";
 import { icon } from "./icons.ts";
-import { nameText, renderAvatar, renderName } from "./person.ts";
+import { nameText, renderAvatar, renderFace, renderName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
@@ -10,22 +11,43 @@ export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
 export const title = (room: Room) => (isDirect(room) ? nameText(room.peer) : room.displayName || room.name);
 
 /**
+ * partnerOf returns the one person with whom the user talks in a direct room or
+ * in a room of the application, or "". A bot counts only if no person is there.
+ */
+export function partnerOf({ peer, otherMembers }: Room): string {
+  const people = otherMembers.filter((user) => session.mirror.profile(user)?.kind !== AccountKind.BOT);
+  const partners = people.length ? people : otherMembers;
+  return peer || (partners.length === 1 ? partners[0] : "");
+}
+
+/** addressee returns the name of the partner, or else the title of the room. */
+export const addressee = (room: Room) => (partnerOf(room) ? nameText(partnerOf(room)) : title(room));
+
+/**
  * uniqueName returns a text such as "#lobby" for a public room, because anybody
  * can give any title to one. It returns "" if the title reads like the name.
  */
 export const uniqueName = (room: Room) =>
   room.kind === RoomKind.PUBLIC && title(room).toLowerCase().replaceAll(" ", "-") !== room.name ? `#${room.name}` : "";
 
-/** renderTitle shows the title of a room, and its unique name. */
+/** renderTitle shows what distinguishes a room in a list. */
 export function renderTitle(room: Room) {
   if (isDirect(room)) return renderName(room.peer);
+  if (partnerOf(room)) {
+    const subject = room.displayName && html` <bdi class="unique">${room.displayName}</bdi>`;
+    return html`<span class="person" part="name"><bdi>${addressee(room)}</bdi>${subject}</span>`;
+  }
   const unique = uniqueName(room) ? html` <bdi class="unique">${uniqueName(room)}</bdi>` : nothing;
   return html`<span class="person" part="name"><bdi>${title(room)}</bdi>${unique}</span>`;
 }
 
-/** renderSign shows the avatar of a direct room, or the kind of another. */
+/**
+ * renderSign shows the picture of a room, the face of the partner, or the kind
+ * of the room. All rooms of the application are private, so they need no lock.
+ */
 export function renderSign(room: Room) {
-  if (isDirect(room)) return renderAvatar(room.peer);
+  if (!room.avatarUri && (isDirect(room) || partnerOf(room))) return renderAvatar(partnerOf(room));
+  if (room.avatarUri || room.key) return renderFace(room.id, title(room), room.avatarUri);
   const sign = room.threadRoot ? "thread" : room.kind === RoomKind.PUBLIC ? "hash" : "lock";
   return html`<span class="avatar sign">${icon(sign)}</span>`;
 }
@@ -43,8 +65,7 @@ export function parentRoom(key: string): Room | undefined {
  * hasRoomList reports whether the user can move between rooms in the page of an
  * element. A lone chat-room offers nothing that concerns other rooms.
  */
-export const hasRoomList = (e: Node) =>
-  (e.getRootNode() as ShadowRoot).host?.localName === "chat-app" || !!document.querySelector("chat-room-list");
+export const hasRoomList = (e: Node) => hostOf(e)?.listsRooms || !!document.querySelector("chat-room-list");
 
 /** The lowest role that may do each action, if the rules name no role. */
 const defaultRoles = {

@@ -1,4 +1,5 @@
 import { Client, Mirror, reason, retryable, type Account, type Options, type Settings } from "chat-client";
+import { isBrowser } from "./browser.ts";
 import { removePushTokens } from "./push.ts";
 import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin, type Store } from "./storage.ts";
 
@@ -15,12 +16,20 @@ const patience = 4000;
 /** The milliseconds after which a call of the client has ended in any case. */
 const maxCallTime = 35_000;
 
+/**
+ * The milliseconds after a logout at which the session asks for its user again.
+ * An element that enters the page before the application has ended its own
+ * login would otherwise keep the session of that user open.
+ */
+const checksAfterLogout = [1000, 4000, 15_000];
+
 /** The channel on which the tabs tell each other who has logged out. */
 const logoutChannel = "chat logout";
 
 /**
  * Session is the connection that all elements of a page share. It starts when
- * the first element enters the page.
+ * the first element enters the page, and belongs to the current user of the
+ * page; see {@link confirmUser}.
  */
 class Session {
   /**
@@ -69,6 +78,8 @@ class Session {
   #closed = new AbortController(); // ends the work of the last #connect
   #token = ""; // of the stored login that this tab uses
   #logouts?: BroadcastChannel;
+  #closings = 0; // counts the calls of #close
+  #confirmation?: Promise<void>; // that has not begun yet
 
   /** The texts of a session that has ended without a logout; see #end. */
   #rescued?: { user: string; texts: [string, string][] };
@@ -102,13 +113,13 @@ class Session {
    */
   readonly subscribe = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
-    if (!this.#isStarted) this.#start();
+    if (!this.#isStarted && isBrowser) this.#start();
     return () => void this.#listeners.delete(listener);
   };
 
   /** notify lets all elements draw themselves again. */
   readonly notify = () => {
-    if (this.#isPlanned) return;
+    if (this.#isPlanned || !this.#isStarted) return;
     this.#isPlanned = true;
     if (document.hidden) setTimeout(this.#flush);
     else requestAnimationFrame(this.#flush);
@@ -119,6 +130,33 @@ class Session {
     this.#isPlanned = false;
     for (const listener of this.#listeners) listener();
   };
+
+  /**
+   * confirmUser is called by each element that enters the page. A single-page
+   * application may have changed its user since the session began. So the
+   * session asks whom the cookies or the token function authenticate now, and
+   * is replaced if that is another user. Until the promise is fulfilled, the
+   * element must show nothing of the session. There is no promise if the user
+   * cannot have changed.
+   */
+  confirmUser(): Promise<void> | undefined {
+    if (this.state === "starting" || this.#token || typeof this.#configuration.token === "string") return;
+    // The elements of one task share a call.
+    return (this.#confirmation ??= new Promise((resolve) => setTimeout(resolve)).then(() => {
+      this.#confirmation = undefined;
+      return this.#followUser();
+    }));
+  }
+
+  async #followUser() {
+    const closings = this.#closings;
+    const isCurrent = () => closings === this.#closings;
+    if (this.state === "starting" || this.#token) return;
+    // A new client has no token of the old user.
+    const ask = async () => this.#identify(new Client(this.#configuration), isCurrent);
+    const user = await ask().catch(() => "");
+    if (isCurrent() && user !== (this.state === "open" ? this.user : "")) this.reconnect();
+  }
 
   /** configure is described at the function {@link configure}. */
   configure(configuration: Configuration) {
@@ -163,6 +201,7 @@ class Session {
 
   /** logOut is described at the function {@link logout}. */
   async logOut() {
+    if (!isBrowser) return;
     const login = this.#usesLogins ? readLogin() : undefined;
     const user = login?.user || this.user || this.#configuration.user || "";
     // The push token of a login ends with its session.
@@ -200,11 +239,7 @@ class Session {
     if (this.state === "loggedOut" && this.error && !this.needsLogin) return this.reconnect();
     void this.#loadSettings();
     if (this.state !== "open" || this.client.token) return;
-    // An open stream outlives the cookie with which it began.
-    const { signal } = this.#closed;
-    this.client.accounts.getOwnAccount({}, { signal }).catch((err) => {
-      if (reason(err) === "UNAUTHENTICATED" && !signal.aborted) this.reconnect();
-    });
+    void this.#followUser(); // An open stream outlives the cookie with which it began.
   }
 
   async #connect() {
@@ -219,7 +254,7 @@ class Session {
       void this.#loadSettings();
       const known = login?.user || this.#configuration.user;
       if (known) return this.#open(known, signal);
-      const user = await this.#identify(signal);
+      const user = await this.#identify(this.client, () => !signal.aborted);
       if (signal.aborted) return;
       if (!user) return this.#close("loggedOut");
       if (this.user && this.user !== user) takeTexts(this.user);
@@ -232,10 +267,10 @@ class Session {
   }
 
   /** #identify asks whom the cookies or the token authenticate, if anybody. */
-  async #identify(signal: AbortSignal): Promise<string> {
-    for (;;) {
+  async #identify(client: Client, isWanted: () => boolean): Promise<string> {
+    while (isWanted()) {
       try {
-        return (await this.client.accounts.getOwnAccount({}, { signal })).account!.name;
+        return (await client.accounts.getOwnAccount({})).account!.name;
       } catch (err) {
         if (reason(err) === "UNAUTHENTICATED") {
           if (!this.settings) await this.#loadSettings();
@@ -245,6 +280,7 @@ class Session {
         await new Promise((resolve) => setTimeout(resolve, 1000));
       }
     }
+    return "";
   }
 
   #open(user: string, signal: AbortSignal) {
@@ -301,10 +337,16 @@ class Session {
     else removeAllTexts();
     this.#token = "";
     this.#rescued = undefined;
+    // The next element that enters must not log the same user in again.
+    const { token } = this.#configuration;
+    this.#configuration = { ...this.#configuration, user: "", token: typeof token === "string" ? undefined : token };
+    if (this.client) this.client = new Client(this.#configuration);
+    for (const ms of checksAfterLogout) setTimeout(() => this.state === "open" && this.confirmUser(), ms);
   }
 
   #close(state: "starting" | "loggedOut", error?: unknown) {
     for (const save of this.beforeClose) save();
+    this.#closings++;
     this.#closed.abort();
     this.mirror?.close();
     this.state = state;
@@ -337,6 +379,7 @@ export const session = new Session();
 /**
  * configure says how all elements of the page reach the chat. Without it, they
  * call /chat with the cookies of the page. A later call replaces the session.
+ * So configure({}) announces a new login to the elements that stay on the page.
  */
 export const configure = (configuration: Configuration) => session.configure(configuration);
 
@@ -344,7 +387,8 @@ export const configure = (configuration: Configuration) => session.configure(con
  * logout closes the chat in all tabs of the user, and removes the drafts and
  * the unsent messages from this browser. It has done that when it returns its
  * promise. Call it when a user logs out of the application. On a page that does
- * not know the user, it applies to all users of the browser.
+ * not know the user, it applies to all users of the browser. The options user
+ * and token of {@link configure} end with it, unless token is a function.
  *
  * It also removes the push token of this browser from the cluster, so await it
  * before the application ends its own login. After a login with <chat-app>, it

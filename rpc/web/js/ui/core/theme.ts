@@ -14,6 +14,8 @@ export const theme = css`
     all: initial;
     color-scheme: inherit;
     visibility: inherit;
+    pointer-events: inherit;
+    interactivity: inherit;
     --size: 28px;
     --behind: initial;
     --paper: var(--chat-background, light-dark(#fff, #17181b));
@@ -40,6 +42,7 @@ export const theme = css`
     font: var(--chat-font-size, 15px) / 1.45 var(--chat-font, system-ui, sans-serif);
     color: var(--ink);
   }
+  .frame:focus-visible { outline-offset: -2px; }
   .frame * { box-sizing: border-box; scrollbar-width: thin; }
   h1, h2, h3, p, ul, ol { margin: 0; padding: 0; font-size: inherit; }
   ul, ol { list-style: none; }

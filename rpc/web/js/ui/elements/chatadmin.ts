@@ -45,6 +45,7 @@ export class ChatAdmin extends PublicElement {
 
   /** A selection can name a private room, which the next user must not see. */
   protected willUpdate() {
+    if (this.#user && session.state === "loggedOut" && !session.error) this.selection = undefined;
     if (session.state !== "open") return;
     if (this.#user && this.#user !== session.user) this.selection = undefined;
     this.#user = session.user;
@@ -68,7 +69,8 @@ export class ChatAdmin extends PublicElement {
     if (!this.#module) void this.#load();
     const module = this.#module;
     if (module === "failed") return renderNotice("lock", t("notLoaded"), () => this.#load());
-    if (typeof module !== "object" || !session.client) return renderWaiting(session.error);
+    const isConfirming = session.state === "open" && !this.hasUser;
+    if (typeof module !== "object" || !session.client || isConfirming) return renderWaiting(session.error);
     return html`<chat-admin-view .admin=${guard([session.client], () => module.createAdminClient(session.client))}
       .wanted=${this.section} .selection=${this.selection}
       @section=${this.#open}></chat-admin-view>`;

@@ -3,7 +3,8 @@ import { css, html, type PropertyValues } from "lit";
 import { announce } from "../message/announcer.ts";
 import { roomOf, type Conversation } from "../conversation/conversation.ts";
 import { onDemand } from "../widgets/dialog.ts";
-import { define, isComposing, PublicElement, type Place } from "../core/element.ts";
+import { define, type Place } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { icon } from "../core/icons.ts";
 import { retry } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
@@ -17,6 +18,7 @@ import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { theme } from "../core/theme.ts";
+import { ConversationElement } from "./conversationelement.ts";
 
 /** Below this width in pixels, the list and the conversation alternate. */
 const minWideWidth = 640;
@@ -37,7 +39,7 @@ export interface TitleDetail {
  * It changes neither the address nor the title of the page. It fires
  * "chat-open" and "chat-title", so that the page can do that.
  */
-export class ChatApp extends PublicElement {
+export class ChatApp extends ConversationElement {
   static properties = { room: {} };
 
   /**
@@ -98,6 +100,10 @@ export class ChatApp extends PublicElement {
     this.#isNarrow = !this.#isNarrow;
     this.requestUpdate();
   });
+
+  get listsRooms() {
+    return true;
+  }
 
   connectedCallback() {
     super.connectedCallback();
@@ -168,7 +174,7 @@ export class ChatApp extends PublicElement {
       [this.#user, this.#hasStarted] = ["", false];
       this.#open({ key: "" }, true);
     }
-    if (state !== "open") return;
+    if (!this.hasUser) return;
     this.#user = user;
     if (this.#hasStarted || mirror.state !== "live") return;
     this.#hasStarted = true;
@@ -178,7 +184,7 @@ export class ChatApp extends PublicElement {
 
   protected updated() {
     showStranded(this);
-    const isOpen = session.state === "open";
+    const isOpen = this.hasUser;
     this.#unsubscribe?.();
     this.#unsubscribe = isOpen && this.isConnected ? session.mirror.subscribe(this.#announce) : undefined;
     const room = isOpen && parentRoom(this.room ?? "");
@@ -194,7 +200,7 @@ export class ChatApp extends PublicElement {
 
   protected content() {
     if (session.needsLogin) return this.#renderLogin();
-    if (session.state !== "open") return renderClosed();
+    if (!this.hasUser) return renderClosed();
     const key = this.room ?? "";
     const hasPanel = this.hasUpdated && !!panelOf(this.renderRoot)?.content;
     const isReading = !this.#isFinding && (key || hasPanel);

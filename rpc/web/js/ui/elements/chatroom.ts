@@ -1,12 +1,13 @@
 import type { Mirror } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { roomOf } from "../conversation/conversation.ts";
-import { define, PublicElement, type Place } from "../core/element.ts";
+import { define, type Place } from "../core/element.ts";
 import { t } from "../core/locale.ts";
 import { noticeStyles, renderClosed, renderNotice, renderRejection, renderWaiting } from "../widgets/notice.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { theme } from "../core/theme.ts";
+import { ConversationElement } from "./conversationelement.ts";
 
 const styles = css`
   :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
@@ -17,20 +18,19 @@ const styles = css`
 /**
  * ChatRoom is the element chat-room, which shows one complete conversation:
  *
- *     <chat-room key="order:4711"></chat-room>
+ *     <chat-room room-key="order:4711"></chat-room>
  *
  * It is 560 pixels high, unless the page gives it another height.
  */
-export class ChatRoom extends PublicElement {
-  static properties = { key: {}, room: {} };
+export class ChatRoom extends ConversationElement {
+  static properties = { roomKey: { attribute: "room-key" }, room: {} };
 
   /** The key that the application has given the room, such as "order:4711". */
-  declare key?: string;
+  declare roomKey?: string;
 
   /**
    * The ID of the room, or "ROOM/SEQ" for the thread of a message. It has
-   * priority over key. React keeps the attribute key for itself, so use
-   * ChatRoom of chat-client/react there.
+   * priority over roomKey.
    */
   declare room?: string;
 
@@ -43,8 +43,8 @@ export class ChatRoom extends PublicElement {
   #place?: Place;
   #mirror?: Mirror;
 
-  /** open sets room, and jumps to the message seq if that is set. */
-  async open(room: string, seq?: bigint) {
+  /** show sets room, and jumps to the message seq if that is set. */
+  async show(room: string, seq?: bigint) {
     this.room = room;
     await this.updateComplete;
     this.#place = { key: room, seq };
@@ -52,13 +52,14 @@ export class ChatRoom extends PublicElement {
   }
 
   protected willUpdate(changed: PropertyValues) {
-    const mirror = session.state === "open" ? session.mirror : undefined;
-    if (changed.has("key") || changed.has("room") || mirror !== this.#mirror) this.#lookup = this.#place = undefined;
+    const mirror = this.hasUser ? session.mirror : undefined;
+    if (changed.has("roomKey") || changed.has("room") || mirror !== this.#mirror)
+      this.#lookup = this.#place = undefined;
     this.#mirror = mirror;
-    if (!mirror || !this.key || this.room) return;
+    if (!mirror || !this.roomKey || this.room) return;
     // The application may create the room, or add the user, at a later time.
-    const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.key);
-    if (!this.#lookup || (this.#lookup.error && hasArrived())) void this.#lookUp(mirror, this.key);
+    const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.roomKey);
+    if (!this.#lookup || (this.#lookup.error && hasArrived())) void this.#lookUp(mirror, this.roomKey);
   }
 
   protected updated() {
@@ -77,12 +78,12 @@ export class ChatRoom extends PublicElement {
     this.requestUpdate();
   }
 
-  protected content() {
+  protected content(): unknown {
     const mirror = this.#mirror;
     if (!mirror) return renderClosed();
     const home = this.room || this.#lookup?.id;
-    if (!this.key && !home) return renderNotice("thread", t("chooseConversation"));
-    if (this.#lookup?.error) return renderRejection(this.#lookup.error, () => this.#lookUp(mirror, this.key!));
+    if (!this.roomKey && !home) return renderNotice("thread", t("chooseConversation"));
+    if (this.#lookup?.error) return renderRejection(this.#lookup.error, () => this.#lookUp(mirror, this.roomKey!));
     if (!home) return renderWaiting(mirror.error);
     // A search result or a member can lead to another room, with a way back.
     const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };

@@ -39,13 +39,13 @@ export class ChatRoomList extends PublicElement {
 
   #open({ detail: place }: CustomEvent<Place>) {
     this.room = fireOpen(this, place);
-    void this.#target?.open(this.room, place.seq);
+    void this.#target?.show(this.room, place.seq);
   }
 
   protected content() {
-    if (session.state !== "open") return renderClosed();
-    const { key, room } = this.#target ?? { key: "", room: this.room };
-    const open = room || (key && session.mirror.rooms.find((r) => r.room.key === key)?.key);
+    if (!this.hasUser) return renderClosed();
+    const { roomKey, room } = this.#target ?? { roomKey: "", room: this.room };
+    const open = room || (roomKey && session.mirror.rooms.find((r) => r.room.key === roomKey)?.key);
     return html`<chat-rooms .key=${open ?? ""} @navigate=${this.#open}></chat-rooms>
       <chat-panel @navigate=${this.#open}></chat-panel>`;
   }

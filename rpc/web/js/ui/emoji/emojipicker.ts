@@ -1,5 +1,6 @@
 import { css, html, nothing } from "lit";
-import { ChatElement, define, isComposing, isTouch } from "../core/element.ts";
+import { ChatElement, define, isTouch } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { addRecent, listGroup, listRecent, lookUp, search, setSkinTone, skinTone, type Choice } from "./emojitable.ts";
 import { t, type Strings } from "../core/locale.ts";
 import { openPopover } from "../widgets/menu.ts";

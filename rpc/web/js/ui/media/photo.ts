@@ -2,28 +2,22 @@ import type { Attachment, UploadOptions } from "chat-client";
 import { loaded } from "../core/errors.ts";
 import { loadExtras, optional } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
-import { removeMetadata } from "./metadata.ts";
 import { session } from "../core/session.ts";
 
 /** A smaller image is its own thumbnail. */
 const maxSmallBytes = 100_000;
 const maxSmallPixels = 1e6;
 
-/**
- * uploadFile is like Files.upload, but a photo or a video loses its metadata
- * before it leaves the browser, and gets a thumbnail.
- */
+/** uploadFile is like Files.upload, but a photo or a video gets a thumbnail. */
 export async function uploadFile(file: File, o: Omit<UploadOptions, "name">): Promise<Attachment> {
   const { files } = session.client;
-  const content = await removeMetadata(file).catch(() => Promise.reject(new Error(t("fileCorrupt"))));
-  const a = await files.upload(content, { ...o, name: file.name });
+  const a = await files.upload(file, o);
   const isLarge =
-    content.size > maxSmallBytes || a.width * a.height > maxSmallPixels || /^image\/(hei|avif|gif)/.test(a.mediaType);
+    a.sizeBytes > maxSmallBytes || a.width * a.height > maxSmallPixels || /^image\/(hei|avif|gif)/.test(a.mediaType);
   try {
     const extras = () => optional(loadExtras());
     let drawn;
-    if (a.mediaType.startsWith("image/") && isLarge)
-      drawn = await (await extras())?.drawThumbnail(content, a.mediaType);
+    if (a.mediaType.startsWith("image/") && isLarge) drawn = await (await extras())?.drawThumbnail(file, a.mediaType);
     if (a.mediaType.startsWith("video/")) drawn = await (await extras())?.drawPoster(await files.url(a.uri), o.signal);
     if (drawn) {
       Object.assign(a, { width: drawn.width, height: drawn.height });

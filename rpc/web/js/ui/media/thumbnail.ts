@@ -16,8 +16,12 @@ export interface Thumbnail {
   height: number;
 }
 
-/** drawThumbnail fails if the browser cannot decode the image. */
-export async function drawThumbnail(file: Blob, mediaType: string): Promise<Thumbnail> {
+/**
+ * drawThumbnail returns undefined if a thumbnail would not show what was sent.
+ * It fails if the browser cannot decode the image.
+ */
+export async function drawThumbnail(file: Blob, mediaType: string): Promise<Thumbnail | undefined> {
+  if (!isCanvasFaithful() || (await isAnimated(file))) return;
   const bitmap = await createImageBitmap(file);
   try {
     return await shrink(bitmap, bitmap.width, bitmap.height, /jpeg|hei/.test(mediaType));
@@ -27,7 +31,8 @@ export async function drawThumbnail(file: Blob, mediaType: string): Promise<Thum
 }
 
 /** drawPoster returns an early picture of the video at a URL of a node. */
-export async function drawPoster(url: string, signal?: AbortSignal): Promise<Thumbnail> {
+export async function drawPoster(url: string, signal?: AbortSignal): Promise<Thumbnail | undefined> {
+  if (!isCanvasFaithful()) return;
   const video = Object.assign(document.createElement("video"), { crossOrigin: "anonymous", muted: true, src: url });
   try {
     await new Promise((resolve, reject) => {
@@ -47,6 +52,7 @@ export async function drawPoster(url: string, signal?: AbortSignal): Promise<Thu
 /** drawAvatar fails if the browser cannot decode the image. */
 export async function drawAvatar(file: Blob): Promise<Blob> {
   const bitmap = await createImageBitmap(file);
+  if (!isCanvasFaithful()) return (bitmap.close(), file);
   const { width, height } = bitmap;
   const side = Math.min(width, height, avatarSide);
   const scale = side / Math.min(width, height);
@@ -54,6 +60,27 @@ export async function drawAvatar(file: Blob): Promise<Blob> {
   canvas.drawImage(bitmap, (side - scale * width) / 2, (side - scale * height) / 2, scale * width, scale * height);
   bitmap.close();
   return encode(canvas, file.type === "image/jpeg");
+}
+
+/**
+ * Against fingerprinting, a browser may return random pixels from a canvas, as
+ * Firefox does with privacy.resistFingerprinting. Slight noise does no harm.
+ */
+function isCanvasFaithful(): boolean {
+  const color = [200, 100, 50, 255];
+  const canvas = Object.assign(newCanvas(4, 4), { fillStyle: `rgb(${color.slice(0, 3)})` });
+  canvas.fillRect(0, 0, 4, 4);
+  return canvas.getImageData(0, 0, 4, 4).data.every((value, i) => Math.abs(value - color[i % 4]) <= 8);
+}
+
+/**
+ * isAnimated recognizes an animated WebP, PNG or AVIF. A GIF keeps its thumbnail
+ * for readers who prefer reduced motion, and moves for all others.
+ */
+async function isAnimated(file: Blob): Promise<boolean> {
+  const head = new TextDecoder("latin1").decode(await file.slice(0, 65_536).arrayBuffer());
+  if (/^RIFF....WEBPVP8X/s.test(head)) return (head.charCodeAt(20) & 2) !== 0;
+  return /^.PNG/s.test(head) ? head.split("IDAT")[0].includes("acTL") : /^....ftyp(....){0,12}avis/s.test(head);
 }
 
 async function shrink(source: CanvasImageSource, width: number, height: number, isOpaque: boolean) {

@@ -1,7 +1,8 @@
-import { threadKey, timestampDate, type Message, type OutgoingMessage, type Settings } from "chat-client";
+import { threadKey, timestampDate, type Message, type OutgoingMessage, type Room, type Settings } from "chat-client";
 import { css, html, nothing } from "lit";
 import { onDemand, showError } from "../widgets/dialog.ts";
-import { navigate } from "../core/element.ts";
+import type { MenuItem } from "../widgets/menu.ts";
+import { hostOf, navigate } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { listNames, loadNames } from "../core/person.ts";
@@ -19,6 +20,38 @@ export const actionStyles = css`
   /* A row keeps the focus after a click, while the pointer moves on. */
   @media (hover) { .row:not(:hover, :focus-visible) .actions:not(:focus-within) { opacity: 0; pointer-events: none; } }
 `;
+
+/**
+ * MessageActions returns the page's own items for the menu of a message. For a
+ * reply in a thread, room is the room of that thread.
+ */
+export type MessageActions = (message: Message, room: Room) => (MenuItem | false | undefined)[] | undefined;
+
+/** ActionSource has the properties with which a page changes the actions. */
+export interface ActionSource {
+  hideActions?: string;
+  messageActions?: MessageActions;
+}
+
+/** Action is the name of a built-in action in the attribute hide-actions. */
+export type Action =
+  | ("react" | "reply" | "thread" | "edit" | "copy" | "copy-id")
+  | ("pin" | "save" | "hide" | "report" | "block" | "delete");
+
+/** offers reports whether the page around a node has left an action in place. */
+export const offers = (from: Node, action: Action) =>
+  !(hostOf(from) as ActionSource | undefined)?.hideActions?.split(/[\s,]+/).includes(action);
+
+/** listOwnActions returns the items that the page adds for a message. */
+export function listOwnActions(from: Node, m: Message, room: Room): MenuItem[] {
+  try {
+    const items = (hostOf(from) as ActionSource).messageActions?.(m, room) ?? [];
+    return items.filter((item) => !!item).map((item) => ({ ...item, label: String(item.label) }));
+  } catch (err) {
+    console.error("chat: messageActions has failed:", err);
+    return [];
+  }
+}
 
 /** ComposerElement has the methods of <chat-composer> that others call. */
 export interface ComposerElement extends HTMLElement {
@@ -43,15 +76,15 @@ export const mayEdit = (m: Message, key: string) =>
   m.sender === session.user && maySend(key) && !m.type && isWithin(m, session.settings?.editWindow);
 
 /** renderActions shows the buttons for a message of the conversation key. */
-export function renderActions(m: Message, key: string) {
+export function renderActions(list: Node, m: Message, key: string) {
   const room = parentRoom(key);
   if (!room) return nothing;
   const react = (b: HTMLElement) => onDemand(b, (menu) => menu.openReactions(b, m));
   const more = (b: HTMLElement) => onDemand(b, (menu) => menu.openMessageMenu(b, m, key));
-  const hasThread = room.id === key && may(room, "threadReply");
+  const hasThread = room.id === key && may(room, "threadReply") && offers(list, "thread");
   return html`<div class="actions" part="actions">${[
-    may(room, "react") ? iconButton("smile", t("react"), react) : nothing,
-    maySend(key) ? iconButton("reply", t("reply"), (b) => composerOf(b)?.reply(m)) : nothing,
+    may(room, "react") && offers(list, "react") ? iconButton("smile", t("react"), react) : nothing,
+    maySend(key) && offers(list, "reply") ? iconButton("reply", t("reply"), (b) => composerOf(b)?.reply(m)) : nothing,
     hasThread ? iconButton("thread", t("replyInThread"), (b) => navigate(b, { key: threadKey(m) })) : nothing,
     iconButton("more", t("more"), more),
   ]}</div>`;

@@ -41,9 +41,9 @@ export function registerCard<Data = any>(type: string, renderer: CardRenderer<Da
   const scope = element ?? everywhere;
   const types = renderers.get(scope) ?? new Map<string, CardRenderer>();
   renderers.set(scope, types.set(type, renderer));
-  if (globalThis.document) session.notify();
+  session.notify();
   return () => {
-    if (types.get(type) === renderer && types.delete(type) && globalThis.document) session.notify();
+    if (types.get(type) === renderer && types.delete(type)) session.notify();
   };
 }
 
@@ -84,6 +84,11 @@ class SlottedCard implements Card {
     console.error(`chat: the renderer for the type "${this.#message?.type}" has failed:`, err);
     this.#show(undefined);
   };
+
+  /** restore returns a card that the page has removed from the host. */
+  restore() {
+    if (this.isShown && this.#element.parentNode !== this.host) this.host.append(this.#element);
+  }
 
   close() {
     this.#show(undefined);
@@ -166,6 +171,7 @@ class Content extends ChatElement {
 
   protected sessionChanged() {
     if (session.state !== "open" || !this.message) return;
+    this.#card?.restore();
     if (this.#card?.renderer !== this.#findRenderer() || this.#text !== renderText(this.message)) this.requestUpdate();
   }
 

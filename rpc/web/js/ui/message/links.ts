@@ -1,4 +1,4 @@
-/** Link is a link in a text. Its scheme is http, https or mailto. */
+/** Link is a link in a text. Its scheme is http, https, mailto or tel. */
 export interface Link {
   href: string;
 
@@ -38,11 +38,11 @@ export function trimAddress(address: string, before: string): string {
 
 /**
  * toLink returns the link to an address, or undefined if the address is not
- * valid or could run a script.
+ * valid or could run a script. With a base, the address may be relative.
  */
-export function toLink(address: string, label = address): Link | undefined {
-  const url = parse(/^www\.[^./]+\./i.test(address) ? `https://${address}` : address);
-  if (!url || !/^(https?|mailto):$/.test(url.protocol)) return;
+export function toLink(address: string, label = address, base?: string): Link | undefined {
+  const url = parse(/^www\.[^./]+\./i.test(address) ? `https://${address}` : address, base);
+  if (!url || !/^(https?|mailto|tel):$/.test(url.protocol)) return;
   return { href: url.href, target: label === address ? hiddenHost(url) : otherTarget(url, label) };
 }
 
@@ -63,7 +63,9 @@ const likeAddress =
 function otherTarget(url: URL, label: string): string | undefined {
   // A reader overlooks thin spaces and marks.
   const visible = label.replace(/[\p{DI}\p{Cc}\p{M}\u2006\u2009\u200a\u202f]/gu, "").normalize("NFKC");
-  const isMail = url.protocol === "mailto:";
+  const isMail = !url.host; // or a telephone number
+  const [shown, dialed] = [visible, url.pathname].map((text) => text.replace(/\D/g, ""));
+  if (url.protocol === "tel:" && shown.length > 2 && !dialed.endsWith(shown)) return url.pathname;
   for (const word of visible.split(/[\s()<>"]+/)) {
     if (!likeAddress.test(word)) continue;
     // With an override, moc.knab.ws reads as sw.bank.com.
@@ -81,4 +83,4 @@ function otherTarget(url: URL, label: string): string | undefined {
 
 const site = (url: URL) => url.host.replace(/^www\./, "");
 const path = (url: URL) => url.pathname.replace(/\/$/, "");
-const parse = (address: string) => (URL.canParse(address) ? new URL(address) : undefined);
+const parse = (address: string, base?: string) => (URL.canParse(address, base) ? new URL(address, base) : undefined);

@@ -1,17 +1,20 @@
-import { findMentions, type Message } from "chat-client";
+import { AccountKind, findMentions, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { ifDefined } from "lit/directives/if-defined.js";
 import { isOpen } from "./answer.ts";
 import "./code.ts";
+import "./formula.ts";
 import { completeMarkdown } from "./growing.ts";
 import { icon } from "../core/icons.ts";
 import { locale, t } from "../core/locale.ts";
 import { displayName, hasID, shortName } from "../core/person.ts";
 import { session } from "../core/session.ts";
-import { parse, shorten, textOf, type Part } from "./syntax.ts";
+import { textOf, type Part } from "./part.ts";
+import { parse, shorten } from "./syntax.ts";
 
 /** Written is the part of a message or a draft that makes up its text. */
-export type Written = Pick<Message, "text"> & Partial<Pick<Message, "mentions" | "mentionsEveryone" | "streamState">>;
+export type Written = Pick<Message, "text"> &
+  Partial<Pick<Message, "mentions" | "mentionsEveryone" | "streamState" | "sender" | "system" | "type">>;
 
 interface Formatted {
   inputs: unknown[];
@@ -50,26 +53,28 @@ export function plainText(m: Written): string {
   return (f.plain ??= f.parts.map(toPlain).join("").replace(/\s+/g, " ").trim());
 }
 
-/** Mentions depend on profiles, which arrive later and can change. */
+/** isFromProgram reports whether a bot or the application has written a text. */
+const isFromProgram = (m: Written) =>
+  !!(m.system || m.type || m.streamState) || session.mirror.profile(m.sender ?? "")?.kind === AccountKind.BOT;
+
+/** The result depends on profiles, which arrive later and can change. */
 function format(m: Written): Formatted {
   const members = (m.mentions ?? []).map((name) => session.mirror.profile(name) ?? { name, displayName: "" });
-  const inputs = [m.text, locale.strings, ...members.flatMap((a) => [a.name, a.displayName, hasID(a.name)])];
+  const isStandard = isFromProgram(m);
+  const inputs = [
+    m.text,
+    isStandard,
+    locale.strings,
+    ...members.flatMap((a) => [a.name, a.displayName, hasID(a.name)]),
+  ];
   let f = formatted.get(m);
   if (f?.inputs.length !== inputs.length || f.inputs.some((input, i) => input !== inputs[i])) {
     const text = isOpen(m) ? completeMarkdown(m.text) : m.text;
     const ranges = members.length || m.mentionsEveryone ? findMentions(text, members, members).ranges : [];
     // If several members have the same name, the first range counts.
     ranges.sort((a, b) => Number(b.name === session.user) - Number(a.name === session.user));
-    formatted.set(
-      m,
-      (f = {
-        inputs,
-        parts: parse(
-          text,
-          ranges.filter((r) => r.name || m.mentionsEveryone),
-        ),
-      }),
-    );
+    const mentions = ranges.filter((r) => r.name || m.mentionsEveryone);
+    formatted.set(m, (f = { inputs, parts: parse(text, mentions, isStandard) }));
   }
   return f;
 }
@@ -123,6 +128,9 @@ function renderPart(part: Part): unknown {
       return html`<code part="code" dir="auto">${inner}</code>`;
     case "codeblock":
       return html`<chat-code part="code-block" dir="ltr" .code=${part.parts[0]} .label=${part.label}></chat-code>`;
+    case "formula":
+      return html`<chat-formula part="formula" dir="ltr" ?block=${part.isBlock} tabindex=${part.isBlock ? 0 : nothing}
+        .tex=${part.tex} .typed=${part.parts[0]}></chat-formula>`;
     case "link":
       return html`<a part="link" href=${part.href} target="_blank" rel="noopener noreferrer ugc"
         dir=${part.isAddress ? "ltr" : "auto"}
@@ -159,6 +167,8 @@ function toPlain(part: Part): string {
       return mentionText(part);
     case "link":
       return part.target ? `${inner} (${part.target})` : inner;
+    case "formula":
+      return part.tex;
     case "del": // Without its signs, the text would say the opposite.
       return `~~${inner}~~`;
     case "em":
@@ -216,7 +226,7 @@ export const textStyles = css`
     border: 1px solid var(--line); border-radius: var(--radius);
   }
   .markdown table { border-collapse: collapse; font-size: 0.93em; overflow-wrap: normal; }
-  .markdown :is(th, td) { padding: 0.35em 0.8em; text-align: start; vertical-align: top; }
+  .markdown :is(th, td) { padding: 0.35em 0.8em; text-align: start; vertical-align: top; white-space: pre-line; }
   .markdown tr:first-child { background: var(--side); }
   .markdown tr + tr { border-top: 1px solid var(--line); }
   .markdown [data-align="center"]:is(th, td) { text-align: center; }

@@ -42,7 +42,7 @@ export const messageStyles = css`
   @keyframes found { from, 50% { background: var(--tint); } }
   .message > .avatar { --size: 36px; position: absolute; top: 7px; inset-inline-start: var(--gutter); }
   .message > .avatar.sign { background: var(--hover); }
-  .message > .head { display: flex; align-items: baseline; gap: 8px; font-weight: 650; overflow: clip; }
+  .message > .head { position: relative; display: flex; align-items: baseline; gap: 8px; font-weight: 650; overflow: clip; }
   .message time { flex: none; color: var(--soft); font-size: 0.8em; font-weight: 400; white-space: nowrap; }
   .message > time {
     position: absolute; inset-inline-start: 0; width: calc(var(--gutter) + 44px);
@@ -85,12 +85,13 @@ export const messageStyles = css`
 `;
 
 /**
- * renderRow shows a row of the conversation with a key. A row is no element of
+ * renderRow shows a row of a list with the key of its room. A row is no element of
  * its own, and is drawn again only if one of its inputs has changed. Only an
  * active row, which has the pointer or the focus, has buttons for actions.
  */
-export function renderRow(row: Row, key: string, isActive: boolean) {
+export function renderRow(row: Row, list: Node & { key: string }, isActive: boolean) {
   const { mirror } = session;
+  const { key } = list;
   const { message: m, quoted } = row;
   const unreadReplies = (m.threadId && mirror.get(m.threadId)?.room.unread) || 0n;
   const mayAnswer = (isOpen(m) || !!row.offersChoices) && maySend(row.isRoot ? m.roomId : key);
@@ -100,6 +101,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
     row.isLate,
     (row.startsDay || m.threadReplies) && new Date().toDateString(),
     row.startsUnread,
+    row.showsQuote,
     row.startsGroup,
     row.startsGroup && mirror.profile(m.sender),
     row.startsGroup && presenceState(m.sender),
@@ -115,6 +117,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
       active: isActive,
       starts: row.startsGroup,
       root: row.isRoot,
+      own: m.sender === session.user,
       mentioned: isMentioned,
       deleted: m.deleteTime,
       pending: row.outgoing,
@@ -124,7 +127,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
     return html`<li class=${classes.join(" ")} tabindex="-1" data-id=${row.id}>${renderDivider(row)}<div
       class="message" part=${m.sender === session.user ? "message own-message" : "message"}>${[
         row.startsGroup ? renderHead(row) : isActive ? renderTime(row.date) : nothing,
-        m.replyTo && !m.deleteTime && !row.isRoot ? renderQuote(row, key) : nothing,
+        row.showsQuote ? renderQuote(row, key) : nothing,
         renderBody(m),
         renderProgress(m, mayAnswer),
         mayAnswer && !isOpen(m) ? renderChoices(m, key) : nothing,
@@ -132,7 +135,7 @@ export function renderRow(row: Row, key: string, isActive: boolean) {
         m.reactions.length ? renderReactions(m) : nothing,
         m.threadReplies && !row.isRoot ? renderReplies(m, unreadReplies) : nothing,
         renderNote(row),
-        isActive && !row.outgoing && !row.isRoot && !m.deleteTime ? renderActions(m, key) : nothing,
+        isActive && !row.outgoing && !row.isRoot && !m.deleteTime ? renderActions(list, m, key) : nothing,
       ]}</div></li>`;
   });
 }
@@ -159,7 +162,8 @@ function formatDay(date: Date): string {
 
 function renderHead({ message: m, date, isRoot }: Row) {
   const avatar = m.system ? html`<span class="avatar sign">${icon("bell")}</span>` : renderAvatar(m.sender);
-  const name = m.system ? html`<span class="tag">${t("system")}</span>` : renderName(m.sender);
+  // No user can pass for the application, because each user has a name.
+  const name = m.system ? html`<span class="spoken">${t("system")}</span>` : renderName(m.sender);
   return html`${avatar}<p class="head">${name} ${renderTime(date, isRoot)}</p>`;
 }
 

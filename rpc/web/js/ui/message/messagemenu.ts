@@ -1,12 +1,22 @@
 import { MemberRole, threadKey, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
-import { change, composerOf, isWithin, loadReactors, mayEdit, toggleReaction } from "./actions.ts";
+import {
+  change,
+  composerOf,
+  isWithin,
+  listOwnActions,
+  loadReactors,
+  mayEdit,
+  offers,
+  toggleReaction,
+  type Action,
+} from "./actions.ts";
 import { ask } from "../widgets/dialog.ts";
 import { adopt, navigate } from "../core/element.ts";
 import { pickEmoji } from "../emoji/emoji.ts";
 import { icon } from "../core/icons.ts";
 import { formatList, t } from "../core/locale.ts";
-import { openMenu, separator } from "../widgets/menu.ts";
+import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
 import { summarize } from "./message.ts";
 import { nameText } from "../core/person.ts";
 import { blockItem, reportMessage } from "../account/privacy.ts";
@@ -44,29 +54,30 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const isPayer = isOwn || (m.requester === user && !m.type && !m.system);
   const mayDelete = (isPayer && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
   const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
-  const items = [
-    maySend(key) && { label: t("reply"), run: () => composerOf(row)?.reply(m) },
-    !isThread &&
+  const pin = () => client.messages.pinMessage({ roomId, seq, remove: !!m.pinTime });
+  const select = (actions: Partial<Record<Action, MenuItem | false | "">>) =>
+    Object.entries(actions).flatMap(([action, item]) => (item && offers(row, action as Action) ? item : []));
+  const common = select({
+    reply: maySend(key) && { label: t("reply"), run: () => composerOf(row)?.reply(m) },
+    thread: !isThread &&
       may(room, "threadReply") && { label: t("replyInThread"), run: () => navigate(row, { key: threadKey(m) }) },
-    mayEdit(m, key) && { label: t("edit"), run: () => composerOf(row)?.edit(m) },
-    m.reactions.length > 0 && { label: t("showReactions"), run: () => showReactors(row, m) },
-    m.text && call(t("copyText"), async () => navigator.clipboard.writeText(m.text)),
-    call(t("copyID"), async () => navigator.clipboard.writeText(`${roomId}:${seq}`)),
-    !isThread &&
-      may(room, "pin") &&
-      call(t(m.pinTime ? "unpin" : "pin"), () => client.messages.pinMessage({ roomId, seq, remove: !!m.pinTime })),
-    call(t("saveMessage"), () => client.messages.saveMessage({ roomId, seq })),
-    call(t("hideMessage"), () => client.messages.hideMessages({ roomId, seqs: [seq] })),
-    (!isOwn || mayDelete) && separator,
-    !isOwn && {
-      label: t("reportItem"),
-      run: () => reportMessage(row, m),
-      danger: true,
-    },
-    !mirror.blocked.includes(m.sender) && blockItem(row, m.sender),
-    mayDelete && { label: t("deleteItem"), run: () => confirmDelete(row, m), danger: true },
-  ] as const;
-  openMenu(anchor, [...items], may(room, "react") ? renderEmoji(anchor, m) : nothing);
+    edit: mayEdit(m, key) && { label: t("edit"), run: () => composerOf(row)?.edit(m) },
+    react: m.reactions.length > 0 && { label: t("showReactions"), run: () => showReactors(row, m) },
+    copy: m.text && call(t("copyText"), async () => navigator.clipboard.writeText(m.text)),
+    // The ID is for the tools of operators, which an application's users lack.
+    "copy-id": !room.key && call(t("copyID"), async () => navigator.clipboard.writeText(`${roomId}:${seq}`)),
+    pin: !isThread && may(room, "pin") && call(t(m.pinTime ? "unpin" : "pin"), pin),
+    save: call(t("saveMessage"), () => client.messages.saveMessage({ roomId, seq })),
+    hide: call(t("hideMessage"), () => client.messages.hideMessages({ roomId, seqs: [seq] })),
+  });
+  const dangerous = select({
+    report: !isOwn && { label: t("reportItem"), run: () => reportMessage(row, m), danger: true },
+    block: !mirror.blocked.includes(m.sender) && blockItem(row, m.sender),
+    delete: mayDelete && { label: t("deleteItem"), run: () => confirmDelete(row, m), danger: true },
+  });
+  const groups = [listOwnActions(row, m, room), common, dangerous].filter((group) => group.length);
+  const items = groups.flatMap((group, i): MenuItems => (i ? [separator, ...group] : group));
+  openMenu(anchor, items, may(room, "react") && offers(row, "react") ? renderEmoji(anchor, m) : nothing);
 }
 
 function renderEmoji(anchor: HTMLElement, m: Message) {

@@ -19,6 +19,9 @@ export interface Row {
   /** Whether the message is shown above the replies of its thread. */
   isRoot?: boolean;
 
+  /** Whether the message replies to another one than that directly above. */
+  showsQuote?: boolean;
+
   /** The message to which this one replies, if the user can read it. */
   quoted?: Message;
 
@@ -48,7 +51,9 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
   rows.forEach((row, i) => {
     const { message: m, date } = row;
     const before: Row | undefined = rows[i - 1];
-    if (m.replyTo && !row.isRoot) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
+    const isBelow = !!before && !before.isRoot && before.message.seq === m.replyTo;
+    row.showsQuote = !!m.replyTo && !m.deleteTime && !row.isRoot && !isBelow;
+    if (row.showsQuote) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
     if (m.choices.length && !m.deleteTime && !row.isRoot && r.current)
       row.offersChoices = !rows.slice(i + 1).some((later) => answers(later, m));
     row.startsDay = before?.date.toDateString() !== date.toDateString();
@@ -63,7 +68,7 @@ const answers = ({ message: later, outgoing }: Row, m: Message) =>
 
 const continues = (a: Row, b: Row) =>
   !a.isRoot &&
-  !b.message.replyTo &&
+  !b.showsQuote &&
   a.message.sender === b.message.sender &&
   a.message.system === b.message.system &&
   b.date.getTime() - a.date.getTime() <= groupTime;

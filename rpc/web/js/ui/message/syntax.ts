@@ -5,21 +5,10 @@
 // the blocks and the emphasis around them.
 import { findLiterals, type Literal, type Mentions } from "chat-client";
 import type { Token, Tokens } from "marked";
+import { StandardParser } from "./gfm.ts";
 import { ChatLexer } from "./lexer.ts";
-import { email, toLink, trimAddress, type Link } from "./links.ts";
-
-/** Part is a node of the tree of a text. */
-export type Part =
-  | string
-  | { kind: "paragraph" | "quote" | "rule" | "em" | "strong" | "del" | "table" | "row"; parts: Part[] }
-  | { kind: "heading"; level: number; parts: Part[] }
-  | { kind: "list"; marker: string; parts: Part[] }
-  | { kind: "item"; number?: number; checked?: boolean; parts: Part[] }
-  | { kind: "cell"; isHeader: boolean; align: string; parts: Part[] }
-  | ({ kind: "link"; title?: string; isAddress: boolean; parts: Part[] } & Link)
-  | { kind: "mention"; name: string; parts: [string] }
-  | { kind: "code"; parts: [string] }
-  | { kind: "codeblock"; label: string; parts: [string] };
+import { email, toLink, trimAddress } from "./links.ts";
+import { allowWideEmphasis, emptyPlaceholder, isWide, placeholder, reserved, textOf, type Part } from "./part.ts";
 
 const maxParts = 1500;
 
@@ -28,11 +17,12 @@ const maxSuspectLabel = 300;
 
 /**
  * parse returns the tree of a text. A text that needs too much work or too many
- * elements is one paragraph without formatting.
+ * elements is one paragraph without formatting. isStandard is for the text of
+ * a program; see gfm.ts.
  */
-export function parse(text: string, mentions: Mentions["ranges"]): Part[] {
+export function parse(text: string, mentions: Mentions["ranges"], isStandard = false): Part[] {
   try {
-    const parts = new Parser().parse(text, mentions);
+    const parts = (isStandard ? new StandardParser() : new Parser()).parse(text, mentions);
     if (!shorten(parts, maxParts)) return parts;
   } catch {
     // The text is shown as it was typed.
@@ -50,33 +40,12 @@ export function shorten(tree: Part[], elements: number): Part[] | undefined {
       if (elements < 0) return [];
       if (typeof p === "string") return p;
       const taken = { ...p, parts: take(p.parts) } as Part;
-      elements -= p.kind === "codeblock" ? 10 : 1;
+      elements -= p.kind === "codeblock" ? 10 : p.kind === "formula" ? 4 : 1;
       return taken;
     });
   const beginning = take(tree);
   return elements < 0 ? beginning : undefined;
 }
-
-/** textOf returns the text of inline parts. */
-export const textOf = (parts: Part[]): string =>
-  parts.map((p) => (typeof p === "string" ? p : textOf(p.parts))).join("");
-
-// Unicode reserves these characters for the internal use of programs. To
-// marked, a placeholder is a word.
-const placeholder = /\ufdd0(\d*)\ufdd1/;
-const emptyPlaceholder = "\ufdd0\ufdd1";
-
-const wide = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\uff01-\uff60]`;
-const isWide = new RegExp(wide, "u");
-const sign = String.raw`(?![*_~])[\p{P}\p{S}]`;
-
-// CommonMark expects a space beside emphasis that begins or ends with
-// punctuation, as in **「重要」**です. An empty word beside the sign cures that.
-const besideWide = new RegExp(
-  String.raw`(?<=${wide}|\p{L}(?=[*~]{1,3}${wide}))(?:\*{1,3}|~~)(?=${sign})|` +
-    String.raw`(?<=${sign})(?=(?:\*{1,3}|~~)(?:${wide}|(?<=${wide}[*~]{1,3})\p{L}))`,
-  "gu",
-);
 
 // A backslash is removed only where it prevents formatting: before a pair of
 // signs around words, and before the sign of a block. Elsewhere it belongs to a
@@ -89,7 +58,7 @@ class Parser {
   readonly #hidden: Part[] = [];
 
   parse(text: string, mentions: Mentions["ranges"]): Part[] {
-    const source = this.#hideLiterals(text.replace(/[\ufdd0\ufdd1]/g, "\ufffd"), mentions)
+    const source = this.#hideLiterals(text.replace(reserved, "\ufffd"), mentions)
       .replace(/\r\n?|[\u2028\u2029]/g, "\n")
       .replace(escapes, (escaped) => escaped.replace(/\\(.)/g, (_, sign) => this.#hide(sign)));
     const parts = this.#blocks(this.#lexer.blocks(source));
@@ -184,8 +153,7 @@ class Parser {
   }
 
   #inlines(source: string, inLink = false): Part[] {
-    if (isWide.test(source)) source = source.replace(besideWide, `$&${emptyPlaceholder}`);
-    return this.#emphasis(this.#lexer.inlines(source), inLink);
+    return this.#emphasis(this.#lexer.inlines(allowWideEmphasis(source)), inLink);
   }
 
   #emphasis(tokens: Token[], inLink: boolean): Part[] {

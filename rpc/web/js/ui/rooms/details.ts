@@ -155,7 +155,7 @@ define("chat-details", Details);
 
 function describeKind(room: Room): string {
   if (isDirect(room)) return presenceText(room.peer);
-  if (room.kind !== RoomKind.PUBLIC) return t("kindPrivate");
+  if (room.kind !== RoomKind.PUBLIC) return room.key ? "" : t("kindPrivate");
   // Anybody can choose any title, but only one public room has this name.
   return room.displayName ? t("kindPublicNamed", { name: isolate(room.name) }) : t("kindPublic");
 }

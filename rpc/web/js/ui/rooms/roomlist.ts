@@ -1,18 +1,27 @@
-import { isFollowed, isMuted, MemberRole, timestampDate, type MirroredRoom, type Room } from "chat-client";
+import {
+  compareRooms,
+  isFollowed,
+  isMuted,
+  MemberRole,
+  timestampDate,
+  type MirroredRoom,
+  type Room,
+} from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { onDemand, showError } from "../widgets/dialog.ts";
-import { ChatElement, define, isComposing, type Place } from "../core/element.ts";
+import { ChatElement, define, type Place } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import type { Finder } from "./finder.ts";
 import { icon, iconButton } from "../core/icons.ts";
 import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.ts";
 import { openMenu } from "../widgets/menu.ts";
 import { summarize } from "../message/message.ts";
-import { renderWaiting } from "../widgets/notice.ts";
+import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
 import { isGuest, isolate, listNames, nameText, presenceState, watchPeople } from "../core/person.ts";
-import { isDirect, renderSign, renderTitle, title } from "../core/room.ts";
+import { isDirect, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
 import { session } from "../core/session.ts";
 
 /** The number of recent threads that the list shows even if they are read. */
@@ -63,16 +72,10 @@ export class RoomList extends ChatElement {
     chat-rooms .find { position: relative; display: flex; align-items: center; gap: 4px; padding: 0 10px 8px; }
     chat-rooms .find > svg { position: absolute; inset-inline-start: 20px; width: 16px; color: var(--soft); }
     chat-rooms .find input { padding-block: 6px; padding-inline-start: 33px; }
-    chat-rooms nav {
-      position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; container: list / inline-size;
-    }
-    chat-rooms .heading {
-      display: flex; justify-content: space-between; padding: 12px 8px 4px;
-      color: var(--soft); font-size: 0.8em; font-weight: 600;
-    }
-    chat-rooms .heading button:hover { color: var(--ink); text-decoration: underline; }
+    chat-rooms nav { position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; contain: inline-size; }
+    chat-rooms .heading { padding: 12px 8px 4px; color: var(--soft); font-size: 0.8em; font-weight: 600; }
     chat-rooms .entry {
-      --size: 34px; display: flex; align-items: center; gap: 10px; width: 100%; min-height: 48px; padding: 5px 8px;
+      --size: 38px; display: flex; align-items: center; gap: 10px; width: 100%; min-height: 54px; padding: 5px 8px;
       border-radius: var(--radius); line-height: 1.3; outline-offset: -2px;
     }
     chat-rooms button.entry:hover { --behind: var(--hover); background: var(--hover); }
@@ -93,7 +96,6 @@ export class RoomList extends ChatElement {
     chat-rooms .preview { color: var(--soft); font-size: 0.87em; }
     chat-rooms .unread .preview { color: var(--ink); }
     chat-rooms time { color: var(--soft); font-size: 0.75em; white-space: nowrap; }
-    @container list (width < 330px) { chat-rooms time { display: none; } }
     chat-rooms .count {
       flex: none; min-width: 1.55em; padding: 0 0.45em; border-radius: 1em; font-size: 0.77em; font-weight: 650;
       line-height: 1.55; text-align: center; background: color-mix(in srgb, var(--ink) 13%, transparent);
@@ -143,7 +145,7 @@ export class RoomList extends ChatElement {
   protected updated() {
     const { mirror } = session;
     void mirror.unread; // which makes the mirror report the end of each mute
-    watchPeople([session.user, ...mirror.rooms.map((r) => r.room.peer)]);
+    watchPeople([session.user, ...mirror.rooms.map((r) => partnerOf(r.room))]);
     // An old favorite would otherwise be missing. After an error, the button
     // remains for another attempt.
     if (mirror.hasMoreRooms && mirror.rooms.length < eagerRooms && !this.#isLoading) {
@@ -201,46 +203,44 @@ export class RoomList extends ChatElement {
       const hint = isGuest() ? "guestHint" : mayStart() ? "noRoomsHint" : "noRooms";
       return html`<p class="note">${t(hint)}</p>`;
     }
-    const { compare } = new Intl.Collator(locale.language, { numeric: true });
-    const byTitle = (a: MirroredRoom, b: MirroredRoom) => compare(title(a.room), title(b.room));
     const select = (section: string) => mirror.rooms.filter((r) => sectionOf(r.room) === section);
     const open = mirror.get(this.key);
     const current = open && isFollowed(open.room) ? open.key : this.key.split("/")[0];
-    const threads = mirror.threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
-    const toggle = html`<button type="button" @click=${() => (this.showsAllThreads = !this.showsAllThreads)}
-      >${t(this.showsAllThreads ? "showFewerThreads" : "showAllThreads")}</button>`;
-    const sections = {
-      favorites: select("favorites").sort(byTitle),
-      rooms: select("rooms").sort(byTitle),
-      threads: this.showsAllThreads ? mirror.threads : threads,
-      directRooms: select("directRooms"),
-    };
+    const recent = mirror.threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
+    const [invitations, favorites] = [select("invitations"), select("favorites")];
+    const others = [...select("conversations"), ...(this.showsAllThreads ? mirror.threads : recent)].sort(compareRooms);
     // Tab stops at one conversation, and the arrow keys reach the others.
-    const all = Object.values(sections).flat();
+    const all = [...favorites, ...others];
     const tabStop = all.find((r) => r.key === current) ?? all[0];
     const entry = (r: MirroredRoom) => this.#renderEntry(r, r.key === current, r === tabStop);
-    const more = () => mirror.loadRooms().catch((err) => showError(this, err));
-    return html`${renderSection("invitations", select("invitations"), (r) => this.#renderInvitation(r.room))}
-      ${renderSection("favorites", sections.favorites, entry)} ${renderSection("rooms", sections.rooms, entry)}
-      ${renderSection("threads", sections.threads, entry, threads.length < mirror.threads.length ? toggle : nothing)}
-      ${renderSection("directRooms", sections.directRooms, entry)}
-      ${
-        mirror.hasMoreRooms
-          ? html`<button type="button" class="button more" @click=${more}>${t("showMoreRooms")}</button>`
-          : nothing
-      }`;
+    const more = (label: string, click: () => unknown) =>
+      html`<button type="button" class="button more" @click=${click}>${label}</button>`;
+    const toggleThreads = () => (this.showsAllThreads = !this.showsAllThreads);
+    const loadRooms = () => mirror.loadRooms().catch((err) => showError(this, err));
+    return [
+      renderSection("invitations", invitations, (r) => this.#renderInvitation(r.room)),
+      renderSection("favorites", favorites, entry),
+      renderSection("conversations", others, entry, invitations.length + favorites.length > 0),
+      recent.length < mirror.threads.length
+        ? more(t(this.showsAllThreads ? "showFewerThreads" : "showAllThreads"), toggleThreads)
+        : nothing,
+      mirror.hasMoreRooms ? more(t("showMoreRooms"), loadRooms) : nothing,
+    ];
   }
 
   #renderEntry(r: MirroredRoom, isOpen: boolean, isTabStop: boolean) {
     const { mirror } = session;
     const { room, last } = r;
     const muted = isMuted(room);
-    const people = [room.peer, last?.sender, ...r.typing].map((user) => user && mirror.profile(user));
+    const partner = partnerOf(room);
+    const people = [room.peer, ...room.otherMembers, last?.sender, ...r.typing].map(
+      (user) => user && mirror.profile(user),
+    );
     const today = new Date().toDateString();
-    const inputs = [r, isOpen, isTabStop, muted, mirror.presence(room.peer), locale.strings, today, ...people];
+    const inputs = [r, isOpen, isTabStop, muted, mirror.presence(partner), locale.strings, today, ...people];
     return guard(inputs, () => {
       const isUnread = room.notificationSettings?.markedUnread || (room.unread > 0 && !muted);
-      const presence = presenceState(room.peer);
+      const presence = presenceState(partner);
       const label = room.threadRoot
         ? html`<bdi class="ellipsis">${(r.root && summarize(r.root)) || t("thread")}</bdi>`
         : renderTitle(room);
@@ -269,7 +269,7 @@ export class RoomList extends ChatElement {
     const fail = (err: unknown) => showError(this, err);
     const decline = () => {
       this.focusEntry(this.key); // the button is about to disappear
-      rooms.leaveRoom({ roomId: room.id }).catch(fail);
+      declineInvitation(room).catch(fail);
     };
     const join = () =>
       rooms.joinRoom({ room: { case: "roomId", value: room.id } }).then(() => this.navigate({ key: room.id }), fail);
@@ -291,18 +291,18 @@ define("chat-rooms", RoomList);
 
 function sectionOf(room: Room) {
   if (room.role === MemberRole.INVITED) return "invitations";
-  return room.notificationSettings?.favorite ? "favorites" : isDirect(room) ? "directRooms" : "rooms";
+  return room.notificationSettings?.favorite ? "favorites" : "conversations";
 }
 
 function renderSection(
-  name: ReturnType<typeof sectionOf> | "threads",
+  name: ReturnType<typeof sectionOf>,
   rooms: readonly MirroredRoom[],
   render: (r: MirroredRoom) => unknown,
-  action: unknown = nothing,
+  hasHeading = true,
 ) {
   if (!rooms.length) return nothing;
   return html`<div class=${name}>
-    <div class="heading" part="list-heading"><h2>${t(name)}</h2>${action}</div>
+    <h2 class=${hasHeading ? "heading" : "spoken"} part="list-heading">${t(name)}</h2>
     <ul>${repeat(rooms, (r) => r.key, render)}</ul>
   </div>`;
 }
@@ -311,7 +311,7 @@ function renderCount(room: Room, muted: boolean) {
   const mentions = isDirect(room) ? 0n : room.unreadMentions;
   const count = mentions || room.unread;
   if (!count && !room.notificationSettings?.markedUnread) return nothing;
-  const style = !count ? "dot" : !muted && (mentions || isDirect(room)) ? "mentions" : "";
+  const style = !count ? "dot" : !muted && (mentions || isDirect(room) || room.key) ? "mentions" : "";
   const label = !count ? t("markedUnread") : t(mentions ? "mentionCount" : "unreadMessages", { count });
   return html`<span class="count ${style}" part="count" role="img" aria-label=${count > 99 ? t("manyUnread") : label}
     >${mentions ? "@" : ""}${count ? formatUnread(count) : ""}</span>`;
@@ -325,7 +325,9 @@ function previewText({ room, last: m, typing }: MirroredRoom): string {
   // A control character could end the isolation.
   const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
   if (m.sender === session.user) return t("previewOwn", { text });
-  return m.system || isDirect(room) ? text : t("preview", { name: nameText(m.sender), text });
+  return m.system || isDirect(room) || m.sender === partnerOf(room)
+    ? text
+    : t("preview", { name: nameText(m.sender), text });
 }
 
 /** formatAge returns the time for today, and otherwise the day. */

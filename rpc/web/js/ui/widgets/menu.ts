@@ -1,6 +1,7 @@
 import { css, html, nothing, render } from "lit";
 import { showError } from "./dialog.ts";
-import { adopt, frameOf, isComposing } from "../core/element.ts";
+import { adopt, frameOf } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { icon, type Icon } from "../core/icons.ts";
 
 /** MenuItem is an action in a menu. If run fails, a dialog says why. */

@@ -37,7 +37,7 @@ export function renderWaiting(error?: unknown) {
 /** renderClosed says why the session is not open. */
 export function renderClosed() {
   const { state, error, needsLogin, reconnect } = session;
-  if (state === "starting") return renderWaiting();
+  if (state !== "loggedOut") return renderWaiting();
   const text = !error || reason(error) === "UNAUTHENTICATED" ? t("logInToChat") : explain(error);
   return renderNotice("lock", text, error && !needsLogin ? reconnect : undefined);
 }
@@ -51,6 +51,12 @@ export function renderRejection(error: unknown, retry: () => void) {
   return isClosed ? renderNotice("lock", t("NO_SUCH_ROOM")) : renderNotice("thread", explain(error), retry);
 }
 
+/** declineInvitation also succeeds if the room is gone. */
+export const declineInvitation = (room: Room) =>
+  session.client.rooms.leaveRoom({ roomId: room.id }).catch((err) => {
+    if (reason(err) !== "NO_SUCH_ROOM") throw err;
+  });
+
 /** renderInvitation lets the user accept or decline an invitation. */
 export function renderInvitation(room: Room) {
   const { rooms } = session.client;
@@ -59,7 +65,7 @@ export function renderInvitation(room: Room) {
     call().catch((err) => showError(root, err));
   };
   const join = answer(() => rooms.joinRoom({ room: { case: "roomId", value: room.id } }));
-  const decline = answer(() => rooms.leaveRoom({ roomId: room.id }));
+  const decline = answer(() => declineInvitation(room));
   const text = room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
   return html`<div class="vacant" part="notice">${icon("thread")}<b dir="auto">${title(room)}</b><p>${text}</p>
     <div>

@@ -1,6 +1,7 @@
 import { css, html, nothing } from "lit";
 import { keyed } from "lit/directives/keyed.js";
-import { ChatElement, define, frameOf, isComposing } from "../core/element.ts";
+import { ChatElement, define, frameOf } from "../core/element.ts";
+import { isComposing } from "../core/input.ts";
 import { iconButton } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 

@@ -1,0 +1,75 @@
+// To the page, each key and each turn of the wheel comes from the public
+// element, and not from the field or the list within it. So the page would take
+// "/" for its own shortcut, and a dialog would cancel the scrolling, or close
+// when the user closes a menu. The rule is that of a native control: an element
+// keeps the input that it uses, and passes all other input on.
+
+/** keepInput applies this rule to the shadow root of a public element. */
+export function keepInput(root: ShadowRoot) {
+  const keep = (types: string[], isUsed: (e: any, path: Element[]) => boolean) => {
+    const listener = (e: Event) => {
+      // A card is not in the root, but its slot is.
+      const path = e.composedPath().filter((n): n is Element => n instanceof Element && root.contains(n));
+      if (path.length && isUsed(e, path)) e.stopPropagation();
+    };
+    for (const type of types) root.addEventListener(type, listener, { passive: true });
+  };
+  keep(["keydown", "keypress", "keyup"], (e: KeyboardEvent, [from]) =>
+    e.key === "Tab" ? hasNextStop(from, e.shiftKey) : isTyped(e, from),
+  );
+  keep(["wheel", "touchmove"], (_, path) => path.some(canScroll));
+  roots.add(root);
+  addEventListener("keydown", offerEscape, true); // which adds it only once
+}
+
+const roots = new WeakSet<Node>();
+
+const isTyped = (e: KeyboardEvent, from: Element) =>
+  !e.ctrlKey && !e.metaKey && e.key !== "Escape" && from.matches("input, textarea");
+
+/** hasNextStop reports whether Tab leads to another part of the element. */
+function hasNextStop(from: Element, isBackward: boolean): boolean {
+  if (from.closest("dialog")) return true;
+  const side = isBackward ? Node.DOCUMENT_POSITION_PRECEDING : Node.DOCUMENT_POSITION_FOLLOWING;
+  return findStops(from.getRootNode() as ShadowRoot).some((e) => from.compareDocumentPosition(e) & side);
+}
+
+const findStops = (root: ShadowRoot) =>
+  [...root.querySelectorAll<HTMLElement>("a, :enabled, [tabindex]")].filter(
+    (e) => e.tabIndex >= 0 && e.checkVisibility({ visibilityProperty: true }),
+  );
+
+/**
+ * entryFromBehind returns the last stop of an element while the page handles
+ * Shift+Tab. A dialog that traps the focus then calls focus() itself.
+ */
+export function entryFromBehind(root: ShadowRoot | null) {
+  const e = globalThis.event;
+  return root && e instanceof KeyboardEvent && e.key === "Tab" && e.shiftKey ? findStops(root).at(-1) : undefined;
+}
+
+const canScroll = (e: Element) =>
+  (e.scrollHeight > e.clientHeight || e.scrollWidth > e.clientWidth) && /auto/.test(getComputedStyle(e).overflow);
+
+/**
+ * Dialogs such as that of Radix capture Escape at the document, before it
+ * reaches the element. Only the window comes earlier. From there, offerEscape
+ * gives the element a copy of the key, and stops the key if that is used.
+ */
+function offerEscape(e: KeyboardEvent) {
+  const target = e.composedPath()[0] as Node;
+  const root = target.getRootNode?.() as ShadowRoot;
+  if (e.key !== "Escape" || !roots.has(root)) return;
+  const { key, shiftKey, altKey } = e;
+  const copy = new KeyboardEvent(e.type, { key, shiftKey, altKey, bubbles: true, cancelable: true });
+  if (!isComposing(e) && !target.dispatchEvent(copy)) e.preventDefault();
+  // The browser itself ends a composition, and closes a menu or a dialog.
+  if (copy.defaultPrevented || isComposing(e) || root.querySelector(":popover-open, :modal"))
+    e.stopImmediatePropagation();
+}
+
+/**
+ * isComposing reports whether a key belongs to an input method. Safari ends the
+ * composition before it reports the key, which then has only the code 229.
+ */
+export const isComposing = (e: KeyboardEvent) => e.isComposing || e.keyCode === 229;

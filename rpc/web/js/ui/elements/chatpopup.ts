@@ -1,0 +1,143 @@
+import { css, html, nothing, type PropertyValues } from "lit";
+import type { Conversation } from "../conversation/conversation.ts";
+import { define, type Place } from "../core/element.ts";
+import { icon } from "../core/icons.ts";
+import { t } from "../core/locale.ts";
+import { session } from "../core/session.ts";
+import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
+import { ChatRoom } from "./chatroom.ts";
+import { badgeStyles, UnreadCount } from "./unreadcount.ts";
+
+const styles = css`
+  :host { position: fixed; inset-inline-end: 20px; bottom: 20px; z-index: 1000; display: block; height: auto; }
+  .frame { display: block; overflow: visible; background: none; outline: none; }
+  .launcher {
+    position: relative; display: grid; place-items: center; width: 56px; height: 56px; border-radius: 50%;
+    background: var(--accent); color: var(--on-accent); box-shadow: var(--shadow); outline-offset: 3px;
+  }
+  .launcher > svg { width: 26px; height: 26px; }
+  .launcher > .badge {
+    position: absolute; top: -3px; inset-inline-end: -3px; box-shadow: 0 0 0 2px var(--paper);
+    background: var(--ink); color: var(--paper);
+  }
+  .window {
+    position: absolute; bottom: 68px; inset-inline-end: 0; display: flex; overflow: clip;
+    width: 380px; height: min(600px, 100dvh - 160px); border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 2); background: var(--paper); box-shadow: var(--shadow);
+    animation: rise 0.15s ease-out;
+  }
+  @keyframes rise { from { opacity: 0; translate: 0 12px; } }
+  .window > .inbox { display: flex; flex: 1; flex-direction: column; min-width: 0; }
+  .inbox > h2 { padding: 0 16px; font-size: 1.13em; line-height: 52px; }
+  .inbox > chat-rooms { --behind: var(--paper); flex: 1; }
+  .window > chat-panel { position: absolute; inset: 0; }
+  .window:has(> chat-panel:not([hidden])) > .inbox { visibility: hidden; }
+  .window > .minimize { position: absolute; top: 10px; inset-inline-end: 10px; z-index: 5; display: none; }
+  @media (width < 520px), (height < 480px) {
+    .window { position: fixed; inset: 0; width: auto; height: auto; border: 0; border-radius: 0; }
+    .window > .minimize { display: block; }
+    .window :is(.pane > header, chat-panel > header) { padding-inline-end: 46px; }
+    .launcher[aria-expanded="true"] { visibility: hidden; }
+  }
+`;
+
+/**
+ * ChatPopup is the element <chat-popup>: a button with an unread badge in the
+ * corner of the page, which opens a window. On a phone, that fills the screen.
+ *
+ *     <chat-popup room-key="help:4711"></chat-popup>
+ *
+ * Without a room, the window lists the conversations of the user. The element
+ * shows nothing while nobody is logged in. It fires "chat-unread" and
+ * "chat-open" like <chat-unread> and <chat-room-list>.
+ */
+export class ChatPopup extends ChatRoom {
+  static properties = { ...ChatRoom.properties, open: { attribute: false } };
+
+  /** Whether the window is open. The page can set it, too. */
+  declare open: boolean;
+
+  static styles = [...ChatRoom.styles, badgeStyles, styles];
+
+  #unread = new UnreadCount(this);
+  #user = ""; // who has seen the window
+  #chosen: Place = { key: "" }; // in the list
+
+  constructor() {
+    super();
+    this.layout = "bubbles";
+  }
+
+  get listsRooms() {
+    return !this.roomKey && !this.room;
+  }
+
+  protected willUpdate(changed: PropertyValues) {
+    super.willUpdate(changed);
+    this.#unread.update();
+    if (!this.hasUser) return;
+    if (this.#user && this.#user !== session.user) [this.open, this.#chosen] = [false, { key: "" }];
+    this.#user = session.user;
+  }
+
+  protected content() {
+    if (!this.hasUser) return nothing;
+    const toggle = () => this.#toggle(!this.open);
+    return html`<button type="button" class="launcher" part="launcher" aria-expanded=${!!this.open} @click=${toggle}
+        @keydown=${this.#closeByKey}><span class="spoken">${t(this.open ? "closeChat" : "openChat")}</span
+        >${icon(this.open ? "down" : "thread")}${this.open ? nothing : this.#unread.render()}</button>
+      ${this.open ? this.#renderWindow() : nothing}`;
+  }
+
+  #renderWindow() {
+    return html`<div class="window" part="window" role="dialog" aria-label=${t("messages")}
+      @keydown=${this.#closeByKey}>${this.listsRooms ? this.#renderInbox() : super.content()}
+      <button type="button" class="icon minimize" aria-label=${t("closeChat")} @click=${() => this.#toggle(false)}
+        >${icon("close")}</button></div>`;
+  }
+
+  #renderInbox() {
+    const { key, seq } = this.#chosen;
+    if (key) return html`<chat-conversation .key=${key} .seq=${seq} back @navigate=${this.#go}></chat-conversation>`;
+    return html`<div class="inbox"><h2 part="header">${t("messages")}</h2>
+      <chat-rooms key="" @navigate=${this.#go}></chat-rooms></div><chat-panel @navigate=${this.#go}></chat-panel>`;
+  }
+
+  async #go({ detail: place }: CustomEvent<Place>) {
+    const previous = this.#chosen.key;
+    this.#chosen = { ...place, key: fireOpen(this, place) };
+    this.requestUpdate();
+    if (!previous || !place.key) await this.#focusWindow(previous);
+  }
+
+  async #toggle(open: boolean) {
+    this.open = open;
+    await this.updateComplete;
+    if (open) await this.#focusWindow();
+    else this.renderRoot.querySelector<HTMLElement>(".launcher")?.focus();
+  }
+
+  /** #focusWindow moves the focus to the composer, or to an entry of the list. */
+  async #focusWindow(entry = "") {
+    await this.updateComplete;
+    // On a phone, the launcher disappears, and the room may still be loading.
+    this.renderRoot.querySelector<HTMLElement>(".minimize")?.focus();
+    const list = this.renderRoot.querySelector<RoomList>("chat-rooms");
+    await list?.updateComplete;
+    list?.focusEntry(entry);
+    await this.renderRoot.querySelector<Conversation>("chat-conversation")?.focus();
+  }
+
+  #closeByKey(e: KeyboardEvent) {
+    if (e.key !== "Escape" || e.defaultPrevented || !this.open) return;
+    e.preventDefault();
+    void this.#toggle(false);
+  }
+}
+define("chat-popup", ChatPopup);
+
+declare global {
+  interface HTMLElementTagNameMap {
+    "chat-popup": ChatPopup;
+  }
+}

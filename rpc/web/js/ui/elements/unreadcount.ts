@@ -1,0 +1,69 @@
+import type { Mirror } from "chat-client";
+import { css, html, nothing } from "lit";
+import { countNotifying } from "../account/notifications.ts";
+import type { PublicElement } from "../core/element.ts";
+import { formatUnread, t } from "../core/locale.ts";
+import { session } from "../core/session.ts";
+
+export const badgeStyles = css`
+  .badge {
+    display: block; min-width: 1.5em; padding: 0 0.42em; border-radius: 1em; background: var(--accent);
+    color: var(--on-accent); font-size: 0.8em; font-weight: 650; line-height: 1.5; text-align: center;
+  }
+`;
+
+type Host = PublicElement & { roomKey?: string; room?: string };
+
+/**
+ * UnreadCount is the badge of an element. It counts the room that the element
+ * names, or else all rooms.
+ */
+export class UnreadCount {
+  /** The number of unread messages, from 0 to 100. */
+  value = 0;
+
+  readonly #host: Host;
+  #loaded?: { mirror: Mirror; name: string };
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** update counts again, and fires "chat-unread" after a change. */
+  update() {
+    const count = this.#host.hasUser ? this.#read() : 0;
+    if (count === this.value) return;
+    this.value = count;
+    this.#host.dispatchEvent(new CustomEvent("chat-unread", { detail: { count }, bubbles: true, composed: true }));
+  }
+
+  render() {
+    const count = this.value;
+    if (!count) return nothing;
+    const label = count > 99 ? t("manyUnread") : t("unreadMessages", { count });
+    return html`<span class="badge" part="badge" role="img" aria-label=${label}>${formatUnread(count)}</span>`;
+  }
+
+  #read(): number {
+    const { mirror } = session;
+    const { room: id, roomKey } = this.#host;
+    const name = id || roomKey;
+    const total = mirror.unread; // which also makes the mirror report the end of each mute
+    if (!name) return total;
+    const room = mirror.rooms.find(({ room }) => (id ? room.id : room.key) === name)?.room;
+    if (!room && mirror.hasMoreRooms) void this.#load(mirror, name);
+    if (!room) return 0;
+    const threads = mirror.threads.map((r) => r.room).filter((r) => r.threadRoot!.roomId === room.id);
+    return Math.min(100, Number([room, ...threads].reduce((sum, r) => sum + countNotifying(r), 0n)));
+  }
+
+  /** #load adds a room that is older than those with which a mirror starts. */
+  async #load(mirror: Mirror, name: string) {
+    if (this.#loaded?.mirror === mirror && this.#loaded.name === name) return;
+    this.#loaded = { mirror, name };
+    // If the room does not exist yet, its first event adds it.
+    const id = this.#host.room || (await mirror.resolve(name).catch(() => ""));
+    // A room that is no longer watched is loaded without its messages.
+    if (id) mirror.watch(id)();
+  }
+}

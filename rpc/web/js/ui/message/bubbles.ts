@@ -1,0 +1,34 @@
+import { css } from "lit";
+
+/**
+ * bubbleStyles changes the rows of messageStyles for layout="bubbles": a text
+ * is in a bubble, and the user's own messages are on the other side.
+ */
+export const bubbleStyles = css`
+  .bubbles .row > .message {
+    --bubble: var(--chat-bubble, var(--hover)); display: flex; flex-direction: column; align-items: flex-start;
+    padding-inline: calc(var(--gutter) + 38px) max(12%, var(--gutter) + 38px); background: none;
+  }
+  .bubbles .row.own > .message {
+    --bubble: var(--chat-own-bubble, color-mix(in srgb, var(--accent) 16%, var(--paper))); align-items: flex-end;
+    padding-inline: max(12%, var(--gutter) + 38px) var(--gutter);
+  }
+  .bubbles .message > * { max-width: 100%; }
+  .bubbles .message > .body { max-width: min(100% + 8px, 42em); }
+  .bubbles .message > .body:has(chat-code, .card, chat-attachments) { width: calc(100% + 8px); }
+  .bubbles .message > .avatar { --size: 30px; top: 24px; }
+  .bubbles .message > .head { padding: 0 4px 2px; font-size: 0.87em; font-weight: 600; }
+  .bubbles .message > .head time { font-size: 0.9em; }
+  .bubbles .message > time { top: 9px; width: calc(var(--gutter) + 36px); }
+  .bubbles .message > .quote { width: auto; }
+  .bubbles .own > .message > .avatar, .bubbles .own .head .person { display: none; }
+  .bubbles .own chat-attachments { justify-items: end; }
+  .bubbles .own chat-content { display: grid; grid-template-columns: minmax(0, auto); justify-content: end; }
+  .bubbles chat-content:has(> .text > :not(.large)), .bubbles .deleted .body {
+    width: fit-content; max-width: 100%; padding: 7px 13px; border-radius: calc(var(--radius) * 1.8);
+    background: var(--bubble);
+  }
+  .bubbles .own chat-content:has(> .text) { margin-inline-start: auto; }
+  .bubbles .row.starts:not(.own) chat-content { border-start-start-radius: calc(var(--radius) * 0.5); }
+  .bubbles .row.starts.own chat-content { border-start-end-radius: calc(var(--radius) * 0.5); }
+`;

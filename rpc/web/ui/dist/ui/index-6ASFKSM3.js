@@ -1,1 +1,0 @@
-import{Aa as k,i as a,j as b,k as c,l as d,n as e,va as f,wa as g,xa as h,ya as i,za as j}from"./chunk-UINGCB5A.js";export{g as ChatAdmin,h as ChatApp,i as ChatRoom,j as ChatRoomList,k as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
