@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"strings"
+	"sync"
 	"time"
 
 	"example.com/chat/rpc/client"
@@ -148,6 +149,23 @@ type listener struct {
 	isInteractive bool
 
 	growing growingMessages
+	markers sync.Map // the last message of each room for which markRead runs
+}
+
+// markRead moves a read marker in the background, with one call at a time.
+func (l *listener) markRead(ctx context.Context, room string, seq uint64) {
+	if _, isRunning := l.markers.Swap(room, seq); isRunning {
+		return
+	}
+	l.listener.Go(func() {
+		for done := false; !done; {
+			last, _ := l.markers.Load(room)
+			ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+			_ = l.client.MarkRead(ctx, room, last.(uint64)) // marking the next message also marks this one
+			cancel()
+			done = l.markers.CompareAndDelete(room, last)
+		}
+	})
 }
 
 // show prints an event, and marks a new message in the open conversation as
@@ -189,11 +207,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		l.out.printMessage(e.Message, r, l.user, view, object)
 		if isOpen && e.User != l.user {
 			l.prompt.hideTyping(l.out.userName(e.User))
-			ctx, cancel := context.WithTimeout(ctx, responseTimeout)
-			defer cancel()
-			// An error does no harm: marking the next message also marks this
-			// message.
-			_ = l.client.MarkRead(ctx, r.ID, e.Message.Seq)
+			l.markRead(ctx, r.ID, e.Message.Seq)
 		}
 	case isInvitation && !l.out.json:
 		l.out.printInvitation(r)

@@ -25,10 +25,8 @@ import (
 // earlier.
 const ProposeTimeout = 10 * time.Second
 
-// maxBatchesInFlight is the maximum number of log entries that this node
-// proposes concurrently. The queue decides when the next entry begins. More
-// entries with fewer commands each would cost more than they save, because
-// every entry needs a write, an fsync and a message on several nodes.
+// maxBatchesInFlight is the maximum number of batches that this node proposes
+// or forwards concurrently.
 const maxBatchesInFlight = 4
 
 // Propose executes a command, on this node or on the leader, and returns its
@@ -147,6 +145,9 @@ func (r *Replica) Clock() (wall, now time.Time) { return r.clock.Wall(), r.clock
 func (r *Replica) ExpiryTime(ctx context.Context) (time.Time, error) { return r.clock.ExpiryTime(ctx) }
 
 // proposeLoop proposes the queued commands, in batches of one log entry each.
+//
+// The leader begins a second entry only if it is full. Raft cannot commit an
+// entry while it syncs the next one, so a second entry would delay the first.
 func (r *Replica) proposeLoop() {
 	slots := make(chan struct{}, maxBatchesInFlight)
 	slotFree := make(chan struct{}, 1) // receives a value when a batch is finished
@@ -158,7 +159,7 @@ func (r *Replica) proposeLoop() {
 			return
 		}
 		for len(slots) < maxBatchesInFlight {
-			batch := r.proposals.NextBatch()
+			batch := r.proposals.NextBatch(len(slots) > 0 && r.Leading())
 			if len(batch) == 0 {
 				break
 			}

@@ -30,10 +30,10 @@ func TestReplica_Joins(t *testing.T) {
 		took              time.Duration // upper limit
 	}{
 		{1, 1, 3 * writeTime / 2},
-		{40, 2, 5 * writeTime / 2}, // raft writes the second entry after the first
-		{admission.MaxBatch, 2, 5 * writeTime / 2},
+		{40, 1, 3 * writeTime / 2},
+		{admission.MaxBatch, 1, 3 * writeTime / 2},
 		// raft writes the entries that have arrived meanwhile together
-		{3*admission.MaxBatch + 10, 5, 5 * writeTime},
+		{3*admission.MaxBatch + 10, 4, 5 * writeTime},
 	} {
 		t.Run(fmt.Sprint(tt.commands), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -78,10 +78,9 @@ func TestReplica_Joins(t *testing.T) {
 	}
 }
 
-// TestReplica_Beside checks that, while followers write, a new entry begins as
-// soon as as many commands wait as are in flight. The rest follows when an
-// entry is done.
-func TestReplica_Beside(t *testing.T) {
+// TestReplica_OneEntry checks that no second entry begins while followers write
+// the first one.
+func TestReplica_OneEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
 		s.compareEvery = 24 * time.Hour
@@ -110,7 +109,7 @@ func TestReplica_Beside(t *testing.T) {
 		for _, index := range slices.Sorted(maps.Keys(commandsPerEntry)) {
 			sizes = append(sizes, commandsPerEntry[index])
 		}
-		if want := []int{1, 1, 2, 4, 32}; !slices.Equal(sizes, want) {
+		if want := []int{1, 39}; !slices.Equal(sizes, want) {
 			t.Errorf("entries of %v commands, want %v", sizes, want)
 		}
 	})
@@ -288,7 +287,7 @@ func TestPropose_ClosedBeforeClockCheck(t *testing.T) {
 		var got error
 		command := l.newMessage(newOperationID(rand.New(rand.NewPCG(1, 2))), "x")
 		r.proposals.Push(&admission.Proposal{Command: command, Done: func(o admission.Outcome) { got = o.Err }})
-		r.proposeBatch(r.proposals.NextBatch())()
+		r.proposeBatch(r.proposals.NextBatch(false))()
 		if !errors.Is(got, chaterr.ErrClosed) {
 			t.Errorf("got %v, want ErrClosed", got)
 		}

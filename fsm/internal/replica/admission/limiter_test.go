@@ -210,7 +210,7 @@ func TestQueue_Pool(t *testing.T) {
 		push(2+account, 999)
 	}
 	push(1, 0)
-	if batch := q.NextBatch(); !slices.ContainsFunc(batch, func(p *Proposal) bool { return p.Command.Account == 1 }) {
+	if batch := q.NextBatch(false); !slices.ContainsFunc(batch, func(p *Proposal) bool { return p.Command.Account == 1 }) {
 		t.Error("the other account waits behind the pool")
 	}
 }

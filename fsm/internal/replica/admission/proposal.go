@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // A batch becomes one log entry. Raft reads up to 128 entries at once for a
@@ -61,6 +62,10 @@ type Outcome struct {
 // party returns the ID under which a proposal waits for its turn. The accounts
 // of a pool count as one account.
 func (p *Proposal) party() uint64 { return cmp.Or(p.Command.Pool, p.Command.Account) }
+
+// canWait reports whether a proposal is a read marker, for which no person
+// waits. A forwarded one has already waited at its node.
+func (p *Proposal) canWait() bool { return p.Command.Kind == fsmpb.Kind_KIND_MARK_READ && !p.Forwarded }
 
 // cost returns the share of a log entry that a proposal uses, in bytes. Each
 // command counts as more than its size, because MaxBatch small commands also

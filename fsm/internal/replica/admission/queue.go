@@ -18,6 +18,9 @@ const (
 	MaxPendingBytes = 8 << 20
 )
 
+// markerDelay is how long read markers wait for a log entry that they can join.
+const markerDelay = 100 * time.Millisecond
+
 // Queue holds commands until they are proposed. It is safe for concurrent use.
 //
 // An account with thousands of waiting commands must not delay other accounts,
@@ -45,16 +48,29 @@ type Queue struct {
 	// the senders with waiting proposals, unless they are paused.
 	first, last *senderQueue
 
-	// inFlight is the number of proposals that NextBatch has returned and that
-	// are not finished. Those of paused senders do not count.
-	inFlight int
+	// While only read markers are ready, markerTimer runs until markersDue.
+	markersDue  time.Time
+	markerTimer *time.Timer
 }
 
 // load is the number and the size of some proposals.
-type load struct{ count, bytes int }
+type load struct {
+	count, bytes int
+	work         int // the sum of state.Cost
+	markers      int // see Proposal.canWait
+}
 
-func (l *load) add(p *Proposal)      { l.count, l.bytes = l.count+1, l.bytes+p.size }
-func (l *load) subtract(p *Proposal) { l.count, l.bytes = l.count-1, l.bytes-p.size }
+func (l *load) add(p *Proposal)      { l.change(p, 1) }
+func (l *load) subtract(p *Proposal) { l.change(p, -1) }
+
+func (l *load) change(p *Proposal, sign int) {
+	l.count, l.bytes, l.work = l.count+sign, l.bytes+sign*p.size, l.work+sign*(1+p.extraWork)
+	if p.canWait() {
+		l.markers += sign
+	}
+}
+
+func (l *load) fillsEntry() bool { return l.work >= MaxBatch || l.bytes > maxBatchBytes }
 
 // sender is whoever has a turn: an account, a pool, or 0 for commands without
 // an account. At the leader, the commands that other nodes have forwarded for
@@ -85,7 +101,8 @@ const turnCredit = maxBatchBytes / 32
 
 // NewQueue returns a queue for maxCount commands with maxBytes in total.
 // observe receives the time from [Queue.Push] to [Queue.Finish] of each
-// proposal that no other node has forwarded. It must be fast, and may be nil.
+// proposal that no other node has forwarded, except for read markers. It must be
+// fast, and may be nil.
 func NewQueue(maxCount, maxBytes int, observe func(time.Duration)) *Queue {
 	return &Queue{
 		maxCount: maxCount, maxBytes: maxBytes, observe: observe,
@@ -234,16 +251,19 @@ func (q *Queue) removeFirstTurnLocked() {
 // NextBatch returns commands for one log entry. The caller must pass each of
 // them to [Queue.Finish] or [Queue.Fail].
 //
-// It returns nil while fewer commands wait than are in flight, unless they fill
-// an entry. A single command is therefore proposed immediately, and under load,
-// entries are large without a timer.
-func (q *Queue) NextBatch() (batch []*Proposal) {
+// With onlyFull, it returns nil unless the commands fill an entry. It also
+// returns nil while only a few read markers wait, for up to 100 ms.
+func (q *Queue) NextBatch(onlyFull bool) (batch []*Proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.ready.count < min(q.inFlight, MaxBatch) && q.ready.bytes <= maxBatchBytes {
+	now := time.Now()
+	if q.ready.count == 0 || q.delaysMarkersLocked(now) || onlyFull && !q.ready.fillsEntry() {
 		return nil
 	}
-	now := time.Now()
+	if q.markerTimer != nil {
+		q.markerTimer.Stop()
+		q.markerTimer = nil
+	}
 	for bytes, work := 0, 0; q.first != nil && work < MaxBatch; {
 		s := q.first
 		p := s.waiting[0]
@@ -261,17 +281,26 @@ func (q *Queue) NextBatch() (batch []*Proposal) {
 		work += 1 + p.extraWork
 		batch = append(batch, q.removeLocked(s, 0))
 	}
-	q.inFlight += len(batch)
 	return batch
 }
 
+// delaysMarkersLocked reports whether only read markers are ready, and can still
+// wait for another command.
+func (q *Queue) delaysMarkersLocked(now time.Time) bool {
+	if q.ready.markers < q.ready.count || q.ready.fillsEntry() {
+		return false
+	}
+	if q.markerTimer == nil {
+		q.markersDue, q.markerTimer = now.Add(markerDelay), time.AfterFunc(markerDelay, q.wake)
+	}
+	return now.Before(q.markersDue)
+}
+
 // Pause gives a sender no turns until [Queue.Resume] is called. part is a large
-// part from [SplitBatch], and names the sender. Meanwhile, the part does not
-// count as in flight, so other senders do not wait for it.
+// part from [SplitBatch], and names the sender.
 func (q *Queue) Pause(part []*Proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.inFlight -= len(part)
 	s := q.senderLocked(part[0])
 	s.paused = true
 	for _, p := range s.waiting {
@@ -294,7 +323,6 @@ func (q *Queue) Pause(part []*Proposal) {
 func (q *Queue) Resume(part []*Proposal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.inFlight += len(part)
 	s := q.senderLocked(part[0])
 	s.paused = false
 	for _, p := range s.waiting {
@@ -312,12 +340,11 @@ func (q *Queue) Resume(part []*Proposal) {
 // proposal with an index in batch.
 func (q *Queue) Finish(batch []*Proposal, outcomeOf func(i int) Outcome) {
 	q.mu.Lock()
-	q.inFlight -= len(batch)
 	q.pendingCount -= len(batch)
 	q.mu.Unlock()
 	now := time.Now()
 	for i, p := range batch {
-		if q.observe != nil && !p.Forwarded {
+		if q.observe != nil && !p.Forwarded && !p.canWait() {
 			q.observe(now.Sub(p.Queued))
 		}
 		p.Done(outcomeOf(i))

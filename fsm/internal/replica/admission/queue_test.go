@@ -4,11 +4,15 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // newProposal returns a proposal of an account, whose command has the given
@@ -56,7 +60,7 @@ func TestQueue_Limits(t *testing.T) {
 	if got := rejected(); got != [2]int{4, 3} {
 		t.Errorf("too many bytes: rejected %v", got)
 	}
-	if batch := q.NextBatch(); len(batch) != 5 || batch[0] != first || q.pendingCount != 5 {
+	if batch := q.NextBatch(false); len(batch) != 5 || batch[0] != first || q.pendingCount != 5 {
 		t.Errorf("took %d of %d pending", len(batch), q.pendingCount)
 	}
 	attacker, user = nil, nil
@@ -91,7 +95,7 @@ func TestQueue_Turns(t *testing.T) {
 	q.Push(late)
 	sum, next := map[uint64]int{}, map[uint64]int{}
 	for i := range 5 {
-		batch := q.NextBatch()
+		batch := q.NextBatch(false)
 		if i == 0 && !slices.Contains(batch, late) {
 			t.Error("the only command of an account is not in the first entry")
 		}
@@ -110,41 +114,60 @@ func TestQueue_Turns(t *testing.T) {
 	}
 }
 
-// TestQueue_Take checks when NextBatch returns commands: if none is in flight,
-// if as many wait as are in flight, or if they fill an entry.
-func TestQueue_Take(t *testing.T) {
-	q := NewQueue(4*MaxBatch, 4*MaxBatch, nil)
-	inFlight := map[int][]*Proposal{}
-	for i, step := range []struct {
-		// number of new proposals, step whose batch is finished before, size of
-		// the next batch
-		push, finish, want int
-	}{
-		{push: 1, want: 1},
-		{push: 1, want: 1},
-		{push: 1},            // two are in flight
-		{push: 1, want: 2},   // two wait, and two are in flight
-		{push: 3},            // four are in flight
-		{finish: 1, want: 3}, // three are in flight
-		{push: MaxBatch - 1, want: MaxBatch - 1},
-		{push: MaxBatch - 1},
-		{push: 2, want: MaxBatch}, // full
-		{finish: 7},
-		{finish: 9},
-		{finish: 2},
-		{finish: 4},
-		{finish: 6, want: 1}, // none is in flight
-	} {
-		if step.finish > 0 {
-			q.Finish(inFlight[step.finish-1], func(int) Outcome { return Outcome{} })
-		}
-		for range step.push {
-			q.Push(&Proposal{Command: &state.Command{}, Done: func(Outcome) {}})
-		}
-		if inFlight[i] = q.NextBatch(); len(inFlight[i]) != step.want {
-			t.Errorf("step %d: took %d, want %d", i, len(inFlight[i]), step.want)
-		}
+func TestQueue_OnlyFull(t *testing.T) {
+	var errs []error
+	q := NewQueue(4*MaxBatch, 4*maxBatchBytes, nil)
+	for range MaxBatch - 1 {
+		q.Push(newProposal(1, 10, &errs))
 	}
+	assert.Zero(t, len(q.NextBatch(true)))
+	q.Push(newProposal(1, 10, &errs), newProposal(1, 10, &errs))
+	assert.Equal(t, MaxBatch, len(q.NextBatch(true)))
+	assert.Zero(t, len(q.NextBatch(true)))
+	q.Push(newProposal(1, maxBatchBytes, &errs))
+	assert.NotZero(t, len(q.NextBatch(true)))
+}
+
+// TestQueue_Markers: read markers wait for another command, for 100 ms, or until
+// they fill an entry. A flood of them delays nobody else.
+func TestQueue_Markers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var flooder, user []error
+		q := NewQueue(2*MaxBatch, 1<<20, nil)
+		pushMarkers := func(n int, forwarded bool) {
+			for range n {
+				p := newProposal(1, 10, &flooder)
+				p.Command.Kind, p.Forwarded = fsmpb.Kind_KIND_MARK_READ, forwarded
+				q.Push(p)
+			}
+		}
+		expect := func(size int, delay time.Duration) (batch []*Proposal) {
+			t.Helper()
+			start := time.Now()
+			for batch = q.NextBatch(false); batch == nil; batch = q.NextBatch(false) {
+				<-q.Added()
+			}
+			assert.Equal(t, size, len(batch))
+			assert.Equal(t, delay, time.Since(start))
+			return batch
+		}
+		for range 2 {
+			pushMarkers(1, false)
+			time.AfterFunc(markerDelay/2, func() { pushMarkers(1, false) })
+			expect(2, markerDelay)
+		}
+		pushMarkers(1, false)
+		time.AfterFunc(time.Millisecond, func() { q.Push(newProposal(2, 10, &user)) })
+		expect(2, time.Millisecond)
+		pushMarkers(1, true)
+		expect(1, 0)
+
+		pushMarkers(3*MaxBatch, false)
+		message := newProposal(2, 10, &user)
+		q.Push(message)
+		assert.True(t, slices.Contains(expect(MaxBatch, 0), message))
+		assert.Equal(t, [2]int{MaxBatch + 1, 0}, [2]int{len(flooder), len(user)}, "rejections")
+	})
 }
 
 // TestQueue_Cost: small commands for many messages fill an entry, and
@@ -157,7 +180,7 @@ func TestQueue_Cost(t *testing.T) {
 		q.Push(&Proposal{Command: expensive})
 	}
 	q.Push(&Proposal{Command: cheap})
-	if batch := q.NextBatch(); len(batch) > 7 || batch[0].Command != cheap {
+	if batch := q.NextBatch(false); len(batch) > 7 || batch[0].Command != cheap {
 		t.Errorf("the entry has %d commands, and begins with %v", len(batch), batch[0].Command.Kind)
 	}
 }
