@@ -12,6 +12,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
@@ -87,6 +88,7 @@ type Subscription struct {
 	queuedBytes     int   // approximate size of the queued events
 	endErr          error // why the subscription has ended; nil before
 	signals         []*Signal
+	markerTimer     *time.Timer         // see markerDelay; nil while no marker waits
 	presenceChanges map[uint64]struct{} // accounts; nil if there are none
 	resume          func()              // see Park
 }

@@ -74,6 +74,41 @@ func takeEvents(t *testing.T, s *Subscription) (all []string) {
 	return all
 }
 
+// TestHub_Markers: the read markers of others wake a subscriber together, and
+// before they could fill its queue.
+func TestHub_Markers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, l := NewHub(), &testLog{}
+		s := subscribe(t, h, state.Actor{Account: 1, Session: 1}, 7)
+		s.EnableSignals()
+		read := func() {
+			h.Publish([]state.Event{l.withPosition(state.Event{Kind: state.MarkerMoved, Room: 7, Account: 2, Seq: 1, IsReadReceipt: true})})
+		}
+		expect := func(signals int, delay time.Duration) {
+			t.Helper()
+			start := time.Now()
+			_, err := s.Next()
+			assert.NoError(t, err)
+			assert.Equal(t, delay, time.Since(start))
+			assert.Equal(t, signals, len(s.TakeSignals()))
+		}
+		read()
+		time.AfterFunc(markerDelay/2, read)
+		expect(2, markerDelay)
+
+		read()
+		time.AfterFunc(time.Millisecond, func() { h.PublishSignal(7, &Signal{Room: 7, Account: 2, Name: "typing"}) })
+		expect(2, time.Millisecond)
+		read()
+		expect(1, markerDelay)
+
+		for range maxQueuedSignals / 4 {
+			read()
+		}
+		expect(maxQueuedSignals/4, 0)
+	})
+}
+
 // After the deletion of a room, members do not receive the removal of each
 // other, which would be a million events for a thousand members.
 func TestHub_DeletedRoom(t *testing.T) {

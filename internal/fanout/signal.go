@@ -3,6 +3,7 @@ package fanout
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"example.com/chat/internal/state"
 )
@@ -10,6 +11,11 @@ import (
 // maxQueuedSignals is the number of signals that the queue of a subscription
 // holds. In a full queue, a new signal replaces the oldest signal.
 const maxQueuedSignals = 128
+
+// markerDelay is how long the read markers of others wait for a subscriber to
+// be woken. Members read a message at about the same time, so their markers then
+// share one write to the client, or join the next event.
+const markerDelay = 500 * time.Millisecond
 
 // Signal is a notice of an account to the other members of a room. It is either
 // a new read marker, or a signal with a name and data, such as "typing".
@@ -57,14 +63,28 @@ func (h *Hub) queueSignalLocked(room uint64, signal *Signal) {
 		if !s.wantsSignals || s.actor.Account == signal.Account {
 			continue
 		}
-		s.mu.Lock()
-		if len(s.signals) == maxQueuedSignals {
-			s.signals = slices.Delete(s.signals, 0, 1)
+		if isUrgent := s.pushSignal(signal); isUrgent {
+			h.scheduleWakeLocked(s)
 		}
-		s.signals = append(s.signals, signal)
-		s.mu.Unlock()
-		h.scheduleWakeLocked(s)
 	}
+}
+
+// pushSignal queues a signal, and reports whether the subscriber must be woken
+// now. Read markers wait for markerDelay, unless they might fill the queue.
+func (s *Subscription) pushSignal(signal *Signal) (isUrgent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.signals) == maxQueuedSignals {
+		s.signals = slices.Delete(s.signals, 0, 1)
+	}
+	s.signals = append(s.signals, signal)
+	if signal.ReadSeq == 0 || len(s.signals) >= maxQueuedSignals/4 {
+		return true
+	}
+	if s.markerTimer == nil {
+		s.markerTimer = time.AfterFunc(markerDelay, s.Wake)
+	}
+	return false
 }
 
 // TakeSignals removes the queued signals and returns them, oldest first. Call
@@ -74,6 +94,10 @@ func (s *Subscription) TakeSignals() []*Signal {
 	defer s.mu.Unlock()
 	signals := s.signals
 	s.signals = nil
+	if s.markerTimer != nil {
+		s.markerTimer.Stop()
+		s.markerTimer = nil
+	}
 	return signals
 }
 

@@ -561,7 +561,7 @@ type Signal_ReadMarker struct {
 	// of the two users hides read markers or blocks the other user. A new
 	// message moves the marker of its sender without a signal.
 	// RoomService.ListMembers returns the current markers, for example after a
-	// resumption.
+	// resumption. The signal waits up to half a second for other markers.
 	ReadMarker *ReadMarker `protobuf:"bytes,3,opt,name=read_marker,json=readMarker,proto3,oneof"`
 }
 

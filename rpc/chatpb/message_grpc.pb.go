@@ -278,7 +278,8 @@ type MessageServiceClient interface {
 	// MarkRead moves the read marker of the caller forward. It never moves the
 	// marker back. It also clears NotificationSettings.marked_unread, and the
 	// mentions that edits have added before the marker; see Room.unread. In a
-	// thread, only followers have a marker.
+	// thread, only followers have a marker. The call waits up to 100 ms for other
+	// changes, with which it can share a write to the disks.
 	//
 	// Callers: members of the room.
 	//
@@ -698,7 +699,8 @@ type MessageServiceServer interface {
 	// MarkRead moves the read marker of the caller forward. It never moves the
 	// marker back. It also clears NotificationSettings.marked_unread, and the
 	// mentions that edits have added before the marker; see Room.unread. In a
-	// thread, only followers have a marker.
+	// thread, only followers have a marker. The call waits up to 100 ms for other
+	// changes, with which it can share a write to the disks.
 	//
 	// Callers: members of the room.
 	//

@@ -293,7 +293,7 @@ export type Signal = Message<"raftchat.v1.Signal"> & {
      * of the two users hides read markers or blocks the other user. A new
      * message moves the marker of its sender without a signal.
      * RoomService.ListMembers returns the current markers, for example after a
-     * resumption.
+     * resumption. The signal waits up to half a second for other markers.
      *
      * @generated from field: raftchat.v1.ReadMarker read_marker = 3;
      */

@@ -2122,7 +2122,8 @@ export const MessageService: GenService<{
    * MarkRead moves the read marker of the caller forward. It never moves the
    * marker back. It also clears NotificationSettings.marked_unread, and the
    * mentions that edits have added before the marker; see Room.unread. In a
-   * thread, only followers have a marker.
+   * thread, only followers have a marker. The call waits up to 100 ms for other
+   * changes, with which it can share a write to the disks.
    *
    * Callers: members of the room.
    *
