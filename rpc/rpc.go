@@ -38,6 +38,7 @@ import (
 	"example.com/chat/rpc/internal/handler"
 	"example.com/chat/rpc/internal/operator"
 	"example.com/chat/rpc/internal/presence"
+	"example.com/chat/rpc/internal/search"
 	"example.com/chat/rpc/internal/sink"
 	"example.com/chat/rpc/web"
 )
@@ -151,14 +152,16 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// Start starts the exchange of presence, the sinks and the bots. The machine
-// and the membership must have started.
+// Start starts the exchange of presence, the sinks, the bots and the indexing
+// of words. The machine and the membership must have started.
 func (s *Server) Start() {
 	s.presence.Start()
 	s.sinks.Start()
 	s.goroutines.Go(func() { _ = s.waitReady(s.ctx, 100*time.Millisecond) }) // Status has the error
 	s.goroutines.Go(func() { s.options.Machine.Bucket.Run(s.ctx) })
 	s.goroutines.Go(s.updateLoop)
+	m := s.options.Machine
+	go m.State.IndexWords(s.ctx, new(search.Rules), m.Jobs.Disk.Low) // the machine waits for it
 }
 
 // Close drains the node if necessary, ends all calls, and waits for the

@@ -35,9 +35,10 @@ type Batch struct {
 	hash            stateHash
 	events          []Event
 	panics          []Panic
-	nextEventNumber uint32 // number of the next event in the entry
-	hasSinks        bool   // at the start of the entry
-	quota           *int64 // of the cluster, or nil if it was not read yet
+	touched         []block // whose messages the batch writes or deletes
+	nextEventNumber uint32  // number of the next event in the entry
+	hasSinks        bool    // at the start of the entry
+	quota           *int64  // of the cluster, or nil if it was not read yet
 	settingsChanged bool
 }
 
@@ -118,8 +119,15 @@ func (b *Batch) Commit() ([]Event, error) {
 			}
 		}
 	}
+	hasPendingWords, err := b.invalidateWords()
+	if err != nil {
+		return nil, err
+	}
 	if err := b.state.shared.commit(b.pebbleBatch, b.state.cache, b.meta); err != nil {
 		return nil, fmt.Errorf("commit a batch of the state: %w", err)
+	}
+	if hasPendingWords {
+		b.state.words.isDone.Store(false)
 	}
 	b.state.cache.markCommitted()
 	b.state.importFilter.expire(b.meta.TimeMs)
@@ -234,6 +242,9 @@ func (b *Batch) applyCommand(number int, d decodedCommand) (*Result, error) {
 // because the next command reuses the memory.
 func (b *Batch) writeChange(c change) error {
 	b.hash.addChange(c)
+	if c.key[0] == keyMessage {
+		b.touchBlocks(c)
+	}
 	switch {
 	case !isCached(c.key):
 		return b.writePebble(c)

@@ -215,8 +215,8 @@ func (h *harness) checkRejected(a Actor, op []byte, p proto.Message, want error)
 	}
 }
 
-// dumpRecords returns all records as text. Of the meta record, it includes only
-// the cluster ID and the last ID.
+// dumpRecords returns all replicated records as text. Of the meta record, it
+// includes only the cluster ID and the last ID.
 func dumpRecords(t testing.TB, db *pebble.DB) []byte {
 	t.Helper()
 	it, err := db.NewIter(nil)
@@ -225,7 +225,9 @@ func dumpRecords(t testing.TB, db *pebble.DB) []byte {
 	var b bytes.Buffer
 	for ok := it.First(); ok; ok = it.Next() {
 		v := it.Value()
-		if it.Key()[0] == keyMeta {
+		if IsDerived(it.Key()) {
+			continue
+		} else if it.Key()[0] == keyMeta {
 			var meta fsmpb.Meta
 			assert.NoError(t, proto.Unmarshal(v, &meta))
 			v = fmt.Appendf(nil, "%d %s", meta.LastId, meta.ClusterId)

@@ -15,11 +15,10 @@ type SearchRoom struct {
 	ID          uint64
 	First, Last uint64 // numbers of messages; there are none if First > Last
 	FirstRoot   uint64 // first message whose thread is readable; it may have expired
-	Version     uint64 // log index of the last event in the room
 }
 
 func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
-	r := SearchRoom{ID: id, First: firstReadable(rec, m), Last: rec.LastSeq, FirstRoot: 1, Version: rec.LastIndex}
+	r := SearchRoom{ID: id, First: firstReadable(rec, m), Last: rec.LastSeq, FirstRoot: 1}
 	if rec.Rules.GetHideHistory() {
 		r.FirstRoot = m.JoinedSeq + 1
 	}
@@ -106,28 +105,6 @@ func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
 	m := v.message(room, seq)
 	return cursor.At(m.GetIndex(), m.GetNumber()), m.GetTimeMs()
 }
-
-// ChangedMessages returns the numbers of the messages of a room that have
-// changed after a log index. It examines at most limit changes of messages and
-// members, and returns in examined how many these were. If examined equals
-// limit, the result may be incomplete.
-func (v *View) ChangedMessages(room, afterIndex uint64, limit int) (seqs []uint64, examined int) {
-	lower, upper := key(keyRoomEvent, room, afterIndex+1), prefixEnd(key(keyRoomEvent, room))
-	v.scanLimited(lower, upper, limit, func(k, value []byte) bool {
-		examined++
-		var e fsmpb.RoomEvent
-		if v.decode(k, value, &e) && e.GetMessage() != 0 {
-			seqs = append(seqs, e.GetMessage())
-		}
-		return true
-	})
-	return seqs, examined
-}
-
-// StoreID identifies the store that the view reads. A snapshot can replace the
-// store of a node, and caches of the old store are then invalid. The result is
-// comparable, and differs between the views before and after a replacement.
-func (v *View) StoreID() any { return v.db }
 
 // Err returns the error of the first read that has failed. After such an error,
 // all records appear to be missing.

@@ -140,14 +140,16 @@ func BackupValue(k, v []byte) ([]byte, error) {
 }
 
 // Check reads every record of a store, and thereby every block of its tables,
-// and returns the number of records. It returns [chaterr.ErrCorrupt] for an
+// and returns the number of replicated ones. It returns [chaterr.ErrCorrupt] for an
 // invalid record and for a block with a wrong checksum. It calls progress from
 // time to time, with the number of records so far.
 func Check(db pebble.Reader, progress func(records int64)) (records int, err error) {
 	r := reader{store: db}
 	r.scan(nil, nil, func(k, v []byte) bool {
-		if records++; records%1024 == 1 {
-			progress(int64(records))
+		if !IsDerived(k) {
+			if records++; records%1024 == 1 {
+				progress(int64(records))
+			}
 		}
 		if err := checkRecord(k, v); err != nil {
 			r.setError(k, fmt.Errorf("%w: %w", chaterr.ErrCorrupt, err))
@@ -172,7 +174,7 @@ func checkRecord(k, v []byte) error {
 		return fmt.Errorf("%s: the key has %d bytes, want %d (%s)", kind.name, len(k), 1+kind.keySize, kind.key)
 	case kind.value != nil:
 		return proto.Unmarshal(v, kind.value.ProtoReflect().New().Interface())
-	case len(v) != kind.valueSize:
+	case kind.valueSize != anySize && len(v) != kind.valueSize:
 		return fmt.Errorf("%s: the value has %d bytes, want %d", kind.name, len(v), kind.valueSize)
 	}
 	return nil

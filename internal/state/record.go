@@ -52,6 +52,7 @@ const (
 	keyImportSource = 'J' // remembers the rooms and members of imports, also deleted ones
 	keyFile         = 'D' // object in the bucket, and where it is used
 	keyFileUsage    = 'U' // files of an account, a pool or the cluster, see file_quota.go
+	keyWords        = 'W' // hashes of the words of messages; derived data, see message_words.go
 )
 
 // recordKind describes one kind of record.
@@ -74,7 +75,7 @@ type recordKind struct {
 	uncached bool
 }
 
-// anySize is the key size of records whose key ends with a name.
+// anySize is the size of keys and values whose sizes vary.
 const anySize = -1
 
 // recordKinds describes every kind of record, by the first byte of its key.
@@ -141,6 +142,7 @@ var recordKinds = [256]recordKind{
 	keyImportSource: {name: "ImportSource", key: "salted hash of a name", keySize: 32, valueSize: 8},
 	keyFile:         {name: "File", key: "file ID", keySize: fileIDSize, value: new(fsmpb.File)},
 	keyFileUsage:    {name: "FileUsage", key: "account, pool or 0", keySize: 8, value: new(fsmpb.FileUsage)},
+	keyWords:        {name: "Words", key: "slice, room, block", keySize: anySize, valueSize: anySize, uncached: true},
 }
 
 // isCached reports whether the cache holds the record under a key.

@@ -42,6 +42,7 @@ type State struct {
 	batchPending     bool              // the last batch is open, or was closed without a commit
 
 	shared *sharedReads // for views
+	words  wordIndex
 
 	importFilter  importFilter
 	scratch       scratch

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/viewcache"
 )
@@ -19,7 +17,6 @@ import (
 type View struct {
 	reader
 	meta     *fsmpb.Meta
-	db       *pebble.DB // only for StoreID
 	snapshot *viewcache.Snapshot[fsmpb.Meta]
 	release  func()
 
@@ -46,7 +43,7 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 	}
 	return &View{
 		reader: reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index, logTimeMS: meta.TimeMs},
-		meta:   meta, db: s.db, snapshot: snapshot, release: release,
+		meta:   meta, snapshot: snapshot, release: release,
 	}, nil
 }
 
@@ -130,9 +127,9 @@ func (v *View) TimeMS() int64 { return v.meta.TimeMs }
 // formed.
 func (v *View) ClusterID() string { return v.meta.ClusterId }
 
-// Records calls f for every record, sorted by key, until f returns false. key
-// and value are valid only during the call.
+// Records calls f for every replicated record, sorted by key, until f returns
+// false. key and value are valid only during the call.
 func (v *View) Records(f func(key, value []byte) bool) error {
-	v.scan(nil, nil, f)
+	v.scan(nil, nil, func(k, value []byte) bool { return IsDerived(k) || f(k, value) })
 	return v.err
 }

@@ -338,7 +338,7 @@ func findStateDir(on vfs.FS, dir string) (string, error) {
 	return filepath.Join(dir, all[0]), nil
 }
 
-// hashState returns a hash of all keys and values of a machine's state.
+// hashState returns a hash of the replicated records of a machine's state.
 func hashState(on vfs.FS) (sum [32]byte, err error) {
 	return hashStateIn(on, filepath.Join(dataRoot, "fsm"))
 }
@@ -356,12 +356,15 @@ func hashStateIn(on vfs.FS, dir string) (sum [32]byte, err error) {
 	return sum, errors.Join(err, db.Close())
 }
 
-// hashContent returns a hash of all keys and values.
+// hashContent returns a hash of the replicated records.
 func hashContent(db *pebble.DB) (sum [32]byte, err error) {
 	h := sha256.New()
 	it, err := db.NewIter(nil)
 	if err == nil {
 		for it.First(); it.Valid(); it.Next() {
+			if state.IsDerived(it.Key()) {
+				continue
+			}
 			_, _ = fmt.Fprintf(h, "%d %d ", len(it.Key()), len(it.Value()))
 			h.Write(it.Key())
 			h.Write(it.Value())

@@ -63,7 +63,7 @@ func (f *FSM) applyLogs(logs []*raft.Log, responses []any) error {
 		}
 		responses[i] = results
 	}
-	events, err := b.Commit()
+	events, err := f.commit(b)
 	if err != nil {
 		return err
 	}

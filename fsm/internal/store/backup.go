@@ -131,6 +131,9 @@ func writeChunks(w io.Writer, it *pebble.Iterator, convert valueFunc) error {
 	sum := xxhash.New()
 	for it.First(); ; records = records[:0] {
 		for ; it.Valid() && len(records) < chunkSize; it.Next() {
+			if state.IsDerived(it.Key()) { // it has hashes of words, and a node makes it again
+				continue
+			}
 			value, err := it.ValueAndErr()
 			if err == nil {
 				value, err = convert(it.Key(), value)

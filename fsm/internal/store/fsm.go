@@ -87,6 +87,7 @@ type FSM struct {
 	comparison atomic.Pointer[state.Consistency]
 	window     atomic.Pointer[state.BackupWindow]
 	fault      atomic.Pointer[firstFault]
+	commits    commitLock
 
 	mu     sync.Mutex // guards the fields below
 	store  *store     // nil after Close
@@ -108,7 +109,7 @@ var (
 // snapshot if the state is behind it.
 func Open(o Options) (*FSM, error) {
 	o.MaxLevel = cmp.Or(o.MaxLevel, state.CurrentLevel)
-	f := &FSM{options: o, fs: diskfs.FS{FS: cmp.Or[vfs.FS](o.FS, diskfs.Disk)}}
+	f := &FSM{options: o, fs: diskfs.FS{FS: cmp.Or[vfs.FS](o.FS, diskfs.Disk)}, commits: make(commitLock, 1)}
 	f.fault.Store(newFirstFault())
 	var err error
 	if f.snapshots, err = openSnapshots(f.fs, o, f.Fail); err != nil {

@@ -168,14 +168,16 @@ type chunkedReader struct{ io.Reader }
 
 func (r chunkedReader) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 1000)]) }
 
-// dumpState returns all records of the state.
+// dumpState returns all replicated records of the state.
 func dumpState(t testing.TB, f *FSM) []byte {
 	t.Helper()
 	it, err := f.store.db.NewIter(nil)
 	assert.NoError(t, err)
 	var b bytes.Buffer
 	for ok := it.First(); ok; ok = it.Next() {
-		fmt.Fprintf(&b, "%x=%x\n", it.Key(), it.Value())
+		if !state.IsDerived(it.Key()) {
+			fmt.Fprintf(&b, "%x=%x\n", it.Key(), it.Value())
+		}
 	}
 	assert.NoError(t, it.Close())
 	return b.Bytes()

@@ -19,10 +19,6 @@ import (
 const (
 	maxSearchTerms = 16
 
-	// searchCacheBytes is the size of the cache for search filters. It holds
-	// the filters of about six million messages.
-	searchCacheBytes = 64 << 20
-
 	// maxSearchTime is the time after which a page of a search gets no further
 	// work. Clients try another node if they have no response after 2 seconds.
 	maxSearchTime = time.Second
@@ -62,7 +58,7 @@ func (s messageService) SearchMessages(
 		// A long page saves work, but must not delay any other search.
 		start, pageBytes := time.Now(), 0
 		q.MayContinue = func() bool { return time.Since(start) < maxSearchTime && !s.scans.IsWanted(turnKey(ctx)) }
-		next, err := search.ReadPage(v, s.searchCache, q, from, func(m state.Message) bool {
+		next, err := search.ReadPage(v, q, from, func(m state.Message) bool {
 			pageBytes += m.Bytes()
 			resp.Messages = append(resp.Messages, toMessage(m))
 			resp.Highlights = append(resp.Highlights, findHighlights(m.Text, q.Terms))

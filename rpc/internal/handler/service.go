@@ -52,7 +52,6 @@ import (
 	"example.com/chat/rpc/internal/guard"
 	"example.com/chat/rpc/internal/httpcall"
 	"example.com/chat/rpc/internal/presence"
-	"example.com/chat/rpc/internal/search"
 )
 
 // These are the keys of the request metadata. AccountService in raftchat.v1
@@ -224,11 +223,10 @@ type Service struct {
 	unstoredLog    rate.Sometimes             // see logUnstored
 	signalRates    *limit.PooledRates
 
-	scans       *limit.FairQueue[uint64] // see withScanView
-	replays     *limit.FairQueue[uint64] // see withReplayView
-	hostCalls   *limit.FairQueue[uint64] // see callHost
-	firstCalls  *limit.FairQueue[string] // see authenticateHostUser
-	searchCache *search.Cache
+	scans      *limit.FairQueue[uint64] // see withScanView
+	replays    *limit.FairQueue[uint64] // see withReplayView
+	hostCalls  *limit.FairQueue[uint64] // see callHost
+	firstCalls *limit.FairQueue[string] // see authenticateHostUser
 
 	uploads, downloads *transfers
 	filePacer          filePacer
@@ -283,7 +281,6 @@ func New(o Options) *Service {
 		sameProfiles:     limit.NewRates[uint64](1, time.Minute, time.Minute),
 		unstoredLog:      rate.Sometimes{Interval: time.Minute},
 		scans:            limit.NewFairQueue[uint64](max(1, runtime.GOMAXPROCS(0)/2), 1, maxWaitingReads),
-		searchCache:      search.NewCache(searchCacheBytes),
 		uploads:          newTransfers(maxUploads),
 		downloads:        newTransfers(maxDownloads),
 		filePacer:        newFilePacer(),

@@ -3,10 +3,8 @@ package search
 import (
 	"flag"
 	"fmt"
-	"hash/maphash"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,12 +12,11 @@ import (
 
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
-	"example.com/chat/rpc/internal/text"
 )
 
 var textFile = flag.String("texts", "", "file with one message on each line, instead of random words")
 
-var messageCount = flag.Int("messages", 50_000, "number of messages in BenchmarkFirstSearch")
+var messageCount = flag.Int("messages", 100_000, "number of messages in BenchmarkSearch")
 
 // readTexts returns the texts of the flag, or n texts whose words have Zipf's
 // distribution.
@@ -38,59 +35,9 @@ func readTexts(n int) (texts []string) {
 	return texts
 }
 
-func TestFilter_FalsePositives(t *testing.T) {
-	texts, seed := readTexts(8*blockSize), maphash.MakeSeed()
-	var bytes, tries, positives float64
-	var keys hashSet
-	for block := range slices.Chunk(texts, blockSize) {
-		keys.reset()
-		for _, hash := range appendHashes(nil, seed, text.AppendWords(nil, strings.Join(block, " "), false)) {
-			keys.add(hash)
-		}
-		f := newFilter(0, keys.hashes)
-		bytes += float64(len(f.bits) + filterOverhead)
-		for range 5000 {
-			if tries++; f.mayContain([]uint64{rand.Uint64()}) {
-				positives++
-			}
-		}
-	}
-	t.Logf("%.2f %% false positives, %.1f bytes for each message", 100*positives/tries, bytes/float64(len(texts)))
-	if positives/tries > 0.006 {
-		t.Error("want at most 0.6 %")
-	}
-}
-
-// BenchmarkSearch searches all messages for a word that does not occur.
+// BenchmarkSearch searches 1,000 rooms for a word that does not occur, without
+// and with word records. The flag -messages sets the size of the state.
 func BenchmarkSearch(b *testing.B) {
-	texts := readTexts(20_000)
-	for _, rooms := range []int{1, 50, 1000} {
-		s := newTestState(b)
-		for i := range rooms - 1 {
-			s.createRoom(fmt.Sprint("room", i))
-		}
-		for i, text := range texts {
-			s.send(s.lobby+uint64(i%rooms), 1, text)
-		}
-		must.Get(0, s.db.Flush())
-		v, q, complete := s.openView(), s.newQuery("absentword"), NewCache(32<<20)
-		readAllPages(v, complete, q, 0)
-		run := func(filters string, cache func() *Cache) {
-			b.Run(fmt.Sprintf("rooms=%d/filters=%s", rooms, filters), func(b *testing.B) {
-				for b.Loop() {
-					b.ReportMetric(float64(readAllPages(v, cache(), q, 0).pages), "pages")
-				}
-			})
-		}
-		run("none", func() *Cache { return NewCache(0) })
-		run("new", func() *Cache { return NewCache(32 << 20) })
-		run("complete", func() *Cache { return complete })
-	}
-}
-
-// BenchmarkFirstSearch searches 1,000 rooms without any filters, as after the
-// start of a node. The flag -messages sets the size of the state.
-func BenchmarkFirstSearch(b *testing.B) {
 	const rooms = 1000
 	s, texts := newTestState(b), readTexts(20_000)
 	for i := range rooms - 1 {
@@ -105,15 +52,25 @@ func BenchmarkFirstSearch(b *testing.B) {
 		}
 		must.Get(0, state.Err(s.apply(s.users[0], sends...)))
 	}
-	must.Get(0, s.db.Compact(b.Context(), nil, []byte{0xff}, false))
-	v, q := s.openView(), s.newQuery("absentword")
-	for _, isIdle := range []bool{false, true} {
-		b.Run(fmt.Sprint("idle=", isIdle), func(b *testing.B) {
-			q.MayContinue = func() bool { return isIdle }
-			b.ReportAllocs()
-			for b.Loop() {
-				b.ReportMetric(float64(readAllPages(v, NewCache(64<<20), q, 0).pages), "pages")
-			}
-		})
+	must.Get(0, s.db.Flush())
+	q := s.newQuery("absentword")
+	q.MayContinue = func() bool { return true }
+	search := func(b *testing.B) {
+		for v := s.openView(); b.Loop(); {
+			b.ReportMetric(float64(readAllPages(v, q, 0).pages), "pages")
+		}
 	}
+	b.Run("records=none", search)
+	b.Run("index", func(b *testing.B) {
+		for b.Loop() {
+			s.restart()
+			s.indexStep(b.Context(), otherRules{})
+			s.restart()
+			s.index(new(Rules))
+		}
+		b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(*messageCount), "ns/message")
+	})
+	s.index(new(Rules))
+	must.Get(0, s.db.Flush())
+	b.Run("records=all", search)
 }

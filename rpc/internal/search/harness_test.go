@@ -2,8 +2,10 @@ package search
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"math"
+	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -23,6 +25,8 @@ type testState struct {
 	state *state.State
 	users []state.Actor
 	lobby uint64
+
+	commits sync.Mutex
 }
 
 var userNames = []string{"alice", "bob", "carol"}
@@ -54,6 +58,8 @@ func (s *testState) apply(a state.Actor, payloads ...proto.Message) *state.Resul
 	}
 	index, b := s.state.Applied()+1, s.state.NewBatch()
 	results := must.Get(b.Apply(index, 1, must.Get(state.EncodeEntry(int64(index), commands))))
+	s.commits.Lock()
+	defer s.commits.Unlock()
 	must.Get(b.Commit())
 	return results[0]
 }
@@ -72,6 +78,23 @@ func (s *testState) send(room uint64, n int, text string) {
 		must.Get(0, state.Err(s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), Text: text})))
 	}
 }
+
+// index writes the word records of all pending blocks.
+func (s *testState) index(rules state.WordRules) {
+	for s.indexStep(s.t.Context(), rules) {
+	}
+}
+
+func (s *testState) indexStep(ctx context.Context, rules state.WordRules) (more bool) {
+	more, err := s.state.IndexWords(state.Indexer{Rules: rules, Commits: &s.commits, Stopped: ctx.Err})
+	if ctx.Err() == nil {
+		must.Do(err)
+	}
+	return more
+}
+
+// restart forgets what the state keeps in memory.
+func (s *testState) restart() { s.state = must.Get(state.Open(s.db, state.CurrentLevel)) }
 
 // openView returns a view that lasts until the end of the test.
 func (s *testState) openView() *state.View {
@@ -94,11 +117,11 @@ type searchResult struct {
 }
 
 // readAllPages uses pages of any size if pageSize is 0.
-func readAllPages(v *state.View, c *Cache, q Query, pageSize int) (r searchResult) {
+func readAllPages(v *state.View, q Query, pageSize int) (r searchResult) {
 	v.StopWhen(func() error { r.reads++; return nil })
 	for next := (Cursor{}); r.pages == 0 || next != (Cursor{}); r.pages++ {
 		left := cmp.Or(pageSize, math.MaxInt)
-		next = must.Get(ReadPage(v, c, q, next, func(m state.Message) bool {
+		next = must.Get(ReadPage(v, q, next, func(m state.Message) bool {
 			r.found = append(r.found, messageID{m.Room, m.Seq})
 			left--
 			return left > 0

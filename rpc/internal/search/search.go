@@ -1,15 +1,13 @@
 // Package search finds messages by their words, their sender and their time.
 //
-// There is no index on disk. A search reads the stored messages, and skips
-// whole blocks of messages with Bloom filters that each node keeps in a
-// [Cache]. The work for one page is limited, so a page may have few results, or
-// none, and still have a next page. DESIGN.md describes the order of the
-// results and the limits.
+// A search reads the stored messages, and skips the blocks of messages whose
+// word records rule out a match; see [Rules]. The work for one page is limited,
+// so a page may have few results, or none, and still have a next page.
+// DESIGN.md describes the order of the results and the limits.
 package search
 
 import (
 	"container/heap"
-	"hash/maphash"
 	"math"
 	"sort"
 
@@ -34,14 +32,6 @@ const (
 	// Reading bytesPerUnit stored bytes costs one unit. Text that is not ASCII
 	// must also be folded, which costs one unit for foldedBytesPerUnit.
 	bytesPerUnit, foldedBytesPerUnit = 128, 16
-
-	// changesPerUnit is the number of entries in a room's index of changes that
-	// one unit of work reads.
-	changesPerUnit = 2
-
-	// filterCostFactor is the work to add a message to a filter, relative to
-	// its comparison.
-	filterCostFactor = 3
 )
 
 const (
@@ -54,6 +44,10 @@ const (
 	// reads. Each further step reads twice as many, so that a page reads few
 	// messages beyond its end.
 	firstStepSize = 8
+
+	// A step skips up to minSkip messages, and each further step four times as
+	// many, up to maxSkip. What it skips beyond the end of the page is lost work.
+	minSkip, maxSkip = 4 * state.BlockSize, 1024 * state.BlockSize
 )
 
 // Query selects the messages that meet all its conditions.
@@ -105,16 +99,14 @@ type Cursor struct {
 type pageSearch struct {
 	Query
 	view   *state.View
-	cache  *Cache
 	from   SortKey
-	hashes []uint64 // of the words and the sender
+	hashes []uint32 // of the words and the sender; nil if no block can be skipped
 	yield  func(state.Message) bool
 
 	steps      stepHeap
-	budget     int     // remaining work
-	extensions int     // remaining; see maxExtensions
-	words      []byte  // memory for foldMessage
-	keys       hashSet // memory for readFilter
+	budget     int    // remaining work
+	extensions int    // remaining; see maxExtensions
+	words      []byte // memory for foldMessage
 }
 
 // ReadPage calls yield for each result, from the cursor from on, until yield
@@ -123,19 +115,14 @@ type pageSearch struct {
 //
 // It returns chaterr.ErrNoSuchRoom or chaterr.ErrNotMember if the account
 // cannot search q.Room, and otherwise only errors of the view.
-func ReadPage(
-	v *state.View, cache *Cache, q Query, from Cursor, yield func(state.Message) bool,
-) (next Cursor, err error) {
+func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) bool) (next Cursor, err error) {
 	rooms, from, err := ReadRooms(v, q, from)
 	if err != nil {
 		return Cursor{}, err
 	}
-	s := &pageSearch{Query: q, view: v, cache: cache, from: from.Key, yield: yield}
-	for _, term := range q.Terms {
-		s.hashes = appendHashes(s.hashes, cache.seed, term.Words)
-	}
-	if q.Sender != 0 {
-		s.hashes = append(s.hashes, maphash.Comparable(cache.seed, q.Sender))
+	s := &pageSearch{Query: q, view: v, from: from.Key, yield: yield}
+	if v.HasWords(new(Rules)) {
+		s.hashes = q.hashes()
 	}
 	for _, room := range rooms {
 		if q.AllowedRooms == nil || q.AllowedRooms[room.ID] {
@@ -215,7 +202,7 @@ func (s *pageSearch) addThreads(room state.SearchRoom, lastRoot uint64) {
 	}
 	heap.Push(&s.steps, step{key, func() {
 		if key.Reply >= thread.First {
-			s.readMessages(source{thread, key}, key.Reply, blockSize)
+			s.readMessages(source{thread, key}, key.Reply, state.BlockSize)
 		}
 		s.addThreads(room, root-1)
 	}})
@@ -246,26 +233,40 @@ func (s *pageSearch) addMessages(r source, last, count uint64) {
 	}
 }
 
-// readMessages compares up to count messages with the query, from the sequence
-// number last downwards. If the filter rules out a match, it skips their whole
-// block instead. It adds a step for each match, and one step for the remaining
-// messages.
+// readMessages compares up to count messages of one block with the query, from
+// the sequence number last downwards, or else skips blocks that have no match.
+// It adds a step for each match, and one step for the remaining messages.
 func (s *pageSearch) readMessages(r source, last, count uint64) {
-	first := blockStart(last)
-	if !s.canSkipBlock(r.SearchRoom, last) {
-		s.budget -= lookupCost
-		first = max(first, r.First, last+1-min(count, last))
-		s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
-			if s.matches(m) {
-				key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
-				heap.Push(&s.steps, step{key, func() { s.yieldMessage(r.ID, seq) }})
-			}
-			first = seq
-			s.budget -= messageCost(bytes)
-			return s.budget > 0
-		})
+	skip := max(count, minSkip)
+	if next := s.skipBlocks(r.SearchRoom, last, skip); next < last {
+		s.addMessages(r, next, min(4*skip, maxSkip))
+		return
 	}
-	s.addMessages(r, first-1, min(2*count, blockSize))
+	s.budget -= lookupCost
+	first := max(last-(last-1)%state.BlockSize, r.First, last+1-min(count, last))
+	s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
+		if s.matches(m) {
+			key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
+			heap.Push(&s.steps, step{key, func() { s.yieldMessage(r.ID, seq) }})
+		}
+		first = seq
+		s.budget -= messageCost(bytes)
+		return s.budget > 0
+	})
+	s.addMessages(r, first-1, min(2*count, state.BlockSize))
+}
+
+// skipBlocks skips up to count messages that cannot match, from last downwards,
+// and returns the number of the next one.
+func (s *pageSearch) skipBlocks(room state.SearchRoom, last, count uint64) (next uint64) {
+	if len(s.hashes) == 0 || last > room.Last-room.Last%state.BlockSize { // an incomplete block has no records
+		return last
+	}
+	// A partly hidden block is never skipped. Page tokens would otherwise reveal
+	// which words the hidden messages contain.
+	next, reads := s.view.SkipBlocks(room.ID, max(room.First, last+1-min(count, last)), last, s.hashes)
+	s.budget -= lookupCost + reads
+	return next
 }
 
 // yieldMessage passes a match to s.yield. It reads the match as a list of

@@ -2,6 +2,7 @@ package search
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -39,7 +40,7 @@ func (c *randomChat) change() {
 	var payload proto.Message = send
 	switch n := c.IntN(300); {
 	case n < 30:
-		word = fmt.Sprint("edit", c.Uint32()) // no filter has it yet
+		word = fmt.Sprint("edit", c.Uint32()) // no word record has it yet
 		payload = &state.UpdateMessage{Room: room, Seq: seq, Text: word}
 	case n < 35:
 		payload = &state.DeleteMessages{Room: room, Seqs: []uint64{seq}}
@@ -110,30 +111,49 @@ func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []mes
 	return slices.SortedFunc(maps.Keys(order), func(a, b messageID) int { return slices.Compare(order[b], order[a]) })
 }
 
-// TestSearch: random searches have the results of a full scan, with any content
-// of the cache. Between them, users edit, delete and hide messages, reply in
+// indexSome writes some word records, as a node would between the changes: a few
+// or all, while messages change, before a restart, or by other rules.
+func (c *randomChat) indexSome() {
+	switch n := c.IntN(20); {
+	case n < 6:
+		c.index(new(Rules))
+	case n < 12:
+		c.indexStep(c.t.Context(), &interruptedRules{interrupt: func() {
+			if c.IntN(20) == 0 {
+				c.change()
+			}
+		}})
+	case n < 14:
+		ctx, cancel := context.WithCancel(c.t.Context())
+		defer cancel()
+		c.indexStep(ctx, &interruptedRules{interrupt: cancel})
+		c.restart()
+	case n < 15:
+		c.restart()
+		c.indexStep(c.t.Context(), otherRules{})
+		c.restart()
+	}
+}
+
+// TestSearch: random searches have the results of a full scan, at any stage of
+// indexing. Between them, users edit, delete and hide messages, reply in
 // threads, block and ban each other, and hide histories, and messages expire.
 func TestSearch(t *testing.T) {
-	for seed := range heavy.Choose[uint64](1, 8) {
+	for seed := range heavy.Choose[uint64](2, 16) {
 		s := newTestState(t)
 		c := &randomChat{testState: s, Rand: rand.New(rand.NewPCG(seed, 0)), lastSeq: map[uint64]uint64{s.lobby: 0}}
 		c.rooms = []uint64{s.lobby, s.createRoom("b"), s.createRoom("c")}
-		caches := map[string]*Cache{"complete": NewCache(1 << 20), "evicted": NewCache(2000), "no": NewCache(0)}
 		for round := range heavy.Choose(100, 200) {
 			for range 20 {
 				c.change()
 			}
+			c.indexSome()
 			v := s.openView()
-			q, words, sender := c.newRandomQuery(v)
-			want := c.scanAll(v, q, words, sender)
-			caches["new"] = NewCache(1 << 20)
-			pageSize := 1 + c.IntN(1+len(want)/2)
-			for name, cache := range caches {
-				if got := readAllPages(v, cache, q, pageSize).found; !slices.Equal(got, want) {
-					t.Fatalf("seed %d, round %d, %s filters, %q, %+v:\ngot  %v\nwant %v", seed, round, name, words, q, got, want)
-				}
-				if cache.bytes > cache.maxBytes {
-					t.Fatalf("the cache has %d bytes, want at most %d", cache.bytes, cache.maxBytes)
+			for range 3 {
+				q, words, sender := c.newRandomQuery(v)
+				want := c.scanAll(v, q, words, sender)
+				if got := readAllPages(v, q, 1+c.IntN(1+len(want)/2)).found; !slices.Equal(got, want) {
+					t.Fatalf("seed %d, round %d, %q, %+v:\ngot  %v\nwant %v", seed, round, words, q, got, want)
 				}
 			}
 		}
@@ -161,12 +181,12 @@ func TestSearch_WorkLimit(t *testing.T) {
 		s := newTestState(t)
 		s.send(s.lobby, 1, "oldest")
 		fill(s)
-		if got := readAllPages(s.openView(), NewCache(1<<20), s.newQuery("oldest"), 0); len(got.found) != 1 || got.pages < 2 {
+		if got := readAllPages(s.openView(), s.newQuery("oldest"), 0); len(got.found) != 1 || got.pages < 2 {
 			t.Errorf("%s: got %+v, want one result and several pages", name, got)
 		}
 		q := s.newQuery("oldest")
 		q.MayContinue = func() bool { return true }
-		if got := readAllPages(s.openView(), NewCache(1<<20), q, 0); len(got.found) != 1 || got.pages != 1 {
+		if got := readAllPages(s.openView(), q, 0); len(got.found) != 1 || got.pages != 1 {
 			t.Errorf("%s, on an idle node: got %+v, want one result in one page", name, got)
 		}
 	}
@@ -179,7 +199,7 @@ func TestSearch_ExtensionLimit(t *testing.T) {
 	s.send(s.lobby, 3, "word")
 	q, extensions := s.newQuery("word"), 0
 	q.MayContinue = func() bool { extensions++; return true }
-	if got := readAllPages(s.openView(), NewCache(0), q, 1); got.pages != 3 || extensions > 0 {
+	if got := readAllPages(s.openView(), q, 1); got.pages != 3 || extensions > 0 {
 		t.Errorf("got %+v and %d extensions, want three pages without any", got, extensions)
 	}
 	page := &pageSearch{Query: q, extensions: maxExtensions}
@@ -204,7 +224,7 @@ func TestSearch_GroupsOfRooms(t *testing.T) {
 		s.apply(s.users[1], &state.SendMessage{Target: state.ToRoom(room), Text: "x"})
 	}
 	want := []messageID{{rooms[1], 1}, {rooms[0], 1}, {rooms[3], 1}, {rooms[2], 1}}
-	if got := readAllPages(s.openView(), NewCache(0), s.newQuery("x"), 1).found; !slices.Equal(got, want) {
+	if got := readAllPages(s.openView(), s.newQuery("x"), 1).found; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -212,43 +232,45 @@ func TestSearch_GroupsOfRooms(t *testing.T) {
 // TestSearch_HiddenHistory: neither a forged cursor nor the amount of work
 // reveals messages from before an account has joined.
 func TestSearch_HiddenHistory(t *testing.T) {
-	s, cache := newTestState(t), NewCache(1<<20)
+	s := newTestState(t)
 	room := s.apply(s.users[0], &state.CreateRoom{Name: "room", Rules: &state.Rules{HideHistory: true}}).Room
 	s.send(room, 1, "secret")
 	s.apply(s.users[1], &state.JoinRoom{Room: room})
 	thread := s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), ThreadRoot: 1, Text: "secret"}).Room
-	s.send(room, minBlockSize, "public")
+	s.send(room, 2*state.BlockSize, "public")
+	s.index(new(Rules))
 	v := s.openView()
-	if a, b := readAllPages(v, cache, s.newQuery("secret"), 0), readAllPages(v, cache, s.newQuery("absent"), 0); a.reads != b.reads {
+	if a, b := readAllPages(v, s.newQuery("secret"), 0), readAllPages(v, s.newQuery("absent"), 0); a.reads != b.reads {
 		t.Errorf("got %d reads for a hidden word, and %d for an absent one", a.reads, b.reads)
 	}
 	number := func() uint64 { return []uint64{0, 1, room, thread, v.Applied(), math.MaxUint64}[rand.N(6)] }
 	for range 1000 {
 		from := Cursor{number(), number(), SortKey{state.Position{Index: number()}, number(), number(), number()}}
-		must.Get(ReadPage(v, cache, s.newQuery("secret"), from, func(m state.Message) bool {
+		must.Get(ReadPage(v, s.newQuery("secret"), from, func(m state.Message) bool {
 			t.Errorf("%+v: got %+v", from, m)
 			return true
 		}))
 	}
 }
 
-// TestSearch_Words: the filters hide no kind of term, and the names of
+// TestSearch_Words: the word records hide no kind of term, and the names of
 // attachments count. Package text tests which terms a text has.
 func TestSearch_Words(t *testing.T) {
-	s, cache := newTestState(t), NewCache(1<<20)
+	s := newTestState(t)
 	s.apply(s.users[0], &state.SendMessage{
 		Target:      state.ToRoom(s.lobby),
 		Text:        "The deployment of C++ in Łódź, 부산에서 الفاتورة ユーザーID ↔️ see",
 		Attachments: []*state.Attachment{{Uri: "https://example.com/1", Name: "plan#2.pdf"}},
 	})
-	s.send(s.lobby, blockSize, "filler c")
+	s.send(s.lobby, state.BlockSize, "filler c")
+	s.index(new(Rules))
 	v := s.openView()
 	for words, want := range map[string]int{
 		"de": 1, "depl": 1, "deploy*": 1, "deployment": 1, "deployments": 0, `"deploy"`: 0, "ploy": 0,
 		"lodz c++": 1, "lodz c#": 0, "부산": 1, "فاتورة": 1, "ユーザー": 1, "↔": 1,
 		"see plan": 1, "plan#2": 1, `"see plan"`: 0, `"see plan#2"`: 0,
 	} {
-		if got := readAllPages(v, cache, s.newQuery(words), 0).found; len(got) != want {
+		if got := readAllPages(v, s.newQuery(words), 0).found; len(got) != want {
 			t.Errorf("%s: got %v, want %d results", words, got, want)
 		}
 	}

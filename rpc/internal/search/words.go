@@ -33,23 +33,30 @@ func (s *pageSearch) hasTerms(m *state.MessageRecord, withSigns bool) bool {
 	return true
 }
 
-// foldMessage returns the words in the text of a message and in the names of
-// its attachments, in the form of [text.AppendWords]. The result is valid until
-// the next call.
+// foldMessage returns the words of a message, which are valid until the next
+// call.
 func (s *pageSearch) foldMessage(m *state.MessageRecord, withSigns bool) []byte {
-	s.words = s.words[:0]
+	var folded int
+	s.words, folded = appendMessageWords(s.words[:0], m, withSigns)
+	s.budget -= folded / foldedBytesPerUnit
+	return s.words
+}
+
+// appendMessageWords appends the words in the text of a message and in the names
+// of its attachments, in the form of [text.AppendWords]. folded is the size of
+// the parts that are not ASCII.
+func appendMessageWords(words []byte, m *state.MessageRecord, withSigns bool) (_ []byte, folded int) {
 	add := func(part string) {
-		start := len(s.words)
+		start := len(words)
 		// No term has a line feed, so no phrase continues in the next part.
-		s.words = append(text.AppendWords(s.words, part, withSigns), '\n')
+		words = append(text.AppendWords(words, part, withSigns), '\n')
 		if utf8.RuneCountInString(part) < len(part) {
-			// One character can fold to many, or to none.
-			s.budget -= max(len(part), len(s.words)-start) / foldedBytesPerUnit
+			folded += max(len(part), len(words)-start) // one character can fold to many, or to none
 		}
 	}
 	add(m.Text)
 	for _, a := range m.Attachments {
 		add(a.Name)
 	}
-	return s.words
+	return words, folded
 }
