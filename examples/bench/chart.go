@@ -27,7 +27,7 @@ type panel struct {
 
 // charts has the charts by the names of their profiles.
 var charts = map[string]chart{
-	"send": {xTitle: "concurrent senders", xUnit: 1, isLogX: true, panels: []panel{
+	"follower": {xTitle: "concurrent senders at followers", xUnit: 1, isLogX: true, panels: []panel{
 		{"Messages per second", "send, per second", false},
 		{"Median latency, ms", "send, p50 ms", true},
 		{"99th percentile, ms", "send, p99 ms", true},
@@ -56,7 +56,9 @@ const (
 const textColor = "#737d8a"
 
 // lineStyles also differ in their dashes, for readers who see no colors.
-var lineStyles = []struct{ color, dashes string }{{"#2f81f7", "none"}, {"#d9690f", "7 4"}, {"#2a9d6f", "2 4"}}
+var lineStyles = []struct{ color, dashes string }{
+	{"#2f81f7", "none"}, {"#d9690f", "7 4"}, {"#2a9d6f", "2 4"}, {"#a371f7", "8 3 2 3"},
+}
 
 // draw returns the SVG for the results of a profile, which are not empty.
 func (c chart) draw(p harness.Profile, all results) string {
@@ -68,7 +70,7 @@ func (c chart) draw(p harness.Profile, all results) string {
 	}
 	if len(p.Systems) > 1 {
 		for i, s := range p.Systems {
-			x, y := float64(280+110*i), float64(height+legendHeight/2)
+			x, y := float64(panelsInRow*panelWidth/2+150*i-75*len(p.Systems)), float64(height+legendHeight/2)
 			body.WriteString(drawLine(i, [][2]float64{{x, y}, {x + 36, y}}) + drawText(x+44, y+4, "start", s.Title))
 		}
 		height += legendHeight

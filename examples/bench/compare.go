@@ -120,11 +120,10 @@ func (c *comparison) buildEarlierDriver(ctx context.Context, root string) (strin
 	}
 	replace := map[string]string{}
 	for _, checkout := range []string{earlier, root} {
-		names, err := fs.Glob(os.DirFS(checkout), sourceDir+"/*/*.go")
-		if err != nil {
-			return "", err
-		}
-		for _, name := range names {
+		// Glob fails only for a bad pattern.
+		driver, _ := fs.Glob(os.DirFS(checkout), sourceDir+"/chat/*.go")
+		shared, _ := fs.Glob(os.DirFS(checkout), sourceDir+"/internal/*/*.go")
+		for _, name := range append(driver, shared...) {
 			replacement := "" // hides the file
 			if checkout == root {
 				replacement = filepath.Join(root, name)
@@ -174,7 +173,7 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 				col := columns[(turn+repetition)%len(columns)]
 				begun++
 				c.progress.beginStep("%s, %d of %d: %s, n = %d", p.Name, begun, jobs, col.Title, n)
-				job := harness.Job{Profile: p.Name, System: col.System, N: n, Warm: p.Warm, For: p.For}
+				job := harness.Job{Profile: p.Name, System: col.System, N: n, Warm: p.Warm, For: p.For, Sync: p.Sync}
 				job.Texts, job.S3 = c.texts, c.s3
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
@@ -188,7 +187,15 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 // runJob runs a job in a new directory, which it removes afterwards. It saves
 // each figure immediately.
 func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string, repetition int) (err error) {
-	if job.Dir, err = os.MkdirTemp(c.temp, "data-"); err != nil {
+	parent := c.temp
+	if job.Sync > 0 {
+		parent = memoryDir
+	}
+	if job.Dir, err = os.MkdirTemp(parent, "bench-data-"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(job.Dir)) }()
+	if err := os.Chmod(job.Dir, 0o711); err != nil { // PostgreSQL may run as another user
 		return err
 	}
 	if c.cpuProfiles != "" {
@@ -199,7 +206,7 @@ func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string,
 		}
 	}
 	var outputErr error
-	err = job.Run(ctx, binary, func(r harness.Report) {
+	onReport := func(r harness.Report) {
 		switch {
 		case r.Progress != "":
 			c.progress.showDetail(r.Progress)
@@ -210,8 +217,13 @@ func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string,
 			c.addResult(result{series: s, repetition: repetition, value: r.Figure.Value})
 			outputErr = c.saveResults()
 		}
-	})
-	return errors.Join(err, outputErr, os.RemoveAll(job.Dir))
+	}
+	if job.Sync > 0 {
+		err = withSlowSync(job.Sync, func() error { return job.Run(ctx, binary, onReport) })
+	} else {
+		err = job.Run(ctx, binary, onReport)
+	}
+	return errors.Join(err, outputErr)
 }
 
 // addResult adds a result. The first result of a profile, a size and a system

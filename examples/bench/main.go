@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command bench measures chat beside NATS JetStream, etcd and centrifuge, and
-// prints a Markdown table for each profile.
+// Command bench measures chat beside NATS JetStream, PostgreSQL, etcd and
+// centrifuge, and prints a Markdown table for each profile.
 //
 //	go run ./examples/bench -h
 //	go run ./examples/bench send
@@ -150,6 +150,9 @@ Profiles:
 		var titles []string
 		for _, s := range p.Systems {
 			titles = append(titles, s.Title)
+		}
+		if p.Sync > 0 {
+			fmt.Fprintf(&b, "      Disk: simulated, with a sync of %v\n", p.Sync)
 		}
 		fmt.Fprintf(&b, "      Compares: %s\n", strings.Join(titles, " | "))
 		fmt.Fprintf(&b, "      Defaults: %s\n\n", formatFlags(p))

@@ -17,6 +17,7 @@ import (
 
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 )
 
 // TestFormatProfile_Medians expects the median of the ratios, which is not the
@@ -34,10 +35,10 @@ func TestFormatProfile_Medians(t *testing.T) {
 | failed calls | 1,024 |  |  | 1 |  |  |
 | send, per second | 1,024 | 4,000 | 2,000 |  | 2 |  |
 `
-	if got := formatProfile(harness.Profiles[0], all); got != want {
+	if got := formatProfile(must.Get(harness.FindProfile("send")), all); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	if got, want := formatTargets(all), "| 2 | ≥ 1.36 | met |\n"; !strings.HasSuffix(got, want) {
+	if got, want := formatTargets(all), "| 2 | 0.5 to 4 | ≥ 1 | met |\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%swant the end %s", got, want)
 	}
 }
@@ -130,13 +131,13 @@ func TestParseArgs_Flags(t *testing.T) {
 // TestParseArgs_Errors expects that the error says which values are valid.
 func TestParseArgs_Errors(t *testing.T) {
 	for args, want := range map[string]string{
-		"none":             `unknown profile "none": want send, authorizer`,
-		"all":              "needs -texts",
-		"send -n 0":        "must be positive numbers",
-		"send -n 1,x":      "must be positive numbers",
-		"send -for -1s":    "must be positive",
-		"send -nodes 3":    "see -h",
-		"joins -only nats": "no such driver",
+		"none":              `unknown profile "none": want mix, paced`,
+		"all":               "needs -texts",
+		"send -n 0":         "must be positive numbers",
+		"send -n 1,x":       "must be positive numbers",
+		"send -for -1s":     "must be positive",
+		"send -nodes 3":     "see -h",
+		"import -only nats": "no such driver",
 	} {
 		if _, err := parseArgs(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
@@ -159,7 +160,7 @@ func TestParseArgs_Help(t *testing.T) {
 func TestComparison_Before(t *testing.T) {
 	heavy.Only(t)
 	dir := t.TempDir()
-	args := strings.Fields("send -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
+	args := strings.Fields("send-local -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
 	c, err := parseArgs(append(args, dir), io.Discard)
 	assert.NoError(t, err)
 	var out strings.Builder

@@ -92,21 +92,20 @@ func (all results) sizes() []int {
 }
 
 // median returns the median of a series, or NaN if it has no values.
-func (all results) median(s series) float64 {
-	var values []float64
+func (all results) median(s series) float64 { return median(all.values(s)) }
+
+func (all results) values(s series) (values []float64) {
 	for _, r := range all {
 		if r.series == s {
 			values = append(values, r.value)
 		}
 	}
-	return median(values)
+	return values
 }
 
-// ratio divides the values of each repetition, and returns the median or NaN.
-// The values of one repetition were measured at nearly the same time, so this
-// varies less than the ratio of the medians.
-func (all results) ratio(dividend, divisor series) float64 {
-	var ratios []float64
+// ratios divides the values of each repetition. These were measured at nearly
+// the same time, so the median varies less than the ratio of the medians.
+func (all results) ratios(dividend, divisor series) (ratios []float64) {
 	for _, a := range all {
 		if a.series != dividend {
 			continue
@@ -117,7 +116,7 @@ func (all results) ratio(dividend, divisor series) float64 {
 			}
 		}
 	}
-	return median(ratios)
+	return ratios
 }
 
 func median(values []float64) float64 {

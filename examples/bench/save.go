@@ -43,7 +43,7 @@ func (c *comparison) saveResults() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	document := replaceTable(string(data), "targets", formatTargets(c.results))
+	document := string(data)
 	published := slices.DeleteFunc(slices.Clone(c.results), isDetail)
 	for _, p := range harness.Profiles {
 		document = replaceTable(document, p.Name, formatProfile(p, published))
@@ -60,7 +60,12 @@ func (c *comparison) saveResults() error {
 // isDetail reports whether a result matters only to those who optimize the
 // library. The document omits such results.
 func isDetail(r result) bool {
-	return strings.HasSuffix(r.figure, ", allocations") || strings.HasSuffix(r.figure, ", reads and writes")
+	isVariant := r.profile == "send" || strings.HasSuffix(r.profile, "-local") // of the profile follower
+	if r.system == beforeTitle || isVariant && r.figure != "send, per second" {
+		return true
+	}
+	details := []string{", calls", ", allocations", ", reads and writes", ", calls of the Authorizer"}
+	return slices.ContainsFunc(details, func(suffix string) bool { return strings.HasSuffix(r.figure, suffix) })
 }
 
 // replaceTable puts a table between the comments <!-- name --> and <!-- end -->

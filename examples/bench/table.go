@@ -46,8 +46,8 @@ func formatSystems(all results, profile string, systems []string) string {
 				cells = append(cells, formatNumber(all.median(series{profile, n, system, figure})))
 			}
 			for _, other := range systems[1:] {
-				ratio := all.ratio(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
-				cells = append(cells, formatNumber(ratio))
+				ratios := all.ratios(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
+				cells = append(cells, formatNumber(median(ratios)))
 			}
 			text += formatCells(cells...)
 		}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -24,6 +25,9 @@ const (
 
 	// fillSenders is the number of frames in flight while an archive grows.
 	fillSenders = 8
+
+	// maxIndexing limits the wait until a node has indexed all messages.
+	maxIndexing = 10 * time.Minute
 
 	// largestPage is the largest page_size of lists.
 	largestPage = 500
@@ -186,8 +190,8 @@ func searchAll(ctx context.Context, conn grpc.ClientConnInterface, token string)
 	return response.GetNextPageToken(), err
 }
 
-// measureSearches restarts the nodes, so that the first search finds no filters
-// in their memory.
+// measureSearches restarts the nodes, so that the first search finds nothing in
+// their memory.
 func (a *archive) measureSearches(ctx context.Context) error {
 	if err := a.restart(ctx); err != nil {
 		return err
@@ -211,7 +215,7 @@ func runLines(ctx context.Context, c *harness.Cluster) error {
 	if err := harness.Sleep(ctx, c.For); err != nil {
 		return err
 	}
-	if err := c.AddSizes(); err != nil {
+	if err := cmp.Or(c.AwaitRest(ctx, maxIndexing), c.AddSizes()); err != nil {
 		return err
 	}
 	if err := a.measureList(ctx, "list of rooms", 20, listRooms); err != nil {

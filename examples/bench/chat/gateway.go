@@ -42,8 +42,12 @@ func dialGRPC(addr string, options ...grpc.DialOption) (*grpc.ClientConn, error)
 }
 
 func (g *gateway) CreateRoom(ctx context.Context, members []int) (string, error) {
+	return g.createRoom(ctx, roomName(members[0]), members)
+}
+
+func (g *gateway) createRoom(ctx context.Context, name string, members []int) (string, error) {
 	created := &chatpb.CreateRoomResponse{}
-	create := &chatpb.CreateRoomRequest{OperationId: ulid.Make().String(), Name: roomName(members[0])}
+	create := &chatpb.CreateRoomRequest{OperationId: ulid.Make().String(), Name: name}
 	if err := g.call(ctx, members[0], chatpb.RoomService_CreateRoom_FullMethodName, create, created); err != nil {
 		return "", err
 	}
@@ -123,13 +127,4 @@ func connectSenders(ctx context.Context, c *harness.Cluster, n int) (_ []userCon
 		return err
 	})
 	return conns, func(user int) error { return conns[user].send(newSend(rooms[user], harness.NewText())) }, err
-}
-
-// runCalls is the profile calls.
-func runCalls(ctx context.Context, c *harness.Cluster) error {
-	_, send, err := connectSenders(ctx, c, c.N)
-	if err != nil {
-		return err
-	}
-	return c.MeasureCalls(ctx, "send", c.N, func(user, _ int) error { return send(user) })
 }

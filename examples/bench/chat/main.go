@@ -32,8 +32,7 @@ func main() {
 		},
 		OpenGateway: openGateway,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
-			"calls": runCalls, "storm": runStorm, "lines": runLines, "joins": runJoins, "import": runImport,
-			"large": runLarge, "files": runFiles,
+			"mix": runMix, "storm": runStorm, "lines": runLines, "import": runImport, "large": runLarge, "files": runFiles,
 		},
 	})
 }
@@ -75,6 +74,7 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 		BootstrapExpect: len(config.Addrs),
 		ClusterSecret:   clusterSecret,
 		Authenticator:   authenticateByName,
+		Heartbeat:       config.Job.System.Heartbeat,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
 	if config.Job.System.Authorizer {

@@ -38,7 +38,7 @@ func dialSocket(ctx context.Context, addr, user string) (userConn, error) {
 }
 
 func (c *socketConn) send(request *chatpb.SendRequest) error {
-	if err := c.writeCall(chatpb.MessageService_Send_FullMethodName, request); err != nil {
+	if err := c.writeCall(1, chatpb.MessageService_Send_FullMethodName, request); err != nil {
 		return err
 	}
 	_, err := c.read()
@@ -46,15 +46,15 @@ func (c *socketConn) send(request *chatpb.SendRequest) error {
 }
 
 func (c *socketConn) subscribe(request *chatpb.SubscribeRequest) (frameReader, error) {
-	return c.read, c.writeCall(chatpb.EventService_Subscribe_FullMethodName, request)
+	return c.read, c.writeCall(1, chatpb.EventService_Subscribe_FullMethodName, request)
 }
 
-func (c *socketConn) writeCall(method string, request proto.Message) error {
+func (c *socketConn) writeCall(id uint32, method string, request proto.Message) error {
 	data, err := proto.Marshal(request)
 	if err != nil {
 		return err
 	}
-	data, err = proto.Marshal(&chatpb.SocketRequest{Id: 1, Method: method, Request: data, Token: c.token})
+	data, err = proto.Marshal(&chatpb.SocketRequest{Id: id, Method: method, Request: data, Token: c.token})
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,14 @@
 package harness
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
@@ -29,18 +31,25 @@ func TestPercentile(t *testing.T) {
 	}
 }
 
-// TestDelayRecorder_FindsTexts expects a delay for each text in a frame, and
-// none for other content.
-func TestDelayRecorder_FindsTexts(t *testing.T) {
-	if text := NewText(); len(text) != messageBytes {
-		t.Errorf("%q has %d bytes, want %d", text, len(text), messageBytes)
+func TestStamp(t *testing.T) {
+	text := NewText()
+	sent, ok := stampOf(text)
+	assert.True(t, ok && len(text) == messageBytes && time.Since(sent).Abs() < time.Hour, "%q was sent at %v", text, sent)
+	for _, other := range []string{"", "1", timePrefix, timePrefix + "is followed by no time"} {
+		_, ok := stampOf(other)
+		assert.False(t, ok, other)
 	}
-	var r delayRecorder
-	r.record("{" + NewText() + "," + timePrefix + "is followed by no time," + NewText() + timePrefix)
-	delays, err := r.take(t.Context(), 2)
-	if err != nil || len(delays) != 2 || delays[0] < 0 || delays[0] > time.Hour {
-		t.Errorf("got %v, %v, want two delays", delays, err)
-	}
+}
+
+// TestPace expects that slow calls do not lower the rate.
+func TestPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		var calls atomic.Int64
+		Pace(ctx, 1000, func() { time.Sleep(time.Second); calls.Add(1) })
+		assert.True(t, calls.Load() > 9000 && calls.Load() < 11_000, "got %d calls", calls.Load())
+	})
 }
 
 func TestForEach(t *testing.T) {

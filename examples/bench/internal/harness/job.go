@@ -37,6 +37,9 @@ type Job struct {
 	N         int
 	Warm, For time.Duration
 
+	// Sync is that of the profile. The caller of Run must provide the delay.
+	Sync time.Duration
+
 	// Texts is the name of a file with one message in each line, if the profile
 	// needs real text.
 	Texts string
@@ -117,6 +120,10 @@ type Driver struct {
 	// flight. Each system fills its store fastest with another number.
 	FillConcurrency int
 
+	// HasChildren is true if the nodes use [StartChild]. Their costs are then
+	// unknown, and not reported.
+	HasChildren bool
+
 	// DiskParts divides the disk space of a node.
 	DiskParts []DiskPart
 
@@ -148,6 +155,7 @@ func Main(d Driver) {
 		err = runJob(d, os.Args[2])
 	default:
 		err = runNode(d, os.Args[2])
+		stopChildren()
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", filepath.Base(os.Args[0]), err)

@@ -128,6 +128,9 @@ func (c *Cluster) runCallers(
 // AddCost reports what all nodes together have used for one of count
 // operations.
 func (c *Cluster) AddCost(operation string, g Growth, count int) {
+	if c.driver.HasChildren {
+		return
+	}
 	n := float64(max(count, 1))
 	c.AddFigure(operation+", CPU µs", float64(g.nodes.Microseconds())/n)
 	c.AddFigure(operation+", allocations", float64(g.allocations)/n)

@@ -26,6 +26,10 @@ type Profile struct {
 	Warm, For   time.Duration
 	Repetitions int
 
+	// Sync is the time that each fsync takes, on a simulated disk for each node.
+	// If it is 0, the nodes share the real disk.
+	Sync time.Duration
+
 	// NeedsTexts is true if the messages are the lines of the file [Job.Texts].
 	// Otherwise they are random.
 	NeedsTexts bool
@@ -50,6 +54,9 @@ type System struct {
 	// Authorizer gives the nodes of chat an Authorizer that allows everything.
 	Authorizer bool
 
+	// Heartbeat is the option of chat, or 0 for its default.
+	Heartbeat time.Duration
+
 	// Backup gives the nodes of chat a continuous backup to a directory.
 	Backup bool
 }
@@ -59,7 +66,18 @@ var (
 	nats       = System{Title: "NATS", Driver: "nats", Nodes: 3}
 	etcd       = System{Title: "etcd", Driver: "etcd", Nodes: 3}
 	centrifuge = System{Title: "centrifuge", Driver: "centrifuge", Nodes: 1}
+	postgres   = System{Title: "PostgreSQL", Driver: "postgres", Nodes: 3}
+	notifying  = System{Title: "with NOTIFY", Driver: "postgres", Protocol: Notify, Nodes: 3}
 )
+
+// Notify is the protocol of PostgreSQL in which each INSERT notifies listeners.
+const Notify = "NOTIFY"
+
+// cloudSync is about the latency of a provider's fast network disks.
+const cloudSync = time.Millisecond
+
+// senders are the sizes of the profiles that measure throughput.
+var senders = []int{1, 16, 64, 256, 1024}
 
 // host returns nodes of chat with an Authorizer, as most applications have.
 func host(title, protocol string, nodes int) System {
@@ -80,31 +98,70 @@ func withEachProtocol(nodes int) (systems []System) {
 // Profiles lists all profiles. Their defaults reproduce the published figures.
 var Profiles = []Profile{
 	{
-		Name: "send",
-		Help: `n senders share 4 clients of the leader and 100 rooms. Each sender
-			waits for its receipt before it sends again.`,
-		Systems: []System{chat, nats, etcd},
-		N:       []int{1, 16, 64, 256, 1024}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
-		run: withStore(storeRun.measureSends),
+		Name: "mix",
+		Help: `n browsers at all three nodes are in rooms of 2 to 50 members. They
+			send 100 real lines a second at random times. They also type, move their
+			read markers and open the app. Then the highest rate is searched.`,
+		Systems: []System{host("chat", WebSocket, 3)}, Sync: cloudSync,
+		N: []int{3000}, Warm: 2 * time.Second, For: 4 * time.Second, Repetitions: 3,
+		NeedsTexts: true,
 	},
 	{
-		Name: "authorizer",
-		Help: `The load of send, with and without an Authorizer that does nothing.
-			There is one node, so that replication does not hide the difference.`,
-		Systems: []System{host("with Authorizer", "", 1), {Title: "without", Driver: "chat", Nodes: 1}},
-		N:       []int{64}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
-		run: withStore(storeRun.measureSends),
+		Name: "paced",
+		Help: `n messages a second arrive at random times at all three nodes. Each node
+			has a subscriber.`,
+		Systems: []System{chat, nats, notifying}, Sync: cloudSync,
+		N: []int{100, 1000}, Warm: 500 * time.Millisecond, For: 2 * time.Second, Repetitions: 3,
+		run: withStore(storeRun.measurePaced),
+	},
+	{
+		Name: "syncs",
+		Help: `The load of paced on so slow a disk that the time of a send shows for
+			how many syncs it waits.`,
+		Systems: []System{chat, nats, notifying}, Sync: 10 * time.Millisecond,
+		N: []int{100}, Warm: 500 * time.Millisecond, For: 3 * time.Second, Repetitions: 3,
+		run: withStore(storeRun.measurePaced),
+	},
+	{
+		Name: "follower",
+		Help: `n senders share 4 clients of the two followers, and 100 rooms. Each
+			sender waits for its receipt before it sends again. The clients of
+			PostgreSQL use its primary.`,
+		Systems: []System{chat, nats, postgres, notifying}, Sync: cloudSync,
+		N: senders, Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
+		run: withStore(storeRun.sendAtFollowers),
+	},
+	{
+		Name:    "send",
+		Help:    `The load of follower, but the clients use the leader.`,
+		Systems: []System{chat, nats, etcd}, Sync: cloudSync,
+		N: senders, Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
+		run: withStore(storeRun.sendAtLeader),
+	},
+	{
+		Name:    "follower-local",
+		Help:    `The load of follower, on the real disk.`,
+		Systems: []System{chat, nats},
+		N:       senders[:3], Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
+		run: withStore(storeRun.sendAtFollowers),
+	},
+	{
+		Name:    "send-local",
+		Help:    `The load of send, on the real disk.`,
+		Systems: []System{chat, nats},
+		N:       senders, Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
+		run: withStore(storeRun.sendAtLeader),
 	},
 	{
 		Name: "backup",
-		Help: `The load of send, with and without a continuous backup. The bucket is a
+		Help: `The load of send-local, with and without a continuous backup. The bucket is a
 			directory on the disk of the nodes.`,
 		Systems: []System{
 			{Title: "with backup", Driver: "chat", Nodes: 3, Backup: true},
 			{Title: "without", Driver: "chat", Nodes: 3},
 		},
 		N: []int{64, 1024}, Warm: time.Second, For: 5 * time.Second, Repetitions: 5,
-		run: withStore(storeRun.measureSends),
+		run: withStore(storeRun.sendAtLeader),
 	},
 	{
 		Name: "fanout",
@@ -115,27 +172,14 @@ var Profiles = []Profile{
 		run: runFanout,
 	},
 	{
-		Name: "calls",
-		Help: `n users have a connection with TLS and a room each, and send with a call
-			for each message.`,
-		Systems: withEachProtocol(1),
-		N:       []int{64}, Warm: 500 * time.Millisecond, For: 1500 * time.Millisecond, Repetitions: 3,
-	},
-	{
 		Name: "storm",
 		Help: `n users in rooms of ten have a connection with TLS to one follower, and
 			watch the presence of their room. After -warm, the follower is killed,
 			and they resume at the other nodes with the delays of client.js.`,
-		Systems: withEachProtocol(3),
-		N:       []int{10_000}, Warm: 2 * time.Second, Repetitions: 1,
-	},
-	{
-		Name: "deliver",
-		Help: `n senders at the leader pause for 10 ms before each message. A
-			subscriber at another node measures the age of the messages.`,
-		Systems: []System{chat, nats, etcd},
-		N:       []int{1}, For: 3 * time.Second, Repetitions: 1,
-		run: withStore(storeRun.measureDelivery),
+		Systems: append(withEachProtocol(3), System{
+			Title: "Heartbeat 1 s", Driver: "chat", Protocol: WebSocket, Nodes: 3, Authorizer: true, Heartbeat: time.Second,
+		}),
+		N: []int{10_000}, Warm: 2 * time.Second, Repetitions: 1,
 	},
 	{
 		Name: "failover",
@@ -155,19 +199,13 @@ var Profiles = []Profile{
 	},
 	{
 		Name: "lines",
-		Help: `n real lines fill 1,000 rooms of one node. After a pause of -for, memory
-			and disk are measured. A member of all rooms lists them. After a restart,
-			this member searches twice for a word that no message has.`,
+		Help: `n real lines fill 1,000 rooms of one node. When it has indexed them,
+			and after a pause of -for, memory and disk are measured. A member of all
+			rooms lists them. After a restart, this member searches twice for a word
+			that no message has.`,
 		Systems: []System{host("chat", "", 1)},
-		N:       []int{1_000_000}, For: 15 * time.Second, Repetitions: 1,
+		N:       []int{1_000_000, 10_000_000}, For: 15 * time.Second, Repetitions: 1,
 		NeedsTexts: true,
-	},
-	{
-		Name: "joins",
-		Help: `n users join a room that has more than 1,000 members. A member is
-			connected meanwhile, and afterwards resumes from before the joins.`,
-		Systems: []System{host("chat", GRPC, 1)},
-		N:       []int{1000}, Repetitions: 1,
 	},
 	{
 		Name:    "import",

@@ -5,7 +5,6 @@ package harness
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 )
 
@@ -50,9 +49,6 @@ const (
 	// load. Both are multiples of sendingClients.
 	sendRooms, loadRooms = 100, 1000
 
-	// deliverInterval is the pause of a sender in the profile deliver.
-	deliverInterval = 10 * time.Millisecond
-
 	// sendsBeforeFailover is the number of messages before each failover, so
 	// that the leader does not fail in an idle cluster.
 	sendsBeforeFailover = 50
@@ -85,15 +81,15 @@ func withStore(run func(storeRun, context.Context) error) func(context.Context, 
 	}
 }
 
-// connectSenders connects sendingClients clients to the leader. Room r belongs
-// to the client r % sendingClients.
-func (r storeRun) connectSenders(ctx context.Context, rooms int) (clients []Client, err error) {
+// connectSenders connects sendingClients clients to the nodes in turn. Room r
+// belongs to the client r % sendingClients.
+func (r storeRun) connectSenders(ctx context.Context, rooms int, nodes ...int) (clients []Client, err error) {
 	for i := range sendingClients {
 		var own []int
 		for room := i; room < rooms; room += sendingClients {
 			own = append(own, room)
 		}
-		client, err := r.store.Connect(ctx, r.leader, own)
+		client, err := r.store.Connect(ctx, nodes[i%len(nodes)], own)
 		if err != nil {
 			return nil, err
 		}
@@ -102,8 +98,14 @@ func (r storeRun) connectSenders(ctx context.Context, rooms int) (clients []Clie
 	return clients, nil
 }
 
-func (r storeRun) measureSends(ctx context.Context) error {
-	clients, err := r.connectSenders(ctx, sendRooms)
+func (r storeRun) sendAtLeader(ctx context.Context) error { return r.measureSends(ctx, r.leader) }
+
+func (r storeRun) sendAtFollowers(ctx context.Context) error {
+	return r.measureSends(ctx, (r.leader+1)%r.System.Nodes, (r.leader+2)%r.System.Nodes)
+}
+
+func (r storeRun) measureSends(ctx context.Context, nodes ...int) error {
+	clients, err := r.connectSenders(ctx, sendRooms, nodes...)
 	if err != nil {
 		return err
 	}
@@ -113,39 +115,6 @@ func (r storeRun) measureSends(ctx context.Context) error {
 		room := ((sender*31+i)*sendingClients + client) % sendRooms
 		return clients[client].Send(ctx, room, NewText())
 	})
-}
-
-func (r storeRun) measureDelivery(ctx context.Context) error {
-	sender, err := r.store.Connect(ctx, r.leader, firstRoom)
-	if err != nil {
-		return err
-	}
-	subscriber, err := r.store.Connect(ctx, (r.leader+1)%r.System.Nodes, firstRoom)
-	if err != nil {
-		return err
-	}
-	var recorder delayRecorder
-	if err := subscriber.Subscribe(ctx, 0, recorder.record); err != nil {
-		return err
-	}
-	var sent atomic.Int64
-	_, _, err = r.runCallers(ctx, r.N, func(int, int) error {
-		time.Sleep(deliverInterval)
-		err := sender.Send(ctx, 0, NewText())
-		if err == nil {
-			sent.Add(1)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	delays, err := recorder.take(ctx, int(sent.Load()))
-	if err != nil {
-		return err
-	}
-	r.AddPercentiles("send to delivery", delays)
-	return nil
 }
 
 func (r storeRun) measureFailovers(ctx context.Context) error {
@@ -221,7 +190,7 @@ func (r storeRun) measureLoad(ctx context.Context) error {
 
 // fillRooms sends N messages to the rooms round-robin.
 func (r storeRun) fillRooms(ctx context.Context) error {
-	clients, err := r.connectSenders(ctx, loadRooms)
+	clients, err := r.connectSenders(ctx, loadRooms, r.leader)
 	if err != nil {
 		return err
 	}

@@ -3,13 +3,11 @@
 package harness
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 )
@@ -58,48 +56,16 @@ const (
 )
 
 // NewText returns the text of a message, which begins with the current time.
-func NewText() string {
-	now := strconv.FormatInt(time.Now().UnixNano(), 10)
-	return timePrefix + now + RandomText(messageBytes-len(timePrefix)-timeDigits)
+func NewText() string { return Stamp(RandomText(messageBytes - len(timePrefix) - timeDigits - 1)) }
+
+// Stamp puts the current time before a text.
+func Stamp(text string) string {
+	return timePrefix + strconv.FormatInt(time.Now().UnixNano(), 10) + " " + text
 }
 
-// delayRecorder records how long texts took from NewText to a subscriber. It is
-// safe for concurrent use.
-type delayRecorder struct {
-	mu     sync.Mutex // guards delays
-	delays []time.Duration
-}
-
-// record finds all texts in a frame. It searches for their times, so it needs
-// no knowledge of the frame's encoding.
-func (r *delayRecorder) record(frame string) {
-	now := time.Now()
-	for {
-		_, frame, _ = strings.Cut(frame, timePrefix)
-		if len(frame) < timeDigits {
-			return
-		}
-		if nanoseconds, err := strconv.ParseInt(frame[:timeDigits], 10, 64); err == nil {
-			r.mu.Lock()
-			r.delays = append(r.delays, now.Sub(time.Unix(0, nanoseconds)))
-			r.mu.Unlock()
-		}
-	}
-}
-
-// take waits until the recorder has n delays, and removes and returns them. It
-// fails if deliveries are missing after half a minute.
-func (r *delayRecorder) take(ctx context.Context, n int) (delays []time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	err = Retry(ctx, time.Second, func(context.Context) error {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if len(r.delays) < n {
-			return fmt.Errorf("%d of %d deliveries have arrived", len(r.delays), n)
-		}
-		delays, r.delays = r.delays, nil
-		return nil
-	})
-	return delays, err
+// stampOf returns the time that Stamp has put before a text.
+func stampOf(text string) (_ time.Time, ok bool) {
+	rest, ok := strings.CutPrefix(text, timePrefix)
+	nanoseconds, err := strconv.ParseInt(rest[:min(len(rest), timeDigits)], 10, 64)
+	return time.Unix(0, nanoseconds), ok && err == nil
 }

@@ -1,0 +1,201 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sort"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/rpc/chatpb"
+)
+
+// These constants describe the load of the profile mix.
+const (
+	mixRate = 100 // messages per second
+
+	// typingTime is how long before a message its sender signals "typing".
+	typingTime = 500 * time.Millisecond
+	// markerTime is how long the components wait before they move a marker.
+	markerTime = time.Second
+	// messagesPerVisit is the number of messages for each opening of the app.
+	messagesPerVisit = 20
+
+	// At the highest rate, 99 % of sends and deliveries take less than mixLimit.
+	// It is searched between mixRate and maxMixRate, in so many bisections.
+	mixLimit, maxMixRate, mixBisections = 250 * time.Millisecond, 64 * mixRate, 6
+)
+
+// mix is a run of the profile mix. It has as many rooms as users. Their sizes,
+// from 2 to 50 members, and their activity follow Zipf's law.
+type mix struct {
+	*gateway
+	lines    []string
+	rooms    []mixRoom
+	browsers []*browser // by user
+	timings  harness.Timings
+}
+
+type mixRoom struct {
+	id       string
+	members  []int
+	activity float64 // of this room and all before it
+}
+
+// runMix is the profile mix.
+func runMix(ctx context.Context, c *harness.Cluster) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m := &mix{rooms: make([]mixRoom, c.N), browsers: make([]*browser, c.N)}
+	if m.lines, err = c.ReadLines(); err != nil {
+		return err
+	}
+	if m.gateway, err = newGateway(c, 0); err != nil {
+		return err
+	}
+	if err := m.createRooms(ctx); err != nil {
+		return err
+	}
+	c.ShowProgress("connecting %d users", c.N)
+	err = harness.ForEach(ctx, c.N, harness.SetupConcurrency, func(user int) (err error) {
+		m.browsers[user], err = openBrowser(ctx, m.gateway, user, m.receive)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	timed, err := m.measure(ctx, mixRate)
+	if err := cmp.Or(err, timed.Err); err != nil {
+		return err
+	}
+	sends := float64(max(len(timed.Durations["send"]), 1))
+	for _, name := range []string{"send", "delivery", "opening of the app"} {
+		c.AddPercentiles(name, timed.Durations[name])
+	}
+	c.AddFigure("message, log entries", float64(timed.LogEntries)/sends)
+	c.AddFigure("message, frames", float64(len(timed.Durations["frame"]))/sends)
+	c.AddCost("message", timed.Growth, int(sends))
+	if c.For < time.Second { // too few calls for a percentile
+		return nil
+	}
+	return m.measureHighestRate(ctx)
+}
+
+// createRooms creates the same rooms in each run, with ten messages for each.
+func (m *mix) createRooms(ctx context.Context) error {
+	m.ShowProgress("creating %d rooms", m.N)
+	random := rand.New(rand.NewPCG(1, 2))
+	sizes, activity := rand.NewZipf(random, 2, 2, 48), 0.0
+	for i := range m.rooms {
+		activity += 1 / float64(i+50)
+		m.rooms[i].activity = activity
+		m.rooms[i].members = append([]int(nil), random.Perm(m.N)[:min(m.N, 2+int(sizes.Uint64()))]...)
+	}
+	err := harness.ForEach(ctx, m.N, harness.SetupConcurrency, func(i int) (err error) {
+		m.rooms[i].id, err = m.createRoom(ctx, roomName(i), m.rooms[i].members)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return harness.ForEach(ctx, 10*m.N, 4*harness.SetupConcurrency, func(i int) error {
+		room, user := m.pick()
+		return m.Send(ctx, user, room, m.lines[i%len(m.lines)])
+	})
+}
+
+// pick returns a random room, and one of its members.
+func (m *mix) pick() (room string, user int) {
+	activity := rand.Float64() * m.rooms[len(m.rooms)-1].activity
+	r := m.rooms[sort.Search(len(m.rooms)-1, func(i int) bool { return m.rooms[i].activity > activity })]
+	return r.id, r.members[rand.IntN(len(r.members))]
+}
+
+func (m *mix) measure(ctx context.Context, rate float64) (harness.Timed, error) {
+	m.ShowProgress("%.0f messages per second", rate)
+	return m.MeasureTimings(ctx, &m.timings, func(running context.Context) {
+		harness.Pace(running, rate, func() {
+			if rand.IntN(messagesPerVisit) == 0 {
+				go m.openApp(ctx)
+			}
+			room, user := m.pick()
+			typing := &chatpb.SendSignalRequest{Target: toRoom(room), Name: "typing"}
+			go m.timeCall(m.browsers[user], "typing", chatpb.EventService_SendSignal_FullMethodName, typing)
+			time.Sleep(typingTime)
+			send := newSend(room, harness.Stamp(m.lines[rand.IntN(len(m.lines))]))
+			m.timeCall(m.browsers[user], "send", chatpb.MessageService_Send_FullMethodName, send)
+		})
+	})
+}
+
+// measureHighestRate bisects the logarithm of the rate.
+func (m *mix) measureHighestRate(ctx context.Context) error {
+	low, high := float64(mixRate), float64(maxMixRate)
+	for range mixBisections {
+		rate := math.Sqrt(low * high)
+		timed, err := m.measure(ctx, rate)
+		if err != nil {
+			return err
+		}
+		keptUp := float64(len(timed.Durations["send"])) > 0.9*rate*timed.Elapsed.Seconds()
+		if keptUp && timed.Failures == 0 && max(timed.P99("send"), timed.P99("delivery")) < mixLimit {
+			low = rate
+			continue
+		}
+		high = rate
+		if err := m.AwaitRest(ctx, maxRest); err != nil {
+			return err
+		}
+	}
+	m.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
+	return nil
+}
+
+func (m *mix) timeCall(b *browser, name, method string, request proto.Message) {
+	start := time.Now()
+	m.timings.Add(name, start, b.call(method, request))
+}
+
+// receive handles a frame of a user. Half of the recipients of a message read
+// it, and their pages draw it at different times.
+func (m *mix) receive(b *browser, frame *chatpb.SubscribeResponse) {
+	m.timings.Add("frame", time.Now(), nil)
+	for _, event := range frame.Events {
+		message := event.GetMessage()
+		if !m.timings.AddDelivery(message.GetText()) || message.Sender == b.user || rand.IntN(2) == 0 {
+			continue
+		}
+		if isFirst := b.swapMarker(message.RoomId, message.Seq) == 0; isFirst {
+			time.AfterFunc(markerTime+rand.N(markerTime/5), func() {
+				m.timeCall(b, "marker", chatpb.MessageService_MarkRead_FullMethodName, &chatpb.MarkReadRequest{
+					OperationId: ulid.Make().String(), RoomId: message.RoomId, Seq: b.swapMarker(message.RoomId, 0),
+				})
+			})
+		}
+	}
+}
+
+// openApp connects, and reads the list of rooms and a page of messages.
+func (m *mix) openApp(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	start := time.Now()
+	room, user := m.pick()
+	b, err := openBrowser(ctx, m.gateway, user, func(*browser, *chatpb.SubscribeResponse) {})
+	if err == nil {
+		messages := &chatpb.ListMessagesRequest{Target: toRoom(room), PageSize: historyPage}
+		err = errors.Join(b.call(chatpb.RoomService_ListRooms_FullMethodName, &chatpb.ListRoomsRequest{PageSize: 50}),
+			b.call(chatpb.MessageService_ListMessages_FullMethodName, messages))
+	}
+	m.timings.Add("opening of the app", start, err)
+}

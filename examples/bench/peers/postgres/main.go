@@ -1,0 +1,163 @@
+//go:build unix
+
+// Command postgres is the driver with which the benchmark measures PostgreSQL,
+// as a Go team would use it for a chat: each message is an INSERT with a unique
+// operation ID. The first node is the primary, and a commit waits until one of
+// two standbys has synced it. With the protocol NOTIFY, the INSERT also notifies
+// the servers of the application, which need that to deliver the message.
+//
+// The programs of PostgreSQL must be on the PATH, or where Debian installs them.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"example.com/chat/examples/bench/internal/harness"
+)
+
+// poolSize is the number of connections of each client. Four clients then stay
+// below the default limit of 100, as a pool in front of PostgreSQL does.
+const poolSize = 16
+
+func main() {
+	harness.Main(harness.Driver{StartNode: startNode, OpenStore: openStore, HasChildren: true})
+}
+
+// startNode starts a server, which ends when this process does.
+func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
+	dir, primary := config.Dir(), url(config.Addrs[0].Main)
+	owner, err := prepareDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	command := func(name string, args ...string) *exec.Cmd {
+		if installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name); len(installed) > 0 {
+			name = installed[len(installed)-1]
+		}
+		cmd := exec.Command(name, append(args, "-D", dir)...)
+		cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: owner}
+		return cmd
+	}
+	err = harness.Retry(context.Background(), time.Minute, func(context.Context) error {
+		cmd := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--no-locale")
+		if config.Index > 0 { // this fails until the primary runs
+			cmd = command("pg_basebackup", "--no-sync", "--write-recovery-conf", "--checkpoint=fast", "-d", primary)
+		}
+		if out, err := cmd.CombinedOutput(); errors.Is(err, exec.ErrNotFound) {
+			fmt.Fprintln(os.Stderr, "postgres: install PostgreSQL, or leave it out with -only:", err)
+			os.Exit(1)
+		} else if err != nil {
+			return fmt.Errorf("%s: %w: %s", cmd, err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	host, port, _ := net.SplitHostPort(config.Addrs[config.Index].Main)
+	server := command("postgres", "-h", host, "-p", port, "-k", "",
+		"-c", "synchronous_standby_names=ANY 1 (*)", "-c", "recovery_init_sync_method=syncfs")
+	if err := harness.StartChild(server, syscall.SIGQUIT); err != nil {
+		return nil, err
+	}
+	return nil, harness.Retry(context.Background(), time.Second, func(ctx context.Context) error {
+		conn, err := pgx.Connect(ctx, url(config.Addrs[config.Index].Main))
+		if err != nil {
+			return err
+		}
+		return conn.Close(ctx)
+	})
+}
+
+// prepareDir creates a data directory, and returns its owner if that is not the
+// current user. PostgreSQL does not run as root.
+func prepareDir(dir string) (*syscall.Credential, error) {
+	if err := os.Mkdir(dir, 0o700); err != nil || os.Getuid() != 0 {
+		return nil, err
+	}
+	nobody, err := user.Lookup("nobody")
+	if err != nil {
+		return nil, err
+	}
+	uid, uidErr := strconv.Atoi(nobody.Uid)
+	gid, gidErr := strconv.Atoi(nobody.Gid)
+	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, errors.Join(uidErr, gidErr, os.Chown(dir, uid, gid))
+}
+
+func url(addr string) string { return "postgres://postgres@" + addr + "/postgres?sslmode=disable" }
+
+// store is a [harness.Store]. All its clients use the primary, because a standby
+// neither accepts writes nor delivers notifications.
+type store struct {
+	url      string
+	notifies bool
+}
+
+func openStore(ctx context.Context, c *harness.Cluster) (harness.Store, error) {
+	s := store{url(c.Addrs[0].Main), c.System.Protocol == harness.Notify}
+	conn, err := pgx.Connect(ctx, s.url)
+	if err != nil {
+		return nil, err
+	}
+	_, err = conn.Exec(ctx, `create table messages (
+		room int, id bigserial, operation text unique, sent timestamptz default now(), body text, primary key (room, id))`)
+	return s, errors.Join(err, conn.Close(ctx))
+}
+
+func (store) Leader(context.Context) (int, error) { return 0, nil }
+
+func (s store) Connect(ctx context.Context, _ int, _ []int) (harness.Client, error) {
+	pool, err := pgxpool.New(ctx, fmt.Sprintf("%s&pool_min_conns=%d&pool_max_conns=%[2]d", s.url, poolSize))
+	return client{s, pool}, err
+}
+
+// client is a [harness.Client].
+type client struct {
+	store
+	pool *pgxpool.Pool
+}
+
+func (c client) Send(ctx context.Context, room int, text string) error {
+	insert := `insert into messages (room, operation, body) values ($1, $2, $3) on conflict (operation) do nothing`
+	if c.notifies {
+		insert += ` returning pg_notify('chat', body)`
+	}
+	_, err := c.pool.Exec(ctx, insert, room, rand.Text(), text)
+	return err
+}
+
+// Subscribe receives nothing unless the senders notify.
+func (c client) Subscribe(ctx context.Context, _ int, onMessage func(text string)) error {
+	conn, err := pgx.Connect(ctx, c.url)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Exec(ctx, "listen chat"); err != nil {
+		return err
+	}
+	go func() { // ends with ctx
+		for n, err := conn.WaitForNotification(ctx); err == nil; n, err = conn.WaitForNotification(ctx) {
+			onMessage(n.Payload)
+		}
+	}()
+	return nil
+}
+
+func (c client) Close() error {
+	c.pool.Close()
+	return nil
+}
