@@ -8,8 +8,8 @@ import "github.com/hashicorp/raft"
 // message without entries that follows a commit immediately, unless new entries
 // are about to be sent anyway.
 //
-// The notification names the committed entry as the previous entry, and the
-// follower has confirmed that it has this entry. Two logs with an entry of the
+// The notification names the committed entry as the previous entry, so a
+// follower accepts it only if it has this entry. Two logs with an entry of the
 // same index and term are equal up to that entry (Log Matching, figure 3 of the
 // raft paper). The follower may therefore commit the entry.
 
@@ -30,16 +30,19 @@ func (t *Transport) notifyFollowers(committed entryID) {
 }
 
 // notifyCommitLocked sends a commit notification to one follower if three
-// conditions hold: the follower's last entry is the last committed entry, the
-// follower has not been told of this commit, and the leader has no newer entry.
+// conditions hold: the last committed entry is the follower's last entry or is
+// on its way there, the follower has not been told of this commit, and the
+// leader has no newer entry.
 func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
-	index := p.match.index
-	if p.match != t.lastCommitted || p.confirmedCommit >= index || p.notifiedCommit >= index || t.lastStored > index {
+	index := t.lastCommitted.index
+	isSent := p.match == t.lastCommitted || p.call != nil && p.call.last == t.lastCommitted
+	if !isSent || p.confirmedCommit >= index || p.notifiedCommit >= index || t.lastStored > index {
 		return
 	}
 	p.notifiedCommit = index
 	req := &raft.AppendEntriesRequest{
-		RPCHeader: p.header, Term: p.term, PrevLogEntry: index, PrevLogTerm: p.match.term, LeaderCommitIndex: index,
+		RPCHeader: p.header, Term: p.term, LeaderCommitIndex: index,
+		PrevLogEntry: index, PrevLogTerm: t.lastCommitted.term,
 	}
 	t.spawn(func() {
 		var resp raft.AppendEntriesResponse

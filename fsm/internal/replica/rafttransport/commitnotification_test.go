@@ -65,6 +65,28 @@ func (r *recordingTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress
 	return nil
 }
 
+// A follower that still writes the committed entry is notified once, and its
+// rejection changes nothing. The same index of another term is no such entry.
+func TestCommitNotification_Early(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, b := newLeader(t)
+		leader.sendNewEntries(newEntries(11, 11, 3))
+		entries := <-b.messages
+		leader.notifyFollowers(entryID{11, 4})
+		synctest.Wait()
+		assert.Zero(t, leader.followers["b"].notifiedCommit)
+
+		leader.notifyFollowers(entryID{11, 3})
+		n := <-b.messages
+		assert.Equal(t, [4]uint64{0, 11, 3, 11}, [4]uint64{uint64(len(n.Entries)), n.PrevLogEntry, n.PrevLogTerm, n.LeaderCommitIndex})
+		n.response <- &raft.AppendEntriesResponse{Term: 3}
+		entries.response <- &raft.AppendEntriesResponse{Term: 3, Success: true}
+		synctest.Wait()
+		p := leader.followers["b"]
+		assert.True(t, p.match == entryID{11, 3} && p.confirmedCommit < 11)
+	})
+}
+
 // If a notification is lost, raft's next message is not delayed, because it
 // contains the commit index.
 func TestCommitNotification_Lost(t *testing.T) {
