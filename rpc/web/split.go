@@ -16,8 +16,9 @@ import (
 
 const (
 	// firstBytesTimeout limits the time until the first bytes of a connection
-	// have arrived.
-	firstBytesTimeout = 3 * time.Second
+	// have arrived. Our clients wait as long for a handshake, so a node rejects
+	// none that still waits.
+	firstBytesTimeout = 10 * time.Second
 
 	// passTimeout limits how long a connection waits until its server accepts
 	// it, because that server may not be running yet.

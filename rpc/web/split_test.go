@@ -47,7 +47,7 @@ func newTLSConfig(t *testing.T) *tls.Config {
 
 // TestSplit has three nodes, a gRPC client and browsers on one port of each
 // node. Connections that send nothing, or only the beginning of a handshake,
-// are closed after 3 s.
+// are closed after 10 s.
 func TestSplit(t *testing.T) {
 	for _, withTLS := range []bool{false, true} {
 		t.Run(map[bool]string{false: "plain", true: "TLS"}[withTLS], func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestSplit(t *testing.T) {
 						t.Fatal(err)
 					}
 					n, err := conn.Read(make([]byte, 1))
-					if d := time.Since(start); n > 0 || !errors.Is(err, io.EOF) || d != 3*time.Second {
+					if d := time.Since(start); n > 0 || !errors.Is(err, io.EOF) || d != 10*time.Second {
 						t.Errorf("after %q: %d bytes, %v, after %v", sent, n, err, d)
 					}
 				}
