@@ -25,17 +25,26 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		isSafe   = `case !isSafeWithout(servers, departing, needed) || !hasSuccessor:`
 		isMarked = `if r.ServerID == n.ServerID {`
 	)
-	for name, tt := range map[string]struct{ file, code, replacement, schedule, violation string }{
-		"a replaced server votes in the place of the new one": {"internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID", "replacements", "message "},
-		"a server without data leads a cluster of one":        {"internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID", "bootstrapNodes", "message "},
-		"a leader does not know that it runs":                 {"membership/join.go", probeOld, callOld, "duplicates", "has replaced it"},
-		"a leader removes voters that it needs":               {"membership/serverchange.go", isSafe, "case !hasSuccessor:", "operators", "removed the quorum"},
-		"a leader reads without asking the voters":            {"fsm/internal/replica/readindex.go", "r.confirmTerm(ctx, run, term)", "true", "bursts", "a linearizable read"},
-		"a removed server returns":                            {"membership/join.go", isMarked, "if false {", "operators", "is a server again"},
+	edit := func(file, code, replacement string) []mutant.Edit {
+		return []mutant.Edit{{File: file, Old: code, New: replacement}}
+	}
+	sameID := edit("internal/peer/nodeinfo/nodeinfo.go", serverID, "return nodeID")
+	// Either of these two checks alone keeps the quorum.
+	unchecked := append(edit("membership/serverchange.go", isSafe, "case !hasSuccessor:"),
+		edit("membership/reconcile.go", "if responding > len(voters)/2 {", "if responding >= 0 {")...)
+	for name, tt := range map[string]struct {
+		edits               []mutant.Edit
+		schedule, violation string
+	}{
+		"a replaced server votes in the place of the new one": {sameID, "replacements", "message "},
+		"a server without data leads a cluster of one":        {sameID, "bootstrapNodes", "message "},
+		"a leader does not know that it runs":                 {edit("membership/join.go", probeOld, callOld), "duplicates", "has replaced it"},
+		"a leader removes voters that it needs":               {unchecked, "operators", "removed the quorum"},
+		"a leader reads without asking the voters":            {edit("fsm/internal/replica/readindex.go", "r.confirmTerm(ctx, run, term)", "true"), "bursts", "a linearizable read"},
+		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mutant.Expect(t, []mutant.Edit{{File: tt.file, Old: tt.code, New: tt.replacement}}, tt.violation,
-				"-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule, "-seeds", "100")
+			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule, "-seeds", "100")
 		})
 	}
 }
