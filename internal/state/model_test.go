@@ -45,7 +45,8 @@ type modelAccount struct {
 	name            string
 	passwordVersion uint64
 	sessions        []uint64
-	hostSession     uint64 // 0 for the ID of the account
+	hostSession     uint64            // 0 for the ID of the account
+	devices         map[uint64]string // push tokens of the host session, by the IDs in sessions
 	deleted         bool
 	displayName     string
 	avatar          string
@@ -202,7 +203,13 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		return m.eraseMessages(p, r)
 	case *RegisterSink, *AdvanceSink, *SkipSinkEvents:
 		return m.changeSink(payload)
-	case *TrimSinkEvents, *RemovePushToken:
+	case *TrimSinkEvents:
+		return 0
+	case *RemovePushToken:
+		if account := m.accountIDs[p.Name]; account != 0 {
+			a := m.accounts[account]
+			a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return a.devices[s] == p.PushToken })
+		}
 		return 0
 	case *DeleteReports:
 		m.reports = slices.DeleteFunc(m.reports, func(id uint64) bool { return slices.Contains(p.Reports, id) })
@@ -375,10 +382,17 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return p.All || s == cmp.Or(p.Session, actor.Session) })
 		if p.All || m.isHostSession(Actor{actor.Account, cmp.Or(p.Session, actor.Session)}) {
 			a.hostSession = m.newID()
+			a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return a.devices[s] != "" })
 		}
 	case *UpdateSession:
 		if m.isHostSession(actor) {
-			return fsmpb.Reason_REASON_INVALID
+			id := m.newID()
+			a.sessions = append(slices.DeleteFunc(a.sessions, func(s uint64) bool { return a.devices[s] == *p.PushToken }), id)
+			a.sessions = a.sessions[max(0, len(a.sessions)-MaxSessions):]
+			if a.devices == nil {
+				a.devices = map[uint64]string{}
+			}
+			a.devices[id] = *p.PushToken
 		}
 	case *UpdateAccount:
 		if p.AvatarUri != nil { // the generator sets nothing else then
