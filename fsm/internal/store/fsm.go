@@ -236,14 +236,18 @@ func (f *FSM) View() (*state.View, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	f.mu.Lock()
-	s, st := f.store, f.state
-	ok := s != nil && s.acquire()
-	f.mu.Unlock()
+	s, st, ok := f.acquireState()
 	if !ok {
 		return nil, chaterr.ErrClosed
 	}
 	return st.NewView(s.release)
+}
+
+// acquireState is acquireStore, and also returns the state in that store.
+func (f *FSM) acquireState() (*store, *state.State, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.store, f.state, f.store != nil && f.store.acquire()
 }
 
 // TimeMS returns the latest time of all applied entries, in milliseconds

@@ -44,10 +44,7 @@ func (f *FSM) IndexWords(ctx context.Context, rules state.WordRules, isDiskLow f
 
 // indexStep reports whether the next step can follow soon.
 func (f *FSM) indexStep(indexer state.Indexer) bool {
-	f.mu.Lock()
-	s, st := f.store, f.state
-	ok := s != nil && s.acquire()
-	f.mu.Unlock()
+	s, st, ok := f.acquireState()
 	if !ok {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
@@ -20,6 +21,23 @@ type lengthRules struct{}
 func (lengthRules) Version() string { return "length" }
 func (lengthRules) AppendHashes(hashes []uint32, m *state.MessageRecord) []uint32 {
 	return append(hashes, uint32(len(m.Text)))
+}
+
+// TestIndexWords_Repair: indexing outlasts a fault, and continues in the state
+// that replaces a diverged one.
+func TestIndexWords_Repair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bad, good, logs := newDivergedFSM(t)
+		go bad.IndexWords(t.Context(), lengthRules{}, func() bool { return false })
+		time.Sleep(2 * indexInterval)
+		stream := secondValue(good.readStream(good.takeSnapshot(logs[23])))
+		assert.NoError(t, bad.Snapshots().Import(bytes.NewReader(stream)))
+		assert.NoError(t, bad.Repair())
+		time.Sleep(2 * indexInterval)
+		v := must.Get(bad.View())
+		defer v.Close()
+		assert.True(t, v.HasWords(lengthRules{}))
+	})
 }
 
 // TestIndexWords: word records reach a snapshot but no backup, and a node with

@@ -1,5 +1,5 @@
 // Models and applications write standard Markdown, which the exceptions for
-// typed text in syntax.ts would damage. This file turns their texts into the
+// typed text in syntax.ts would change. This file turns their texts into the
 // same tree by the rules of GitHub (https://github.github.com/gfm), plus
 // formulas. Line breaks stay, HTML other than <br> is text, and an image is a
 // link.
