@@ -185,7 +185,9 @@ func TestTools_Cluster(t *testing.T) {
 	if status, text := checkWebTLS(t, c.addrs[2], cert); status != http.StatusServiceUnavailable || !strings.Contains(text, "three was removed") {
 		t.Errorf("the page of a removed node: status %d\n%s", status, text)
 	}
-	if out, err := c.run("keep", "three"); err != nil || !strings.Contains(out, "joins again") {
+	// three runs, so it may have joined again before the command prints its
+	// line. four is stopped.
+	if out, err := c.run("keep", "three", "four"); err != nil || !strings.Contains(out, "four was removed before; it joins again") {
 		t.Errorf("keep: %v\n%s", err, out)
 	}
 	c.want("three "+c.addrs[2], "members")
