@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -35,6 +36,9 @@ const (
 // Dir is a [Bucket] in a directory. Each object is a file whose path is its
 // key, so ordinary tools can copy a Dir to S3 and back.
 //
+// A Dir follows no symbolic link that leaves the directory, so whoever can write
+// there reaches no other file of a node.
+//
 // Processes of the same user can share the directory, and no other user can
 // read its objects. A network file system must show each change to all machines
 // immediately: mount NFS with lookupcache=none. As with all files, a context
@@ -68,26 +72,32 @@ func (d *Dir) String() string { return d.path }
 // Put implements [Bucket]. It writes and syncs a new file, gives the file its
 // name, and syncs the directories above it.
 func (d *Dir) Put(ctx context.Context, key string, r io.Reader, size int64) error {
-	path, err := d.pathOf(ctx, key)
+	root, err := d.openRoot(ctx, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = d.makeDir(d.path); err == nil {
+			root, err = d.openRoot(ctx, key)
+		}
+	}
 	if err != nil {
 		return err
 	}
-	d.removeLeftovers()
-	unfinished := filepath.Join(d.path, unfinishedDir, rand.Text())
-	if err := d.makeDir(filepath.Dir(unfinished)); err != nil {
+	defer closeRoot(root)
+	d.removeLeftovers(root)
+	unfinished := filepath.Join(unfinishedDir, rand.Text())
+	if err := root.MkdirAll(unfinishedDir, 0o700); err != nil {
 		return err
 	}
-	if err = d.writeFile(unfinished, contextReader{ctx, ExactReader(r, size)}); err == nil {
-		err = d.rename(unfinished, path)
+	if err = d.writeFile(root, unfinished, contextReader{ctx, ExactReader(r, size)}); err == nil {
+		err = d.rename(root, unfinished, key)
 	}
 	if err != nil {
-		_ = os.Remove(unfinished) // or else removeLeftovers does it
+		_ = root.Remove(unfinished) // or else removeLeftovers does it
 	}
 	return err
 }
 
-func (d *Dir) writeFile(path string, r io.Reader) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func (d *Dir) writeFile(root *os.Root, path string, r io.Reader) error {
+	f, err := root.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -102,25 +112,26 @@ func (d *Dir) writeFile(path string, r io.Reader) error {
 }
 
 // rename moves a file to the path of its object, durably.
-func (d *Dir) rename(from, to string) (err error) {
+func (d *Dir) rename(root *os.Root, from, key string) (err error) {
 	for range renameAttempts {
-		if err = d.makeDir(filepath.Dir(to)); err == nil {
-			err = os.Rename(from, to)
+		if err = root.MkdirAll(filepath.Dir(key), 0o700); err == nil {
+			err = root.Rename(from, key)
 		}
-		if !errors.Is(err, fs.ErrNotExist) {
+		// MkdirAll fails with ErrExist if another Put creates a parent first.
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return d.syncParents(to)
+	return d.syncParents(key)
 }
 
-// syncParents syncs all directories of the bucket that are above path. Another
+// syncParents syncs all directories of the bucket that are above a key. Another
 // process may have created one of them, and not have synced it yet.
-func (d *Dir) syncParents(path string) error {
-	for path != d.path {
+func (d *Dir) syncParents(key string) error {
+	for path := filepath.Join(d.path, key); path != d.path; {
 		path = filepath.Dir(path)
 		if err := d.syncDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -131,28 +142,28 @@ func (d *Dir) syncParents(path string) error {
 
 // removeLeftovers removes the unfinished files of processes that have crashed.
 // It looks for them once in leftoverAge, so it ignores errors.
-func (d *Dir) removeLeftovers() {
+func (d *Dir) removeLeftovers(root *os.Root) {
 	now, last := time.Now(), d.lastCleanup.Load()
 	if now.Sub(time.Unix(last, 0)).Abs() < leftoverAge || !d.lastCleanup.CompareAndSwap(last, now.Unix()) {
 		return
 	}
-	dir := filepath.Join(d.path, unfinishedDir)
-	entries, _ := os.ReadDir(dir)
+	entries, _ := fs.ReadDir(root.FS(), unfinishedDir)
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && now.Sub(info.ModTime()) > leftoverAge {
-			_ = os.Remove(filepath.Join(dir, e.Name()))
+			_ = root.Remove(filepath.Join(unfinishedDir, e.Name()))
 		}
 	}
 }
 
 // Open implements [Bucket].
 func (d *Dir) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
-	path, err := d.pathOf(ctx, key)
+	root, err := d.openRoot(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	d.removeLeftovers() // also in a bucket that gets no new objects
-	f, err := os.Open(path)
+	defer closeRoot(root)
+	d.removeLeftovers(root) // also in a bucket that gets no new objects
+	f, err := root.Open(key)
 	if err != nil {
 		return nil, err
 	}
@@ -166,21 +177,24 @@ func (d *Dir) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
 // Delete implements [Bucket]. It also removes the directories that become
 // empty.
 func (d *Dir) Delete(ctx context.Context, key string) error {
-	path, err := d.pathOf(ctx, key)
-	if err != nil {
+	root, err := d.openRoot(ctx, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
 		return err
 	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	defer closeRoot(root)
+	if err := root.Remove(key); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	// os.Remove fails for a directory that has entries, but not for a link to
-	// such a directory.
-	for dir := filepath.Dir(path); dir != d.path; dir = filepath.Dir(dir) {
-		if info, err := os.Lstat(dir); err != nil || !info.IsDir() || os.Remove(dir) != nil {
+	// Remove fails for a directory that has entries, but not for a link to such
+	// a directory.
+	for dir := filepath.Dir(key); dir != "."; dir = filepath.Dir(dir) {
+		if info, err := root.Lstat(dir); err != nil || !info.IsDir() || root.Remove(dir) != nil {
 			break
 		}
 	}
-	return d.syncParents(path)
+	return d.syncParents(key)
 }
 
 // List implements [Bucket]. It omits files whose paths are no valid keys. A
@@ -188,13 +202,21 @@ func (d *Dir) Delete(ctx context.Context, key string) error {
 // returns a key of that directory. Use one long sequence rather than many short
 // ones. A directory of more than 65,536 names needs a temporary file.
 func (d *Dir) List(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
-	return func(yield func(Object, error) bool) { d.list(ctx, "", prefix, after, yield) }
+	return func(yield func(Object, error) bool) {
+		root, err := os.OpenRoot(d.path)
+		if err == nil {
+			defer closeRoot(root)
+			list(ctx, root, "", prefix, after, yield)
+		} else if err := cmp.Or(ctx.Err(), err); !errors.Is(err, fs.ErrNotExist) {
+			yield(Object{}, err)
+		}
+	}
 }
 
 // list is List for the keys that begin with dir, which is empty or ends with a
 // slash. It returns false if the sequence has ended.
-func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(Object, error) bool) bool {
-	for key, err := range sorted(d.readDir(ctx, dir, prefix, after), maxKeysInMemory) {
+func list(ctx context.Context, root *os.Root, dir, prefix, after string, yield func(Object, error) bool) bool {
+	for key, err := range sorted(readDir(ctx, root, dir, prefix, after), maxKeysInMemory) {
 		if err == nil {
 			err = ctx.Err()
 		}
@@ -203,11 +225,11 @@ func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(Ob
 			yield(Object{}, err)
 			return false
 		case strings.HasSuffix(key, "/"):
-			if !d.list(ctx, key, prefix, after, yield) {
+			if !list(ctx, root, key, prefix, after, yield) {
 				return false
 			}
 		default:
-			info, err := os.Stat(filepath.Join(d.path, key))
+			info, err := root.Stat(key)
 			if errors.Is(err, fs.ErrNotExist) {
 				continue // deleted meanwhile
 			} else if err != nil {
@@ -225,12 +247,14 @@ func (d *Dir) list(ctx context.Context, dir, prefix, after string, yield func(Ob
 // readDir returns, in any order, the keys in dir that List needs, and the
 // directories in dir that can have such keys. A directory ends with a slash,
 // which gives it the place of its keys in the order.
-func (d *Dir) readDir(ctx context.Context, dir, prefix, after string) iter.Seq2[string, error] {
+func readDir(ctx context.Context, root *os.Root, dir, prefix, after string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		path := filepath.Join(d.path, dir)
+		// A directory from root.Open would stat each of up to a million entries.
+		path := filepath.Join(root.Name(), dir)
 		f, err := os.Open(path)
 		if err == nil {
 			defer func() { _ = f.Close() }() // it was only read
+			_, err = root.Stat(filepath.Clean(dir))
 		}
 		for err == nil && ctx.Err() == nil {
 			var entries []fs.DirEntry
@@ -266,14 +290,16 @@ func isDir(path string, e fs.DirEntry) bool {
 	return err == nil && info.IsDir()
 }
 
-// pathOf returns the path of an object, unless the key is invalid or ctx has
-// ended.
-func (d *Dir) pathOf(ctx context.Context, key string) (string, error) {
-	if err := CheckKey(key); err != nil {
-		return "", err
+// openRoot opens the directory for an access to an object, unless the key is
+// invalid or ctx has ended.
+func (d *Dir) openRoot(ctx context.Context, key string) (*os.Root, error) {
+	if err := cmp.Or(CheckKey(key), ctx.Err()); err != nil {
+		return nil, err
 	}
-	return filepath.Join(d.path, key), ctx.Err()
+	return os.OpenRoot(d.path)
 }
+
+func closeRoot(root *os.Root) { _ = root.Close() } // it has no data to lose
 
 // makeDir durably creates a private directory and its parents, if they are
 // missing.

@@ -115,3 +115,27 @@ func TestDir_SeveralSyncs(t *testing.T) {
 		}
 	}
 }
+
+// Whoever can write to the directory must not reach other files of a node.
+func TestDir_LinkLeavesBucket(t *testing.T) {
+	path, outside := t.TempDir(), t.TempDir()
+	secret, d := filepath.Join(outside, "secret"), openDir(t, path)
+	assert.NoError(t, os.WriteFile(secret, []byte("secret"), 0o600))
+	assert.NoError(t, os.Chtimes(secret, time.Time{}, time.Now().Add(-24*time.Hour)))
+	for name, target := range map[string]string{"dir": outside, "file": secret, ".unfinished": outside} {
+		if err := os.Symlink(target, filepath.Join(path, name)); err != nil {
+			t.Skip(err)
+		}
+	}
+	for _, key := range []string{"file", "dir/secret"} {
+		_, err := d.Open(t.Context(), key)
+		assert.Error(t, err, key)
+		for _, err = range d.List(t.Context(), key, "") {
+			assert.Error(t, err, key)
+		}
+	}
+	assert.Error(t, d.Delete(t.Context(), "dir/secret"))
+	assert.Error(t, d.Put(t.Context(), "dir/new", strings.NewReader("x"), 1))
+	left, _ := filepath.Glob(filepath.Join(outside, "*"))
+	assert.Equal(t, []string{secret}, left)
+}
