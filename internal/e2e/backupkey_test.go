@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -178,5 +179,29 @@ func TestBackupKey_RestoreOption(t *testing.T) {
 		assert.Zero(t, len(b.Objects("backup/"+old+"/")))
 		redeploy(secondKey)
 		expectNotes(t, alice, "my PIN is 7391")
+	})
+}
+
+// The lease is not authenticated. An old copy of it must not make a restore
+// return the replaced cluster without a warning.
+func TestBackupKey_ReplayedLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.NewMemory()
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Bucket, o.BackupKey, o.BackupWindow, o.Restore = b, firstKey, time.Hour, true
+		}))
+		n, alice := c.Nodes[0], c.Client("alice")
+		sendBackedUp(t, c, alice, "first")
+		n.Stop()
+		oldLease := b.Objects("owner")["owner"]
+		n.Wipe()
+		n.Restart()
+		sendBackedUp(t, c, alice, "second")
+		n.Stop()
+		must.Do(b.Put(t.Context(), "owner", bytes.NewReader(oldLease), int64(len(oldLease))))
+		r := must.Get(offline.RestoreAt(t.Context(), time.Time{}, offline.RestoreOptions{
+			NodeID: "r", Advertise: "r:1", DataDir: filepath.Join(t.TempDir(), "r"), Bucket: b, BackupKey: firstKey,
+		}))
+		assert.Contains(t, strings.Join(r.Warnings, "\n"), "has later changes")
 	})
 }

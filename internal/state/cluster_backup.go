@@ -39,7 +39,7 @@ func (t *tx) setBackupWindow(s *Settings, c *AdminUpdateSettings) fsmpb.Reason {
 	case c.BackupWindowMs == nil:
 	case t.account != 0:
 		return fsmpb.Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED
-	case ms < s.BackupWindow.GetWindowMs() && !c.ConfirmBackupDeletion:
+	case (ms == 0 || ms < s.BackupWindow.GetWindowMs()) && !c.ConfirmBackupDeletion:
 		return fsmpb.Reason_REASON_BACKUP_DELETION_UNCONFIRMED
 	default:
 		s.BackupWindow = &fsmpb.BackupWindow{WindowMs: ms, Revision: s.BackupWindow.GetRevision() + 1}

@@ -58,7 +58,7 @@ func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.
 		case ms == nil:
 		case actor != Actor{}:
 			return fsmpb.Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED
-		case *ms < m.window.ms && !p.ConfirmBackupDeletion:
+		case (*ms == 0 || *ms < m.window.ms) && !p.ConfirmBackupDeletion:
 			return fsmpb.Reason_REASON_BACKUP_DELETION_UNCONFIRMED
 		default:
 			m.window = modelWindow{ms: *ms, changes: m.window.changes + 1}

@@ -66,7 +66,9 @@ func (s Base) doneKey() string {
 
 func (s Base) partKey(i int) string { return s.Prefix() + fmt.Sprintf(partNameFormat, i) }
 
-func (s Base) parts() int { return int((s.Size + partSize - 1) / partSize) }
+// parts is at least 1 whatever size a key claims, so that no base is read
+// without a check of its done object.
+func (s Base) parts() int { return int((max(s.Size, 1)-1)/partSize) + 1 }
 
 // WriteBase stores the output of write, which is [store.FSM.WriteBase], as a
 // new base. now is the time of the cluster. After an error, the bucket may have

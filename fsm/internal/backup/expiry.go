@@ -36,8 +36,8 @@ func (k *keeper) expire(ctx context.Context) error {
 		return err
 	}
 	record := &k.reader.record
-	record.Good = slices.DeleteFunc(record.Good, func(prefix string) bool {
-		return !slices.ContainsFunc(all, func(s Base) bool { return s.Prefix() == prefix })
+	record.Good = slices.DeleteFunc(record.Good, func(key string) bool {
+		return !slices.ContainsFunc(all, func(s Base) bool { return s.doneKey() == key })
 	})
 	for _, id := range ids {
 		p := k.planExpiry(all, id, now)

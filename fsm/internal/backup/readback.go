@@ -56,7 +56,7 @@ var errForeignEntries = errors.New("it has entries that the cluster has not comm
 // is in the bucket, because an idle cluster must not write to its log. Its loss
 // only repeats a read-back, and delays expiry.
 type readRecord struct {
-	// Good has the prefixes of the bases whose last read-back has succeeded, also
+	// Good has the done keys of the bases whose last read-back has succeeded, also
 	// those of earlier clusters.
 	Good []string `json:"good"`
 	// Time is the end of the last read-back that has reached the present. It is
@@ -90,11 +90,11 @@ func (d *logDigest) add(e *raft.Log) {
 	d.Entry, d.Hash = e.Index, xxhash.Sum64(head)
 }
 
-func (r *readRecord) isGood(s Base) bool { return slices.Contains(r.Good, s.Prefix()) }
+func (r *readRecord) isGood(s Base) bool { return slices.Contains(r.Good, s.doneKey()) }
 
 func (r *readRecord) setGood(s Base, good bool) {
-	if r.Good = slices.DeleteFunc(r.Good, func(prefix string) bool { return prefix == s.Prefix() }); good {
-		r.Good = append(r.Good, s.Prefix())
+	if r.Good = slices.DeleteFunc(r.Good, func(key string) bool { return key == s.doneKey() }); good {
+		r.Good = append(r.Good, s.doneKey())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -98,6 +99,22 @@ func TestReadBack_Corruption(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// A key alone is no base. Whatever it claims, it neither replaces the real base
+// nor lets anything expire.
+func TestReadBack_ForgedBase(t *testing.T) {
+	for _, size := range []int64{0, -1, 1, math.MaxInt64} {
+		withCluster(t, func(t *testing.T, c *fakeCluster) {
+			c.work(3 * time.Second)
+			first, old := c.bases()[0], time.Now().Add(-2*testWindow)
+			c.put(Base{ClusterID: c.id, Start: old, Random: "x", Index: c.applied(), Time: old, Size: size}.doneKey(), nil)
+			c.elect(c.nodes[1])
+			time.Sleep(testWindow / 2)
+			assert.True(t, slices.Contains(c.bases(), first), "size %d", size)
+			assert.Equal(t, first.Time, c.nodes[1].uploader.Status().Oldest, "size %d", size)
+		})
 	}
 }
 

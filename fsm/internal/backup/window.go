@@ -36,6 +36,9 @@ type storedWindow struct {
 	Cluster  string        `json:"cluster"`
 	Revision uint64        `json:"revision"`
 	Duration time.Duration `json:"nanoseconds"`
+	// IsFound is true if Duration is not the setting of this revision, because
+	// the cluster had no window when it found a backup in the bucket.
+	IsFound bool `json:"found,omitempty"`
 }
 
 // window returns how far a restore can go back, or 0 without a backup.
@@ -82,10 +85,11 @@ func (u *Uploader) offerWindow(ctx context.Context, option time.Duration) error 
 	return r.Linearizable(ctx)
 }
 
-// agreeOnWindow returns the setting by which objects may be deleted. If the
+// agreeOnWindow returns the window by which objects may be deleted. If the
 // bucket has a longer window, and this cluster has not shortened it, that
-// window first becomes the setting.
-func (k *keeper) agreeOnWindow(ctx context.Context) (w state.BackupWindow, _ error) {
+// window first becomes the setting. But anybody may have written the bucket, so
+// it never turns the backup on: its window then only keeps the objects.
+func (k *keeper) agreeOnWindow(ctx context.Context) (w storedWindow, _ error) {
 	stored, err := k.readWindow(ctx)
 	if err != nil {
 		return w, err
@@ -93,28 +97,43 @@ func (k *keeper) agreeOnWindow(ctx context.Context) (w state.BackupWindow, _ err
 	if err := k.confirmLeadership(ctx); err != nil {
 		return w, err
 	}
-	w = k.State.BackupWindow()
-	isOutdated := stored.Cluster == k.clusterID && stored.Revision < w.Revision
+	w = k.settingToStore()
+	isOutdated := stored.Cluster == w.Cluster && stored.Revision < w.Revision && (!stored.IsFound || w.Duration == 0)
 	if stored.Duration > w.Duration && !isOutdated {
 		if err := k.Bucket.Check(ctx); err != nil { // the window of another owner does not concern this cluster
 			return w, err
 		}
-		k.Logger.Warn("the backup in the bucket has a longer window than the state; keeping the longer window",
-			zap.String("state", formatWindow(w.Duration)), zap.String("bucket", formatWindow(stored.Duration)))
-		extend := &state.ExtendBackupWindow{WindowMs: stored.Duration.Milliseconds()}
-		if _, err := k.Replica.ProposeInternal(ctx, extend); err != nil {
+		if w, err = k.keepLongerWindow(ctx, w, stored.Duration); err != nil {
 			return w, err
 		}
-		w = k.State.BackupWindow()
 	}
-	if own := (storedWindow{k.clusterID, w.Revision, w.Duration}); own != stored && w.Duration > 0 {
-		text, _ := json.Marshal(own) // its types cannot fail
+	if w != stored && w.Duration > 0 {
+		text, _ := json.Marshal(w) // its types cannot fail
 		// A full bucket must not prevent the expiry.
 		if err := k.Bucket.Put(ctx, windowKey, bytes.NewReader(text), int64(len(text))); err != nil && ctx.Err() == nil {
 			k.Logger.Warn("cannot store the backup window in the bucket; trying again", zap.Error(fencing.Cause(err)))
 		}
 	}
 	return w, nil
+}
+
+func (k *keeper) settingToStore() storedWindow {
+	w := k.State.BackupWindow()
+	return storedWindow{Cluster: k.clusterID, Revision: w.Revision, Duration: w.Duration}
+}
+
+// keepLongerWindow returns the window that replaces the setting w.
+func (k *keeper) keepLongerWindow(ctx context.Context, w storedWindow, longer time.Duration) (storedWindow, error) {
+	if w.Duration == 0 {
+		k.Logger.Warn("the bucket has a backup, but the cluster has no window and does not continue it",
+			zap.String("next_step", "set a backup window to continue it, or set the window 0 to delete it"))
+		w.Duration, w.IsFound = longer, true
+		return w, nil
+	}
+	k.Logger.Warn("the backup in the bucket has a longer window than the state; keeping the longer window",
+		zap.String("state", formatWindow(w.Duration)), zap.String("bucket", formatWindow(longer)))
+	_, err := k.Replica.ProposeInternal(ctx, &state.ExtendBackupWindow{WindowMs: longer.Milliseconds()})
+	return k.settingToStore(), err
 }
 
 // readWindow returns the window of the bucket, or the zero value. If its object

@@ -52,8 +52,10 @@ func TestWindow_EarlierState(t *testing.T) {
 		want    time.Duration
 	}{
 		"a shorter window":      {"restored", short, false, time.Hour},
-		"no window yet":         {"restored", state.BackupWindow{}, false, time.Hour},
-		"turned off":            {"restored", state.BackupWindow{Revision: 9}, false, time.Hour},
+		"no window yet":         {"restored", state.BackupWindow{}, false, 0},
+		"turned off":            {"restored", state.BackupWindow{Revision: 9}, false, 0},
+		"off on old disks":      {"c", state.BackupWindow{Revision: 1}, false, 0},
+		"off, and corrupt":      {"restored", state.BackupWindow{Revision: 9}, true, 0},
 		"old copies of disks":   {"c", short, false, time.Hour},
 		"the object is corrupt": {"restored", short, true, day},
 	} {
@@ -76,10 +78,36 @@ func TestWindow_EarlierState(t *testing.T) {
 				assert.Equal(t, test.want, c.nodes[0].BackupWindow().Duration)
 				assert.True(t, old.has("secret"))
 
+				if name == "no window yet" { // as the option of a node would
+					c.setWindow(time.Minute)
+					time.Sleep(4 * time.Minute)
+					assert.Equal(t, time.Hour, c.nodes[0].BackupWindow().Duration)
+				}
 				c.setWindow(0)
-				time.Sleep(time.Minute)
+				if time.Sleep(time.Minute); test.want == 0 {
+					time.Sleep(maxPassInterval)
+				}
 				assert.Equal(t, 0, len(c.bucket.Objects("")))
 			})
+		})
+	}
+}
+
+// Whoever can write to a bucket of files must not make the cluster upload its
+// messages there.
+func TestWindow_Forged(t *testing.T) {
+	for key, content := range map[string]string{
+		windowKey: `{"nanoseconds": 9000000000000000000}`,
+		Base{ClusterID: "other", Start: time.UnixMilli(1), Random: "x", Time: time.UnixMilli(1), Size: 1}.doneKey(): "",
+	} {
+		withCluster(t, func(t *testing.T, c *fakeCluster) {
+			c.setWindow(0)
+			time.Sleep(time.Minute)
+			c.apply("secret")
+			c.put(key, []byte(content))
+			time.Sleep(maxPassInterval + time.Minute)
+			assert.Zero(t, c.nodes[0].BackupWindow().Duration)
+			assert.False(t, c.has("secret"))
 		})
 	}
 }

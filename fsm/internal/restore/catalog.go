@@ -12,6 +12,7 @@ import (
 	"example.com/chat/fsm/internal/backup"
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TimeRange is a range of times that can be restored; see offline.TimeRange.
@@ -156,6 +157,13 @@ func (c *Catalog) Warnings(h *History, lastEntry uint64, timeMS int64) (texts []
 	if c.IsReplaced(h) && h.endsBefore(timeMS) {
 		texts = append(texts, fmt.Sprintf("another cluster has replaced cluster %s, but has no backup of that time; "+
 			"if it already ran, its changes are missing", h.ClusterID))
+	}
+	for _, next := range c.Clusters { // the lease is not authenticated, and may be an old copy
+		if h.ClusterID == c.Owner && nodeinfo.IsRestoredFrom(next.ClusterID, h.ClusterID) &&
+			next.StartMS <= timeMS && next.lastUpload.After(h.lastUpload) {
+			texts = append(texts, fmt.Sprintf("cluster %s owns the bucket, but cluster %s was restored from it, and has later "+
+				"changes; if an old copy has replaced the lease, delete the object owner and restore again", h.ClusterID, next.ClusterID))
+		}
 	}
 	if slices.ContainsFunc(h.Log, func(o backup.LogObject) bool {
 		return o.First > lastEntry && !o.Time.IsZero() && o.Time.UnixMilli() < timeMS
