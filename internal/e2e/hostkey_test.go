@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
@@ -97,6 +98,8 @@ func TestHostKey_Rights(t *testing.T) {
 		assert.IsError(t, host.Remove(ctx, "n1"), client.ErrNotAllowed)
 		assert.IsError(t, host.TransferLeadership(ctx, ""), client.ErrNotAllowed)
 		assert.IsError(t, host.Backup(ctx, io.Discard), client.ErrNotAllowed)
+		_, err := host.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{BackupWindow: durationpb.New(0), ConfirmBackupDeletion: true})
+		assert.IsError(t, err, client.ErrNotAllowed)
 
 		for _, token := range []string{"user:ann", "user:sam", hostKey + "x", hostKey[:32], ""} {
 			_, err := newBackend(t, c, token, c.Nodes...).RoomByKey(ctx, "order:1")
@@ -105,7 +108,7 @@ func TestHostKey_Rights(t *testing.T) {
 		asUser := must.Get(client.Dial(ctx, []string{c.Nodes[0].Addr}, client.WithToken(hostKey),
 			client.WithDialer(c.Dialer("backend.sim:8443")), client.WithTrustedNetwork()))
 		defer func() { _ = asUser.Close() }()
-		_, err := asUser.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "from nobody"})
+		_, err = asUser.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "from nobody"})
 		assert.IsError(t, err, client.ErrUnauthenticated)
 
 		assert.NotZero(t, logs.FilterMessage("rejected a call without a host key").Len())

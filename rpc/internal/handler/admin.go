@@ -203,6 +203,10 @@ func (s adminService) UpdateSettings(
 	if err := cmp.Or(editErr, deletionErr, retentionErr, windowErr); err != nil {
 		return nil, err
 	}
+	if window != nil && adminCallerFromContext(ctx).hasHostKey {
+		return nil, fmt.Errorf("%w: a host key cannot change the backup window; "+
+			"use Node.Admin or the credentials of the nodes", chaterr.ErrNotAllowed)
+	}
 	if err := s.options.Bucket.Exists(); err != nil && r.BackupWindow.AsDuration() > 0 {
 		return nil, fmt.Errorf("a backup window needs a bucket on all nodes: %w", err)
 	}

@@ -21,7 +21,8 @@ type adminCaller struct {
 
 	// isTrusted is true for the application, and for callers with a host key or
 	// the credentials of a node. These callers have no account.
-	isTrusted bool
+	isTrusted  bool
+	hasHostKey bool
 }
 
 // adminCallerKey is the context key of an adminCaller.

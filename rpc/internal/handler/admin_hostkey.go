@@ -83,7 +83,7 @@ func (s *Service) authorizeHostKey(ctx context.Context, method string) (context.
 	}
 	c := adminCaller{
 		name: fmt.Sprint("host key ", s.hostKeyOf(ctx)), address: s.loggedAddress(ctx), started: time.Now(),
-		isTrusted: true,
+		isTrusted: true, hasHostKey: true,
 	}
 	return context.WithValue(ctx, adminCallerKey{}, c), nil
 }
