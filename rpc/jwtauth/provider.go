@@ -109,8 +109,8 @@ func (p *provider) fetch(ctx context.Context) error {
 		}
 	}
 	if len(set.keys) == 0 {
-		return fmt.Errorf("fetch the keys from %s: the response (%s) is no JWK Set with a public key for signatures",
-			req.URL.Host, res.Status)
+		return fmt.Errorf("fetch the keys from %s: the response (status %d) is no JWK Set with a public key for signatures",
+			req.URL.Host, res.StatusCode)
 	}
 	p.keys.Store(set)
 	return nil

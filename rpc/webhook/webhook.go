@@ -285,19 +285,23 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil && err != nil {
 		return fmt.Errorf("%s does not respond: %w", req.URL.Host, errRetryLater)
 	} else if err != nil {
-		return fmt.Errorf("%s: %w", req.URL.Host, errors.Unwrap(err))
+		return fmt.Errorf("%s: %.300s", req.URL.Host, errors.Unwrap(err).Error()) // it can quote the response
 	}
 	// Only the status counts, but a connection with an unread body is closed.
-	_, _ = io.CopyN(io.Discard, res.Body, 4<<10)
+	// No timeout applies to an upgraded connection.
+	if res.StatusCode != http.StatusSwitchingProtocols {
+		_, _ = io.CopyN(io.Discard, res.Body, 4<<10)
+	}
 	_ = res.Body.Close()
+	status := fmt.Sprint(res.StatusCode, " ", http.StatusText(res.StatusCode)) // res.Status has any text
 	switch code := res.StatusCode; {
 	case code/100 == 2:
 		return nil
 	case code/100 == 3, code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
-		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, res.Status, errRetryLater)
+		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, status, errRetryLater)
 	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
-		return fmt.Errorf("%s responds with %s", req.URL.Host, res.Status)
+		return fmt.Errorf("%s responds with %s", req.URL.Host, status)
 	default:
-		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, res.Status)
+		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, status)
 	}
 }

@@ -1,11 +1,13 @@
 package webhook
 
 import (
+	"bufio"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -181,6 +183,26 @@ func TestDeliver_Fails(t *testing.T) {
 			err := newProxy(func(string) int { return status }).sender().deliverAll(t.Context(), events)
 			assert.Error(t, err)
 			assert.NotContains(t, err.Error(), "confidential")
+		})
+	}
+}
+
+// A receiver can neither hold a request, nor write into the log.
+func TestDeliver_HostileResponse(t *testing.T) {
+	long := strings.Repeat("x", 1<<20)
+	for _, head := range []string{"HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: x", "HTTP/1.1 500 \x1b" + long, long} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newProxy(nil).options()
+			o.URL, o.Transport = "http://receiver", &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+				node, receiver := net.Pipe()
+				go func() {
+					_, _ = io.ReadAll(must.Get(http.ReadRequest(bufio.NewReader(receiver))).Body)
+					_, _ = io.WriteString(receiver, head+"\r\n\r\n")
+				}()
+				return node, nil
+			}}
+			err := must.Get(newSender(o)).deliverAll(t.Context(), []chat.Event{newEvent("ann", "a")})
+			assert.True(t, err != nil && len(err.Error()) < 1000 && !strings.Contains(err.Error(), "\x1b"), "%.100v", err)
 		})
 	}
 }
