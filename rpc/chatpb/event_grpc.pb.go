@@ -115,6 +115,9 @@ type EventServiceClient interface {
 	//     application knows which client has logged out. So a logout ends all
 	//     streams of the user with the code UNAVAILABLE instead. Resume then, and
 	//     the application accepts or rejects the new stream.
+	//   - STREAM_EXPIRED (UNAVAILABLE): if the application authenticates the
+	//     caller, a stream ends after 10 to 15 minutes, so that the application's
+	//     middleware checks the caller again. Resume at once on the same node.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -149,8 +152,8 @@ type EventServiceClient interface {
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.
-	//   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the
-	//     outcomes of accepted sends. Continue on another node.
+	//   - NO_LEADER, STREAM_EXPIRED (UNAVAILABLE): as for Subscribe. The node first
+	//     returns the outcomes of accepted sends.
 	//   - FAULT (INTERNAL): the node has failed. Continue on another node.
 	Connect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConnectRequest, ConnectResponse], error)
 	// SendSignal sends a short-lived notice, such as "typing", to the other
@@ -317,6 +320,9 @@ type EventServiceServer interface {
 	//     application knows which client has logged out. So a logout ends all
 	//     streams of the user with the code UNAVAILABLE instead. Resume then, and
 	//     the application accepts or rejects the new stream.
+	//   - STREAM_EXPIRED (UNAVAILABLE): if the application authenticates the
+	//     caller, a stream ends after 10 to 15 minutes, so that the application's
+	//     middleware checks the caller again. Resume at once on the same node.
 	//   - OVERLOADED (RESOURCE_EXHAUSTED): the caller reads too slowly while the
 	//     node is busy. Resume.
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION), FAULT
@@ -351,8 +357,8 @@ type EventServiceServer interface {
 	//   - DRAINING (UNAVAILABLE), NODE_REMOVED (FAILED_PRECONDITION): the node is
 	//     shutting down or was removed from the cluster. It first returns the
 	//     outcomes of accepted sends. Continue on another node.
-	//   - NO_LEADER (UNAVAILABLE): as for Subscribe. The node first returns the
-	//     outcomes of accepted sends. Continue on another node.
+	//   - NO_LEADER, STREAM_EXPIRED (UNAVAILABLE): as for Subscribe. The node first
+	//     returns the outcomes of accepted sends.
 	//   - FAULT (INTERNAL): the node has failed. Continue on another node.
 	Connect(grpc.BidiStreamingServer[ConnectRequest, ConnectResponse]) error
 	// SendSignal sends a short-lived notice, such as "typing", to the other

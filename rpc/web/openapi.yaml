@@ -2485,9 +2485,9 @@ paths:
       description: |-
         Reasons, if the request has a backup_window:
 
-          - NOT_ALLOWED (PERMISSION_DENIED) for a user. The backup must survive a
-            stolen account, so only callers without an account change its window.
-          - INVALID (INVALID_ARGUMENT) for a shorter window without
+          - NOT_ALLOWED (PERMISSION_DENIED) for a user or a host key, because the
+            backup must survive the theft of either.
+          - INVALID (INVALID_ARGUMENT) for a shorter window or 0 without
             confirm_backup_deletion.
           - NO_BUCKET if the node has no bucket, unless the window is 0.
 

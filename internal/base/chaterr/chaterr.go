@@ -25,6 +25,10 @@ var (
 	// ErrDraining means that the node is shutting down. Retry on another node.
 	ErrDraining = errors.New("the node is draining")
 
+	// ErrStreamExpired means that a stream has lasted so long that its caller
+	// must be authenticated again. Continue at once on a new stream.
+	ErrStreamExpired = errors.New("the stream has expired; open a new one")
+
 	// ErrOverloaded means that a queue is full, or that too many calls are
 	// running. Retry with backoff.
 	ErrOverloaded = errors.New("overloaded")

@@ -49,6 +49,7 @@ var mappings = []mapping{
 	{chaterr.ErrNoToken, codes.Unavailable, "NO_TOKEN", 0},
 	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
 	{chaterr.ErrDraining, codes.Unavailable, "DRAINING", 100 * time.Millisecond},
+	{chaterr.ErrStreamExpired, codes.Unavailable, "STREAM_EXPIRED", 0},
 	{chaterr.ErrClosed, codes.Unavailable, "CLOSED", 100 * time.Millisecond},
 	{chaterr.ErrNodeRemoved, codes.FailedPrecondition, "NODE_REMOVED", 100 * time.Millisecond},
 	{chaterr.ErrOverloaded, codes.ResourceExhausted, "OVERLOADED", time.Second},

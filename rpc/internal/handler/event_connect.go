@@ -143,14 +143,14 @@ func (c *connectStream) waitForEnd() error {
 	ticker := time.NewTicker(sessionCheckInterval)
 	defer ticker.Stop()
 	sendClosed, sendClosedTimeout := c.sendClosed, (<-chan time.Time)(nil)
-	serving := c.servingContext(c.ctx)
+	serving, checks := c.servingContext(c.ctx), c.newStreamChecks(c.ctx)
 	closeErr := c.checkSession() // the session may have ended before Watch
 	for closeErr == nil {
 		select {
 		case <-session.C:
 			closeErr = c.checkSession()
 		case <-ticker.C:
-			closeErr = c.checkSession()
+			closeErr = cmp.Or(c.checkSession(), checks.count())
 		case <-serving.Done():
 			closeErr = context.Cause(serving)
 		case <-sendClosed:

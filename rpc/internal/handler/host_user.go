@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
@@ -135,6 +136,31 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 		err = chaterr.ErrUnauthenticated
 	}
 	return err
+}
+
+// streamChecks counts down the checks, once in sessionCheckInterval, after which
+// a stream of a host user expires. The zero value never expires.
+//
+// The Authenticator checks a stream with the context of its first request. If it
+// only reads the user that a middleware has put there, it never notices a revoked
+// session. A new stream passes that middleware again.
+type streamChecks int
+
+// newStreamChecks chooses 10 to 14 checks, so that the clients of a restarted node
+// do not all return together.
+func (s *Service) newStreamChecks(ctx context.Context) streamChecks {
+	if s.options.Authenticator == nil || isLocal(ctx) {
+		return 0
+	}
+	return streamChecks(10 + rand.IntN(5))
+}
+
+// count returns [chaterr.ErrStreamExpired] for the last check.
+func (left *streamChecks) count() error {
+	if *left--; *left == 0 {
+		return chaterr.ErrStreamExpired
+	}
+	return nil
 }
 
 // errAuthenticateAgain makes clients retry a call, or resume a subscription.

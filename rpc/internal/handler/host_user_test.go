@@ -53,3 +53,24 @@ func TestHostUser_EraseDeleted(t *testing.T) {
 		t.Errorf("got the account %d, %v", a.ID, err)
 	}
 }
+
+// TestHostUser_StreamExpires: an Authenticator may only read what a middleware
+// has found at the start of a stream. So no stream lasts for ever.
+func TestHostUser_StreamExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, start := newTestHost(t, zap.NewNop()), time.Now()
+		h.options.Authenticator = func(context.Context) (Identity, error) { return Identity{ID: "alice"}, nil }
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+		defer cancel()
+		sends, err := h.tryConnect(ctx, t, testUser{})
+		assert.NoError(t, err)
+		events, _, err := h.subscribe(ctx, testUser{}, "")
+		for err == nil {
+			_, err = events.Recv()
+		}
+		wantStatus(t, "Subscribe", err, codes.Unavailable, "STREAM_EXPIRED")
+		assert.True(t, time.Since(start) >= 10*time.Minute)
+		_, err = sends.Recv()
+		wantStatus(t, "Connect", err, codes.Unavailable, "STREAM_EXPIRED")
+	})
+}

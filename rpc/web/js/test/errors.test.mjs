@@ -2,6 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { ErrorInfoSchema, RetryInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
+import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SendRequestSchema } from "../gen/raftchat/v1/message_pb.ts";
 import { Client, reason, toUser } from "../index.ts";
 
@@ -78,4 +79,21 @@ describe("retries keep the operation ID", { concurrency: true }, () => {
       assert.match(ids[0], /^[0-9A-HJKMNP-TV-Z]{26}$/);
     });
   }
+});
+
+test("a subscription whose stream expires stays live, and with its node", async () => {
+  const envelope = (flags, data) => Buffer.concat([Buffer.of(flags, 0, 0, data.length >> 8, data.length), data]);
+  const frame = toBinary(SubscribeResponseSchema, create(SubscribeResponseSchema, { cursor: "c" }));
+  const end = Buffer.from(`{"error": ${await reject("STREAM_EXPIRED")().text()}}`);
+  const closed = new AbortController();
+  const hosts = [];
+  const fetch = async (url) => {
+    if (hosts.push(new URL(url).host) === 3) closed.abort();
+    return respond(200, "application/connect+proto", Buffer.concat([envelope(0, frame), envelope(2, end)]))();
+  };
+  const states = [];
+  const chat = new Client({ endpoints: ["https://a.example", "https://b.example"], fetch });
+  for await (const _ of chat.events({ signal: closed.signal, onLive: (live) => states.push(live) }));
+  assert.equal(new Set(hosts).size, 1);
+  assert.deepEqual(states, [true]);
 });

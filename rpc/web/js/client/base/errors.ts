@@ -60,6 +60,7 @@ const reasonClasses: Record<string, ErrorClass> = {
   NO_LEADER: "notDone",
   NO_TOKEN: "notDone",
   DRAINING: "notDone",
+  STREAM_EXPIRED: "notDone",
   NODE_REMOVED: "notDone",
   CLOSED: "notDone",
   FAULT: "notDone",

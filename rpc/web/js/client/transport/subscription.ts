@@ -152,6 +152,7 @@ async function* readStreams(
       const { error, errorClass } = failure;
       cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not responded`) : error;
       if (tokens?.markFailed(failure)) continue;
+      if (firstFrameTime && error.reason === "STREAM_EXPIRED") continue;
       // A node that cannot flush its response ends the stream by itself.
       if ((polls || firstFrameTime) && error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut) {
         // Polling continues if the frames have arrived only at the end. It also
