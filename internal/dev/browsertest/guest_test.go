@@ -226,6 +226,7 @@ func TestGuest_Formulas(t *testing.T) {
 		`\def\a{\a\a}\a`, `\begin{alignedat} {999999999} a \end{alignedat}`, `\eqref{a} \label{b}`, `\rule{9999em}{9999em}`,
 		`\color{url(https://evil.example)} x`, `\pmb{x} \sideset{_a}{_b}\sum`,
 		strings.Repeat(`\left(\frac{`, 80) + "x" + strings.Repeat(`}{1}\right)`, 80),
+		strings.Repeat(`\cancelto{0}{`, 16) + "x" + strings.Repeat("}", 16),
 	} {
 		tab.waitFor(`$('.row[data-id="%d"] chat-formula')`, room.post(client.Draft{Text: "$$" + tex + "$$"}))
 	}

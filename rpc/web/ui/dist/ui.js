@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-U6GSMCHT.js";
-export * from "./ui/index-DG57MU6J.js";
+import "./ui/chunk-4XDB62ZR.js";
+export * from "./ui/index-ALFY3IX4.js";

@@ -5,6 +5,23 @@ import temml from "temml";
 // The time of the layout grows with these numbers.
 const maxElements = 1500;
 const maxDepth = 40;
+// A parse tree has more objects than its formula has elements.
+const maxWork = 4 * maxElements;
+
+/** Temml builds the content of these nodes several times, so nested ones take exponential time. */
+const repeating = ["cancelto", "lap", "stackedArrow"];
+
+/** isCheap reports whether a parse tree builds in little time. mathml.test.mjs tries each command. */
+export function isCheap(tree: unknown): boolean {
+  let work = 0;
+  const visit = (node: unknown, times: number): boolean => {
+    if (typeof node !== "object" || !node) return true;
+    work += times;
+    const factor = "type" in node && repeating.includes(node.type as string) ? 4 : 1;
+    return work <= maxWork && Object.entries(node).every(([key, v]) => key === "loc" || visit(v, times * factor));
+  };
+  return visit(tree, 1);
+}
 
 /**
  * Macros and a number of columns can multiply the work without a limit. Links,
@@ -19,8 +36,10 @@ export function toMathML(tex: string, displayMode: boolean): Element | undefined
   // Braces and comments could split the name of an environment.
   if (forbidden.test(tex) || /\\begin(?!\{[a-zA-Z]+\*?\})/.test(tex)) return;
   const box = document.createElement("span");
+  const source = tex.replaceAll("\\pmb", "\\boldsymbol");
   try {
-    temml.render(tex.replaceAll("\\pmb", "\\boldsymbol"), box, { displayMode, throwOnError: true, maxSize: [20, 200] });
+    if (!isCheap(temml.__parse(source, { displayMode }))) return;
+    temml.render(source, box, { displayMode, throwOnError: true, maxSize: [20, 200] });
   } catch {
     return;
   }
