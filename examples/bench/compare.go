@@ -79,7 +79,7 @@ func (c *comparison) run(ctx context.Context) (err error) {
 		title := fmt.Sprintf("%s %s (took %v)", p.Name, formatFlags(p), time.Since(start).Round(time.Second))
 		err = errors.Join(err, c.print(fmt.Sprintf("\n%s\n\n%s", title, formatProfile(p, c.results))))
 	}
-	return errors.Join(err, c.print("\n"+formatTargets(c.results)), c.saveResults())
+	return errors.Join(err, c.saveResults())
 }
 
 // buildColumns builds the drivers of a profile. With -before, the second column

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -37,9 +36,6 @@ func TestFormatProfile_Medians(t *testing.T) {
 `
 	if got := formatProfile(must.Get(harness.FindProfile("send")), all); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
-	}
-	if got, want := formatTargets(all), "| 2 | 0.5 to 4 | ≥ 1 | met |\n"; !strings.HasSuffix(got, want) {
-		t.Errorf("got\n%swant the end %s", got, want)
 	}
 }
 
@@ -76,23 +72,6 @@ More
 	}
 }
 
-func TestChooseTicks(t *testing.T) {
-	for _, tt := range []struct {
-		low, high float64
-		isLog     bool
-		want      []float64
-	}{
-		{800, 34_000, false, []float64{0, 10_000, 20_000, 30_000, 40_000}},
-		{5, 5, false, []float64{0, 1, 2, 3, 4, 5}},
-		{1.2, 110, true, []float64{1, 10, 100, 1000}},
-		{1, 1, true, []float64{1, 10}},
-	} {
-		if got := chooseTicks(tt.low, tt.high, tt.isLog); !slices.Equal(got, tt.want) {
-			t.Errorf("%+v: got %v", tt, got)
-		}
-	}
-}
-
 // TestChart_FewResults expects valid XML without NaN while a run has only its
 // first figure.
 func TestChart_FewResults(t *testing.T) {
@@ -103,16 +82,6 @@ func TestChart_FewResults(t *testing.T) {
 		err = xml.Unmarshal([]byte(svg), new(struct{}))
 		if err != nil || strings.Contains(svg, "NaN") || !strings.Contains(svg, "<circle") {
 			t.Errorf("got %v, want a chart with a point:\n%s", err, svg)
-		}
-	}
-}
-
-func TestFormatNumber(t *testing.T) {
-	for value, want := range map[float64]string{
-		0: "0", 0.4567: "0.457", 12.34: "12.3", 99.96: "100", 123.4: "123", -123.4: "-123", 1234567: "1,234,567",
-	} {
-		if got := formatNumber(value); got != want {
-			t.Errorf("%v: got %q, want %q", value, got, want)
 		}
 	}
 }

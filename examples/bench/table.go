@@ -3,12 +3,11 @@
 package main
 
 import (
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/examples/internal/chart"
 )
 
 // formatProfile returns the results of a profile as a Markdown table, or the
@@ -41,13 +40,13 @@ func formatSystems(all results, profile string, systems []string) string {
 	text := formatHeader(header...)
 	for _, figure := range distinct(all, func(r result) string { return r.figure }) {
 		for _, n := range all.sizes() {
-			cells := []string{figure, formatNumber(float64(n))}
+			cells := []string{figure, chart.FormatNumber(float64(n))}
 			for _, system := range systems {
-				cells = append(cells, formatNumber(all.median(series{profile, n, system, figure})))
+				cells = append(cells, chart.FormatNumber(all.median(series{profile, n, system, figure})))
 			}
 			for _, other := range systems[1:] {
 				ratios := all.ratios(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
-				cells = append(cells, formatNumber(median(ratios)))
+				cells = append(cells, chart.FormatNumber(median(ratios)))
 			}
 			text += formatCells(cells...)
 		}
@@ -59,13 +58,13 @@ func formatSystems(all results, profile string, systems []string) string {
 func formatSizes(all results, s series) string {
 	header := []string{"figure"}
 	for _, n := range all.sizes() {
-		header = append(header, "n = "+formatNumber(float64(n)))
+		header = append(header, "n = "+chart.FormatNumber(float64(n)))
 	}
 	text := formatHeader(header...)
 	for _, s.figure = range distinct(all, func(r result) string { return r.figure }) {
 		cells := []string{s.figure}
 		for _, s.n = range all.sizes() {
-			cells = append(cells, formatNumber(all.median(s)))
+			cells = append(cells, chart.FormatNumber(all.median(s)))
 		}
 		text += formatCells(cells...)
 	}
@@ -77,19 +76,3 @@ func formatHeader(cells ...string) string {
 }
 
 func formatCells(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
-
-// formatNumber returns a value with three digits, or as an integer if it has
-// more digits. It returns the empty string for NaN.
-func formatNumber(value float64) string {
-	switch {
-	case math.IsNaN(value):
-		return ""
-	case math.Abs(value) < 100:
-		return strconv.FormatFloat(value, 'g', 3, 64)
-	}
-	digits := strconv.FormatFloat(value, 'f', 0, 64)
-	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
