@@ -197,7 +197,7 @@ func reference(root *cobra.Command) string {
 		}
 	}
 	b.WriteString("\n## Shared flags\n\nThe tools for a running cluster accept these flags, and read the same variables as [admin](#admin).\n" +
-		"The tools for backups and stopped nodes accept only `--json`.\n" +
+		"Of these flags, the tools for backups and stopped nodes use only `--json`.\n" +
 		"Tools with `--config-file` accept all settings of a [node](#node), and tools for backups read its `CHAT_BACKUP_KEY`.\n")
 	block(shared.FlagUsagesWrapped(100))
 	return b.String()
