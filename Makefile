@@ -16,7 +16,7 @@ BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint test test-browser test-deploy test-hosts systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts soak fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -87,11 +87,18 @@ long-test:
 	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
 	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
 
-# long-s3 runs the contract of a bucket and the disaster test on four real S3 servers, of which CI has two. It needs micromamba.
+# long-s3 runs the contract of a bucket and the disaster test on four real S3 servers, of which CI has two, and a short soak
+# test. It needs micromamba.
+TEST_WITH_S3 = PATH="$(BIN)/s3/bin:$$PATH" CHAT_S3=required $(GO) test -tags long -count=1
 long-s3:
 	.ci/install-s3 minio rclone garage weed
-	PATH="$(BIN)/s3/bin:$$PATH" CHAT_S3=required $(GO) test -tags long -count=1 -run '^Test(Servers|Disaster)$$' \
-		./fsm/bucket/s3 ./examples/standalone
+	$(TEST_WITH_S3) -timeout 1h -run '^Test(Servers|Disaster|Soak)$$' ./fsm/bucket/s3 ./examples/standalone ./examples/internal/soaktest
+
+# soak runs all features together while a node fails each minute, and draws the chart of the reference. It needs micromamba.
+SOAK ?= 1h
+soak:
+	.ci/install-s3 minio
+	$(TEST_WITH_S3) -timeout 0 -v ./examples/internal/soaktest -duration $(SOAK) -chart $(CURDIR)/examples/docs/pictures/soak.svg
 
 long-race:
 	$(RACE) ./...

@@ -39,6 +39,9 @@ const (
 // startTimeout limits the start of a server. It is no assertion on speed.
 const startTimeout = 2 * time.Minute
 
+// portsEach is the number of ports that a server may need.
+const portsEach = 8
+
 // Server is a process of an S3 server on loopback, with one empty bucket.
 type Server struct {
 	// Name is "MinIO", "rclone", "Garage" or "SeaweedFS".
@@ -60,29 +63,40 @@ type Server struct {
 // unless CHAT_S3 is "required".
 func Run(t *testing.T, f func(*testing.T, *Server)) {
 	t.Helper()
-	if os.Getenv("CHAT_S3") != "required" {
-		t.Skip("needs real S3 servers; set CHAT_S3=required")
-	}
-	accessKey, secretKey := "GK"+randomHex(12), randomHex(32) // as Garage demands
-	t.Setenv("AWS_ACCESS_KEY_ID", accessKey)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", secretKey)
+	setCredentials(t)
 	used := programs[:heavy.Choose(2, len(programs))]
-	const portsEach = 8
 	ports := freePorts(len(used) * portsEach)
 	for i, p := range used {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			s := &Server{Name: p.name, AccessKey: accessKey, SecretKey: secretKey, t: t, dir: t.TempDir()}
-			s.ports = ports[i*portsEach:][:portsEach]
-			s.Endpoint = "http://" + s.addr(0)
-			s.start(p)
-			f(t, s)
+			f(t, start(t, p, ports[i*portsEach:][:portsEach]))
 		})
 	}
 }
 
+// StartMinIO is [Run] for a test that needs only one server.
+func StartMinIO(t *testing.T) *Server {
+	t.Helper()
+	setCredentials(t)
+	return start(t, programs[0], freePorts(portsEach))
+}
+
+func setCredentials(t *testing.T) {
+	t.Helper()
+	if os.Getenv("CHAT_S3") != "required" {
+		t.Skip("needs real S3 servers; set CHAT_S3=required")
+	}
+	t.Setenv("AWS_ACCESS_KEY_ID", "GK"+randomHex(12)) // as Garage demands
+	t.Setenv("AWS_SECRET_ACCESS_KEY", randomHex(32))
+}
+
 // start starts the process, which ends with the test.
-func (s *Server) start(p program) {
+func start(t *testing.T, p program, ports []string) *Server {
+	s := &Server{
+		Name: p.name, AccessKey: os.Getenv("AWS_ACCESS_KEY_ID"), SecretKey: os.Getenv("AWS_SECRET_ACCESS_KEY"),
+		t: t, dir: t.TempDir(), ports: ports,
+	}
+	s.Endpoint = "http://" + s.addr(0)
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	s.must(err)
 	cmd := p.command(s)
@@ -105,6 +119,7 @@ func (s *Server) start(p program) {
 		text, _ := os.ReadFile(log.Name())
 		s.t.Fatalf("%s does not start: %v\n%s", s.Name, err, text)
 	}
+	return s
 }
 
 // command returns a command in the directory of the server. It inherits no

@@ -1,0 +1,140 @@
+//go:build linux && long
+
+package soaktest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/membership/cluster"
+)
+
+// process is the node at one address. It gets a new ID when it is replaced.
+type process struct {
+	nodeConfig
+	cmd *exec.Cmd
+}
+
+// freeAddresses returns distinct addresses whose ports are below those of
+// outgoing connections, so that no connection takes one while its node is down.
+func freeAddresses(n int) (addresses []string) {
+	for len(addresses) < n {
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10_000+rand.IntN(20_000))); err == nil {
+			defer func() { _ = l.Close() }() // nobody has connected
+			addresses = append(addresses, l.Addr().String())
+		}
+	}
+	return addresses
+}
+
+// start starts or restarts a process, which ends with the test.
+func (s *soak) start(p *process) {
+	log := must.Get(os.OpenFile(filepath.Join(s.dir, p.ID+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+	defer func() { _ = log.Close() }() // the process has its own descriptor
+	cmd := exec.Command(must.Get(os.Executable()))
+	cmd.Env = append(os.Environ(), nodeVariable+"="+string(must.Get(json.Marshal(p.nodeConfig))))
+	cmd.Stdout, cmd.Stderr = log, log
+	must.Get(cmd.StdinPipe())
+	assert.NoError(s, cmd.Start())
+	p.cmd = cmd
+	s.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // it may have ended
+}
+
+// kill kills a process, which must not have exited by itself.
+func (s *soak) kill(p *process) {
+	_, _ = p.cmd.Process.Kill(), p.cmd.Wait() // the state has the result
+	if p.cmd.ProcessState.Exited() {
+		s.Fatalf("%s has ended with %v", p.ID, p.cmd.ProcessState)
+	}
+}
+
+// injectFault makes a node fail for some seconds, and waits until the cluster
+// has healed. The four kinds of faults take turns, and every other turn is at
+// the leader. The first process is only paused.
+func (s *soak) injectFault(number int) (description string) {
+	const pause, restart, newDisk, newMachine, kinds = 0, 1, 2, 3, 4
+	kind, isLeader := number%kinds, number/kinds%2 == 0
+	p := s.nodes[1+rand.IntN(2)]
+	if kind == pause {
+		p = s.nodes[rand.IntN(3)]
+	}
+	leader, role := p, "the leader"
+	for !isLeader && leader == p {
+		leader, role = s.nodes[rand.IntN(3)], "a follower"
+	}
+	s.until(leader.ID+" leads", func(ctx context.Context) error { return s.operator.TransferLeadership(ctx, leader.ID) })
+
+	id, downtime := p.ID, time.Duration(2+rand.IntN(14))*time.Second
+	if kind == pause {
+		assert.NoError(s, p.cmd.Process.Signal(syscall.SIGSTOP))
+		time.Sleep(downtime)
+		assert.NoError(s, p.cmd.Process.Signal(syscall.SIGCONT))
+	} else {
+		s.kill(p)
+		time.Sleep(downtime)
+		if kind != restart {
+			assert.NoError(s, os.RemoveAll(p.DataDir))
+			p.Expect = 0
+		}
+		if kind == newMachine {
+			p.ID = fmt.Sprint(id[:1], number)
+		}
+		s.start(p)
+	}
+	if kind == newMachine {
+		s.until(id+" is removed", func(ctx context.Context) error { return s.operator.Remove(ctx, id) })
+	}
+	s.waitForThreeVoters()
+	verb := [kinds]string{pause: "paused", restart: "killed", newDisk: "wiped", newMachine: "replaced"}[kind]
+	return fmt.Sprintf("%s %s, %s, for %v", verb, id, role, downtime)
+}
+
+func (s *soak) waitForThreeVoters() {
+	s.untilStatus("three voters respond", s.operator.Status, func(status cluster.Status) bool {
+		isMissing := func(p *process) bool {
+			return !slices.ContainsFunc(status.Servers, func(v cluster.Server) bool { return v.ID == p.ID && v.Alive })
+		}
+		return status.FailuresTolerated == 1 && len(status.Servers) == 3 && !slices.ContainsFunc(s.nodes, isMissing)
+	})
+}
+
+func (s *soak) untilStatus(
+	condition string, request func(context.Context) (cluster.Status, error), isMet func(cluster.Status) bool,
+) {
+	s.Helper()
+	s.until(condition, func(ctx context.Context) error {
+		status, err := request(ctx)
+		if err == nil && !isMet(status) {
+			err = fmt.Errorf("the status is %+v", status)
+		}
+		return err
+	})
+}
+
+// until retries a call until it succeeds, and ends the test if it never does.
+func (s *soak) until(condition string, call func(context.Context) error) {
+	s.Helper()
+	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+		err := call(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if time.Since(start) > 10*time.Minute {
+			s.Fatalf("it is still not true that %s: %v", condition, err)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+//go:build linux && long
+
+package soaktest
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"time"
+
+	"example.com/chat/examples/internal/chart"
+)
+
+const sampleInterval = 20 * time.Second
+
+// resources are what must level off in the node that is never restarted. The
+// allowance is for noise, and for caches that fill up slowly.
+var resources = []struct {
+	title     string
+	of        func(usage) float64
+	allowance float64
+}{
+	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 32},
+	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 8},
+	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 15},
+	{"File descriptors", func(u usage) float64 { return u.Descriptors }, 10},
+}
+
+// record samples the nodes and the sends until ctx ends. The first panels of
+// the chart are those of resources.
+func (s *soak) record(ctx context.Context) chart.Chart {
+	c := chart.Chart{XTitle: "minutes", Names: []string{"never restarted", "second node", "third node"}}
+	for i := range 5 {
+		c.XTicks = append(c.XTicks, duration.Minutes()*float64(i)/4)
+	}
+	for _, r := range resources {
+		c.Panels = append(c.Panels, chart.Panel{Title: r.title, Lines: make([][]chart.Point, len(s.addresses))})
+	}
+	var median, slowest []chart.Point
+	for start, tick := time.Now(), time.Tick(sampleInterval); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			c.Panels = append(c.Panels, chart.Panel{Title: "Median send in the cluster, ms", Lines: [][]chart.Point{median}},
+				chart.Panel{Title: "Slowest send in the cluster, s", Lines: [][]chart.Point{slowest}})
+			return c
+		}
+		minute := time.Since(start).Minutes()
+		for node, address := range s.addresses {
+			if u, err := requestUsage(address); err == nil { // otherwise the node is down
+				for i, r := range resources {
+					c.Panels[i].Lines[node] = append(c.Panels[i].Lines[node], chart.Point{X: minute, Y: r.of(u)})
+				}
+			}
+		}
+		if all := s.ledger.takeLatencies(); len(all) > 0 {
+			median = append(median, chart.Point{X: minute, Y: all[len(all)/2].Seconds() * 1000})
+			slowest = append(slowest, chart.Point{X: minute, Y: all[len(all)-1].Seconds()})
+		}
+	}
+}
+
+func requestUsage(address string) (u usage, err error) {
+	resp, err := (&http.Client{Timeout: 2 * time.Second}).Get("http://" + address + "/usage")
+	if err != nil {
+		return u, err
+	}
+	defer func() { _ = resp.Body.Close() }() // only read
+	err = json.NewDecoder(resp.Body).Decode(&u)
+	return u, err
+}
+
+// checkLevels compares the medians of the last two quarters of the test. A
+// shorter test than an hour only logs them, because the caches are still empty.
+func (s *soak) checkLevels(c chart.Chart) {
+	for i, r := range resources {
+		var medians [4]float64
+		line := c.Panels[i].Lines[0]
+		for quarter := range medians {
+			var values []float64
+			for _, p := range line[len(line)*quarter/4 : len(line)*(quarter+1)/4] {
+				values = append(values, p.Y)
+			}
+			if slices.Sort(values); len(values) > 0 {
+				medians[quarter] = values[len(values)/2]
+			}
+		}
+		s.Logf("%s, medians of the four quarters: %.0f", r.title, medians)
+		if *duration >= time.Hour && medians[3] > medians[2]+r.allowance {
+			s.Errorf("%s: the node that is never restarted does not level off", r.title)
+		}
+	}
+}
