@@ -231,7 +231,7 @@ func makeGoldenLog(t *testing.T, seed uint64) (logs []*raft.Log, complete bool) 
 		i := uint64(len(logs) + 1)
 		l := &raft.Log{Index: i, Term: 1 + i/50, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(servers)}
 		var cs []*state.Command
-		if i > 1 && g.IntN(30) > 0 {
+		if i > 1 && (i <= 3 || g.IntN(30) > 0) { // entries 2 and 3 form the cluster, and raise its level
 			cs = g.nextCommands(t, i)
 			l = newEntry(t, i, g.now, cs...)
 		}

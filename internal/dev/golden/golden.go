@@ -23,13 +23,16 @@ func Path(level int, name string) string {
 
 // ShouldWrite reports whether a test has to write the golden files of its
 // package for the current level. It ends the test if that would replace the
-// files of a released level.
+// files of a released level, or if they are missing and nobody writes them.
 func ShouldWrite(t testing.TB, level int) bool {
 	t.Helper()
+	files, _ := filepath.Glob(Path(level, "*")) // the pattern is valid
 	if !*write {
+		if len(files) == 0 {
+			t.Fatalf("level %d has no golden files; see Feature levels in CONTRIBUTING.md", level)
+		}
 		return false
 	}
-	files, _ := filepath.Glob(Path(level, "*")) // the pattern is valid
 	if released, _ := Released(t); level <= released && len(files) > 0 {
 		t.Fatalf("level %d is released, so %v must stay; see Feature levels in CONTRIBUTING.md", level, files)
 	}

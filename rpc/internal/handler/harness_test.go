@@ -23,6 +23,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/state"
@@ -81,7 +82,10 @@ func newReplica(t testing.TB) *fakeReplica {
 	if r.state, err = state.Open(db, state.CurrentLevel); err != nil {
 		t.Fatal(err)
 	}
-	r.mustPropose(state.Actor{}, &state.FormCluster{ClusterId: "c"})
+	form := must.Get(state.NewCommand(state.Actor{}, nil, &state.FormCluster{ClusterId: "c"}))
+	raise := must.Get(state.NewCommand(state.Actor{}, nil, &state.RaiseLevel{Level: state.CurrentLevel}))
+	_, _, err = r.apply(form, raise)
+	assert.NoError(t, err)
 	return r
 }
 
