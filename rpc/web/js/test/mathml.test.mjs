@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import temml from "temml";
-import { isCheap } from "../ui/message/mathml.ts";
+import { isCheap, toMathML } from "../ui/message/mathml.ts";
 
 test("no command of Temml multiplies its output when it is nested", (t) => {
   for (const method of ["log", "error", "warn"]) t.mock.method(console, method, () => {}); // for \message
@@ -23,6 +23,12 @@ test("no command of Temml multiplies its output when it is nested", (t) => {
       assert.ok(output.split("ξ").length < 100, tex);
     }
   }
+});
+
+test("nested chemical formulas are not even parsed", () => {
+  let tex = "y".repeat(301);
+  for (let i = 0; i < 14; i++) tex = `\\ce{^{$${tex}$}a}`;
+  assert.equal(toMathML(tex, false), undefined); // further on, it would need a document
 });
 
 test("common formulas with such commands are cheap", () => {

@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-4XDB62ZR.js";
-export * from "./ui/index-ALFY3IX4.js";
+import "./ui/chunk-2C3Z3I7I.js";
+export * from "./ui/index-GRARVB77.js";

@@ -31,10 +31,14 @@ export function isCheap(tree: unknown): boolean {
 const forbidden =
   /\\([gex]?def|(future)?let|(re)?newcommand|providecommand|sideset)(?![a-zA-Z])|(?<!\\end\{)align(ed)?at(?!\*?\}\{\d\})/;
 
+/** Nested chemical formulas take exponential time in the parser already. */
+const maxChemicals = 6;
+
 /** toMathML returns undefined for TeX that is wrong, or too much work. */
 export function toMathML(tex: string, displayMode: boolean): Element | undefined {
   // Braces and comments could split the name of an environment.
   if (forbidden.test(tex) || /\\begin(?!\{[a-zA-Z]+\*?\})/.test(tex)) return;
+  if (tex.split(/\\(?:ce|pu)(?![a-zA-Z])/).length - 1 > maxChemicals) return;
   const box = document.createElement("span");
   const source = tex.replaceAll("\\pmb", "\\boldsymbol");
   try {
