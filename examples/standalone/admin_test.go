@@ -210,7 +210,9 @@ func (t *adminTest) checkSettings() {
 	t.want("update-settings --backup-window 30d", "backup-window +30d")
 	t.want("update-settings --backup-window 1m", "from 30d to 1m0s, and delete .*\nnothing was done")
 	t.want("update-settings --backup-window 0", "delete the whole backup.*\nnothing was done")
-	t.want("update-settings --backup-window 0 --yes", "backup-window +no continuous backup")
+	for range 2 { // the second call would delete a backup that the cluster has only found
+		t.want("update-settings --backup-window 0 --yes", "backup-window +no continuous backup")
+	}
 	t.want("update-settings --edit-window 0 --delete-window 5m --guests-allowed --registration-closed", "(?s)no limit.*5m.*true.*true")
 	t.want("update-settings --guests-allowed=false --json", `"guests_allowed":false,"registration_closed":true`)
 }

@@ -36,8 +36,8 @@ const (
 // Dir is a [Bucket] in a directory. Each object is a file whose path is its
 // key, so ordinary tools can copy a Dir to S3 and back.
 //
-// A Dir follows no symbolic link that leaves the directory, so whoever can write
-// there reaches no other file of a node.
+// An access fails at a symbolic link in the directory that is absolute or leaves
+// it, so whoever can write there reaches no other file of a node.
 //
 // Processes of the same user can share the directory, and no other user can
 // read its objects. A network file system must show each change to all machines

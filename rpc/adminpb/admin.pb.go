@@ -1964,7 +1964,7 @@ type UpdateSettingsRequest struct {
 	// See GetSettingsResponse.backup_window. A shorter window deletes the older
 	// part of the backup, and 0 deletes the whole backup.
 	BackupWindow *durationpb.Duration `protobuf:"bytes,12,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
-	// Confirms that a shorter backup_window deletes data permanently.
+	// Confirms that a shorter backup_window, or 0, deletes data permanently.
 	ConfirmBackupDeletion bool `protobuf:"varint,13,opt,name=confirm_backup_deletion,json=confirmBackupDeletion,proto3" json:"confirm_backup_deletion,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache

@@ -5581,7 +5581,7 @@ definitions:
           part of the backup, and 0 deletes the whole backup.
       confirmBackupDeletion:
         type: boolean
-        description: Confirms that a shorter backup_window deletes data permanently.
+        description: Confirms that a shorter backup_window, or 0, deletes data permanently.
     description: |-
       UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
       A field that is not set does not change. Each duration is 0 or at least a

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/chat/internal/peer/nodeinfo"
@@ -14,6 +15,9 @@ type progress struct {
 	progressState
 	// completeAt is a time before which all applied entries can be restored.
 	completeAt time.Time
+	// hasFoundBackup is true while this node leads without a window, and keeps a
+	// backup that it has found in the bucket.
+	hasFoundBackup atomic.Bool
 }
 
 type progressState struct {

@@ -260,6 +260,12 @@ func (u *Uploader) findDelay() []cluster.Finding {
 			"the cluster has a backup window, but this node has no bucket, so it cannot continue the backup",
 			"give all nodes the bucket of the cluster")}
 	}
+	if u.progress.hasFoundBackup.Load() {
+		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+			"the bucket has a continuous backup, but the cluster has no window, so the backup neither continues "+
+				"nor expires, and deleted text and files stay there",
+			"set a backup window to continue the backup, or set the window 0 to delete it")}
+	}
 	status, s := u.Status(), u.progress.get()
 	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxFailure {
 		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
@@ -291,12 +297,13 @@ func (u *Uploader) explainAge(age time.Duration) (text, fix string) {
 }
 
 // termLoop runs a keeper during each term in which this node leads, and starts
-// it again if the window changes.
+// it again if the window is set.
 func (u *Uploader) termLoop(ctx context.Context) {
 	r := u.options.Replica
 	for wait.Sleep(ctx, pollInterval) {
 		k := &keeper{Options: u.options, progress: u.progress, clusterID: u.options.State.ClusterID(), term: r.Term()}
-		if k.Window = u.window(); !k.leads() || k.clusterID == "" {
+		setting := u.options.State.BackupWindow()
+		if k.Window = setting.Duration; !k.leads() || k.clusterID == "" {
 			continue
 		}
 		termCtx, cancel := context.WithCancel(ctx)
@@ -306,7 +313,7 @@ func (u *Uploader) termLoop(ctx context.Context) {
 		} else {
 			running.Go(func() { k.runWithoutWindow(termCtx) })
 		}
-		for wait.Sleep(ctx, pollInterval) && k.leads() && k.Window == u.window() {
+		for wait.Sleep(ctx, pollInterval) && k.leads() && setting == u.options.State.BackupWindow() {
 		}
 		cancel()
 		running.Wait()

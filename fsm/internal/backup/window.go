@@ -125,8 +125,6 @@ func (k *keeper) settingToStore() storedWindow {
 // keepLongerWindow returns the window that replaces the setting w.
 func (k *keeper) keepLongerWindow(ctx context.Context, w storedWindow, longer time.Duration) (storedWindow, error) {
 	if w.Duration == 0 {
-		k.Logger.Warn("the bucket has a backup, but the cluster has no window and does not continue it",
-			zap.String("next_step", "set a backup window to continue it, or set the window 0 to delete it"))
 		w.Duration, w.IsFound = longer, true
 		return w, nil
 	}
@@ -166,6 +164,7 @@ func (k *keeper) readWindow(ctx context.Context) (stored storedWindow, _ error) 
 
 // runWithoutWindow is run for a cluster that has no window, until ctx ends.
 func (k *keeper) runWithoutWindow(ctx context.Context) {
+	defer k.progress.hasFoundBackup.Store(false)
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
 		done, err := k.deleteBackup(ctx)
 		if errors.Is(err, chaterr.ErrNoBucket) { // package fencing reports the other owner
@@ -183,7 +182,8 @@ func (k *keeper) runWithoutWindow(ctx context.Context) {
 // the backup off. done is true if nothing was left: another node may still have
 // been uploading while the objects were listed.
 func (k *keeper) deleteBackup(ctx context.Context) (done bool, _ error) {
-	if w, err := k.agreeOnWindow(ctx); err != nil || w.Duration > 0 || w.Revision == 0 {
+	w, err := k.agreeOnWindow(ctx)
+	if k.progress.hasFoundBackup.Store(w.IsFound); err != nil || w.Duration > 0 || w.Revision == 0 {
 		return true, err
 	}
 	if !k.Bucket.MayDelete() {

@@ -84,10 +84,9 @@ func TestWindow_EarlierState(t *testing.T) {
 					assert.Equal(t, time.Hour, c.nodes[0].BackupWindow().Duration)
 				}
 				c.setWindow(0)
-				if time.Sleep(time.Minute); test.want == 0 {
-					time.Sleep(maxPassInterval)
-				}
+				time.Sleep(time.Minute)
 				assert.Equal(t, 0, len(c.bucket.Objects("")))
+				assert.Zero(t, c.nodes[0].uploader.Findings())
 			})
 		})
 	}
@@ -108,6 +107,7 @@ func TestWindow_Forged(t *testing.T) {
 			time.Sleep(maxPassInterval + time.Minute)
 			assert.Zero(t, c.nodes[0].BackupWindow().Duration)
 			assert.False(t, c.has("secret"))
+			c.nodes[0].expectBehind("the cluster has no window")
 		})
 	}
 }

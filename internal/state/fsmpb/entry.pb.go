@@ -5845,7 +5845,7 @@ type AdminUpdateSettings struct {
 	Settings *Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// 0 turns the backup off. An operator account cannot set this field.
 	BackupWindowMs *int64 `protobuf:"varint,2,opt,name=backup_window_ms,json=backupWindowMs,proto3,oneof" json:"backup_window_ms,omitempty"`
-	// Required if backup_window_ms is below the present window.
+	// Required if backup_window_ms is 0, or below the present window.
 	ConfirmBackupDeletion bool `protobuf:"varint,3,opt,name=confirm_backup_deletion,json=confirmBackupDeletion,proto3" json:"confirm_backup_deletion,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache

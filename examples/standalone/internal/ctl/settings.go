@@ -68,10 +68,11 @@ func confirmRetention(c *call, old *chatpb.Settings) error {
 	}
 }
 
-// confirmBackupWindow requires --yes if the backup window becomes shorter.
+// confirmBackupWindow requires --yes if the backup window becomes shorter, or
+// is set to 0.
 func confirmBackupWindow(c *call, old *durationpb.Duration) error {
 	next := c.settings.BackupWindow
-	if next == nil || next.AsDuration() >= old.AsDuration() {
+	if next == nil || next.AsDuration() > 0 && next.AsDuration() >= old.AsDuration() {
 		return nil
 	}
 	c.settings.ConfirmBackupDeletion = c.yes

@@ -1059,7 +1059,7 @@ export type UpdateSettingsRequest = Message<"raftchat.admin.v1.UpdateSettingsReq
   backupWindow?: Duration | undefined;
 
   /**
-   * Confirms that a shorter backup_window deletes data permanently.
+   * Confirms that a shorter backup_window, or 0, deletes data permanently.
    *
    * @generated from field: bool confirm_backup_deletion = 13;
    */
