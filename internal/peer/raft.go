@@ -26,9 +26,11 @@ import (
 // that they never wait behind them. Calls from all tunnels arrive at one
 // Consumer, unchecked: package rafttransport stands between it and raft.
 type RaftTransport struct {
-	*raft.NetworkTransport
-	bulk      *raft.NetworkTransport
+	*raft.NetworkTransport // only receives
+
+	callers   raftCallers
 	bulkLayer bulkStreamLayer
+	closeBulk func() error
 	raft      atomic.Pointer[raft.Raft] // nil before Bind
 
 	// mutedUntil is the end of [RaftTransport.Mute], in nanoseconds since 1970.
@@ -96,9 +98,16 @@ func NewRaftTransport(
 			MsgpackUseNewTimeFormat: true,
 		})
 	}
-	controlTransport := newTransport(controlStreamLayer{control}, 2*heartbeat)
+	newCaller := func() *raftCaller {
+		return &raftCaller{
+			control: newTransport(dialOnly{controlStreamLayer{control}, make(chan struct{})}, 2*heartbeat),
+			bulk:    newTransport(dialOnly{bulkLayer, make(chan struct{})}, 0),
+		}
+	}
 	return &RaftTransport{
-		NetworkTransport: controlTransport, bulk: newTransport(bulkLayer, 0), bulkLayer: bulkLayer,
+		NetworkTransport: newTransport(control, 2*heartbeat),
+		callers:          raftCallers{create: newCaller, byTarget: map[raft.ServerAddress]*raftCaller{}},
+		bulkLayer:        bulkLayer, closeBulk: sync.OnceValue(bulkLayer.Close),
 		unreachable: map[raft.ServerID]chan struct{}{}, failures: map[raft.ServerID]*failurePeriod{},
 		logger: t.options.Logger,
 	}
@@ -141,7 +150,7 @@ func (r *RaftTransport) RequestVote(
 ) error {
 	named := *req
 	named.Addr = []byte(dialTarget(raft.ServerID(req.ID), raft.ServerAddress(req.Addr)))
-	return r.NetworkTransport.RequestVote(id, dialTarget(id, a), &named, resp)
+	return r.callerOf(id, a).control.RequestVote(id, dialTarget(id, a), &named, resp)
 }
 
 // DecodePeer returns the address of a caller, without the server ID that
@@ -161,7 +170,7 @@ func (r *RaftTransport) RequestPreVote(
 	if r.isMuted() { // with the longest log, this node would be elected again
 		return errMuted
 	}
-	return r.NetworkTransport.RequestPreVote(id, dialTarget(id, a), req, resp)
+	return r.callerOf(id, a).control.RequestPreVote(id, dialTarget(id, a), req, resp)
 }
 
 // TimeoutNow asks the server to start an election, for a transfer of
@@ -169,7 +178,7 @@ func (r *RaftTransport) RequestPreVote(
 func (r *RaftTransport) TimeoutNow(
 	id raft.ServerID, a raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return r.NetworkTransport.TimeoutNow(id, dialTarget(id, a), req, resp)
+	return r.callerOf(id, a).control.TimeoutNow(id, dialTarget(id, a), req, resp)
 }
 
 // AppendEntries sends a heartbeat immediately. Any other request waits until
@@ -181,13 +190,13 @@ func (r *RaftTransport) AppendEntries(
 		return errMuted
 	}
 	if isHeartbeat(req) {
-		return r.recordResult(id, r.NetworkTransport.AppendEntries(id, dialTarget(id, a), req, resp))
+		return r.recordResult(id, r.callerOf(id, a).control.AppendEntries(id, dialTarget(id, a), req, resp))
 	}
 	r.waitReachable(id, req.Term)
 	if len(req.Entries) > 0 {
 		return r.sendEntries(id, a, req, resp)
 	}
-	err := r.NetworkTransport.AppendEntries(id, dialTarget(id, a), req, resp)
+	err := r.callerOf(id, a).control.AppendEntries(id, dialTarget(id, a), req, resp)
 	r.logFailures(id, err)
 	return r.recordResult(id, err)
 }
@@ -246,6 +255,10 @@ func (r *RaftTransport) logFailures(id raft.ServerID, err error) {
 // receives only an address and the handshake needs the ID.
 func dialTarget(id raft.ServerID, a raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(id) + "@" + a
+}
+
+func (r *RaftTransport) callerOf(id raft.ServerID, a raft.ServerAddress) *raftCaller {
+	return r.callers.get(dialTarget(id, a))
 }
 
 // recordResult updates unreachable with the result of a call, and returns err.
@@ -309,11 +322,8 @@ func (r *RaftTransport) followerAddress(id raft.ServerID, term uint64) (address 
 
 // Close closes all tunnels of raft. No calls are sent or received afterwards.
 func (r *RaftTransport) Close() error {
-	err := r.NetworkTransport.Close()
-	if bulkErr := r.bulk.Close(); err == nil {
-		err = bulkErr
-	}
-	return err
+	defer r.callers.close()
+	return errors.Join(r.NetworkTransport.Close(), r.closeBulk())
 }
 
 // isHeartbeat is a copy of the test in NetworkTransport.

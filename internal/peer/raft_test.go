@@ -119,6 +119,27 @@ func newSnapshot(size int) *raft.InstallSnapshotRequest {
 	}
 }
 
+// The connections to a server that raft no longer calls do not stay for ever.
+func TestRaft_FormerServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRaftPair(t, nil)
+		p.handle = func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) }
+		callB := func() {
+			for _, req := range []any{newHeartbeat(), newEntries()} {
+				_, err := appendEntries(p.a, req)
+				assert.NoError(t, err)
+			}
+		}
+		callB()
+		time.Sleep(idleTimeout + time.Second)
+		assert.Equal(t, 1, len(p.a.bulkLayer.conns.list()))
+		assert.Error(t, p.a.AppendEntries("c", "c", newHeartbeat(), new(raft.AppendEntriesResponse)))
+		time.Sleep(time.Minute)
+		assert.Equal(t, 0, len(p.a.bulkLayer.conns.list()))
+		callB()
+	})
+}
+
 // All calls of raft and their responses arrive unchanged, whatever their size.
 // Errors keep their text.
 func TestRaft_Calls(t *testing.T) {

@@ -50,7 +50,7 @@ func (r *RaftTransport) sendEntries(
 	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	for pause := time.Duration(0); ; pause = min(2*pause+minResendBackoff, maxResendBackoff) {
-		err := r.bulk.AppendEntries(id, dialTarget(id, a), req, resp)
+		err := r.callerOf(id, a).bulk.AppendEntries(id, dialTarget(id, a), req, resp)
 		r.logFailures(id, err)
 		if r.recordResult(id, err) == nil {
 			return nil
@@ -100,7 +100,7 @@ func (r *RaftTransport) sendSnapshot(
 		rest.Size = snapshot.OmitFiles(list)
 		req = &rest
 	}
-	return r.bulk.InstallSnapshot(id, dialTarget(id, a), req, resp, data)
+	return r.callerOf(id, a).bulk.InstallSnapshot(id, dialTarget(id, a), req, resp, data)
 }
 
 func (r *RaftTransport) fetchKeptFiles(target raft.ServerAddress) ([]byte, error) {

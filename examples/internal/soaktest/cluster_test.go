@@ -44,7 +44,8 @@ func (s *soak) start(p *process) {
 	log := must.Get(os.OpenFile(filepath.Join(s.dir, p.ID+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 	defer func() { _ = log.Close() }() // the process has its own descriptor
 	cmd := exec.Command(must.Get(os.Executable()))
-	cmd.Env = append(os.Environ(), nodeVariable+"="+string(must.Get(json.Marshal(p.nodeConfig))))
+	// The limit makes the block cache so small that it is full early in the test.
+	cmd.Env = append(os.Environ(), "GOMEMLIMIT=256MiB", nodeVariable+"="+string(must.Get(json.Marshal(p.nodeConfig))))
 	cmd.Stdout, cmd.Stderr = log, log
 	must.Get(cmd.StdinPipe())
 	assert.NoError(s, cmd.Start())
