@@ -127,7 +127,7 @@ func TestParseArgs_Help(t *testing.T) {
 // TestComparison_Before builds the driver of chat, and compares this checkout
 // with itself. The tests of that driver run the other profiles.
 func TestComparison_Before(t *testing.T) {
-	heavy.Only(t)
+	heavy.OnlyLong(t)
 	dir := t.TempDir()
 	args := strings.Fields("send-local -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
 	c, err := parseArgs(append(args, dir), io.Discard)

@@ -153,7 +153,7 @@ func runLateTimeouts(s *simulation, l *clientLoad) {
 // TestSim_FindsBugs switches on one bug after the other, and expects that the
 // checks find it.
 func TestSim_FindsBugs(t *testing.T) {
-	heavy.Only(t) // it tests the tests
+	heavy.OnlyLong(t) // it tests the tests
 	for name, tt := range map[string]struct {
 		bugs   bugs
 		nodes  int

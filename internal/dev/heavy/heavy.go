@@ -35,7 +35,7 @@ func Only(t testing.TB) {
 }
 
 // OnlyLong skips a test without the build tag long. It is for tests that take a
-// minute, and whose subject a faster test covers, too.
+// minute, and that test our tools, or whose subject a faster test covers, too.
 func OnlyLong(t testing.TB) {
 	t.Helper()
 	if !isLong {
