@@ -45,6 +45,34 @@ func TestFindDifferences(t *testing.T) {
 	}
 }
 
+// replayingRaft has the servers of a time before this node existed.
+type replayingRaft struct {
+	Raft
+	leader string
+}
+
+func (r replayingRaft) Leader() string { return r.leader }
+func (replayingRaft) Applied() uint64  { return 0 }
+func (replayingRaft) Level() uint32    { return 0 }
+func (replayingRaft) Servers() ([]nodeinfo.Server, uint64, error) {
+	return []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "gone", ServerID: "gone", Voter: true}}, 1, nil
+}
+
+// A new node that replays the log of its leader must not take an old
+// configuration for a lost quorum, and advise a recovery.
+func TestStatus_OldConfiguration(t *testing.T) {
+	for leader, want := range map[string]bool{"a": false, "": true} {
+		m := New(Options{
+			Self: nodeinfo.Info{ID: "new", ServerID: "new"}, Raft: replayingRaft{leader: leader}, AddressBook: NewAddressBook(),
+			Store: &memoryStore{current: nodeinfo.Cluster{ID: "c"}}, Logger: zap.NewNop(),
+		})
+		got := codesAndTexts(m.StatusWith(func(s nodeinfo.Server) bool { return s.ID == "a" }).Findings)
+		if strings.Contains(got, "NO_QUORUM") != want {
+			t.Errorf("leader %q: got %q", leader, got)
+		}
+	}
+}
+
 // TestFindSharedMachines: voters on one machine are a problem, unless all
 // servers run on the machine of a developer.
 func TestFindSharedMachines(t *testing.T) {
