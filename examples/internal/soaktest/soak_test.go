@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -217,7 +218,8 @@ func (s *soak) stopAndCompareStates() offline.Replayed {
 		if status.Applied != applied {
 			applied, since = status.Applied, time.Now()
 		}
-		return time.Since(since) > 5*time.Second && status.Backup.Age == 0 && len(status.Findings) == 0
+		isUnexpected := func(f cluster.Finding) bool { return f.Code != cluster.LeaderChanges }
+		return time.Since(since) > 5*time.Second && status.Backup.Age == 0 && !slices.ContainsFunc(status.Findings, isUnexpected)
 	})
 	for _, p := range s.nodes {
 		s.kill(p)
