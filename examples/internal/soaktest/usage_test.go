@@ -21,8 +21,8 @@ var resources = []struct {
 	of        func(usage) float64
 	allowance float64
 }{
-	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 32},
-	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 8},
+	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 20},
+	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 4},
 	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 15},
 	{"File descriptors", func(u usage) float64 { return u.Descriptors }, 10},
 }
@@ -30,7 +30,7 @@ var resources = []struct {
 // record samples the nodes and the sends until ctx ends. The first panels of
 // the chart are those of resources.
 func (s *soak) record(ctx context.Context) chart.Chart {
-	c := chart.Chart{XTitle: "minutes", Names: []string{"never restarted", "second node", "third node"}}
+	c := chart.Chart{XTitle: "minutes", Names: []string{"first node", "second node", "third node"}}
 	for i := range 5 {
 		c.XTicks = append(c.XTicks, duration.Minutes()*float64(i)/4)
 	}
@@ -42,8 +42,8 @@ func (s *soak) record(ctx context.Context) chart.Chart {
 		select {
 		case <-tick:
 		case <-ctx.Done():
-			c.Panels = append(c.Panels, chart.Panel{Title: "Median send in the cluster, ms", Lines: [][]chart.Point{median}},
-				chart.Panel{Title: "Slowest send in the cluster, s", Lines: [][]chart.Point{slowest}})
+			c.Panels = append(c.Panels, chart.Panel{Title: "Median send, ms", Lines: [][]chart.Point{median}},
+				chart.Panel{Title: "Slowest send, s", Lines: [][]chart.Point{slowest}})
 			return c
 		}
 		minute := time.Since(start).Minutes()
