@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -45,6 +46,7 @@ func startMailScene(t *testing.T, m *mailer) (write func(to user)) {
 }
 
 func TestMail(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		sent, failures, start := make(chan string, 10), 2, time.Now()
 		write := startMailScene(t, &mailer{delay: 10 * time.Minute, send: func(_ context.Context, to user, subject string) error {

@@ -187,6 +187,7 @@ func TestManifest_Variables(t *testing.T) {
 // must form one cluster. A pod with an empty volume, new or replaced, must join
 // this cluster.
 func TestManifest_Starts(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	t.Run("one after the other", func(t *testing.T) {
 		t.Parallel()

@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/offline"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
@@ -30,6 +31,7 @@ func setBackupWindow(t *testing.T, n *chattest.Node, window time.Duration, confi
 // A leader whose option says 1m, meant as a month, deletes nothing. Only a
 // confirmed change of the setting does.
 func TestBackupWindow_MistypedOption(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.WithOptions(func(i int, o *chat.Options) {
 			o.BackupWindow = []time.Duration{time.Hour, month, 0}[i]

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -120,6 +121,7 @@ func TestHostKey_Rights(t *testing.T) {
 // TestHostKey_Frozen: no order fails or is doubled while each node is frozen in
 // turn. The backend has started before the chat, and knows only one node.
 func TestHostKey_Frozen(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, withBackend(nil)...)
 		c.Nodes[0].Stop()
