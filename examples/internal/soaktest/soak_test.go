@@ -251,6 +251,7 @@ func (s *soak) checkRestore(p *process, want offline.Replayed) {
 	if s.replay(p).Hash != want.Hash || len(restored.Corruption) > 0 {
 		s.Errorf("the restore differs from the nodes: %+v", restored)
 	}
+	p.Expect = 1 // it has no seeds
 	s.start(p)
 	s.checkContent(p)
 }
