@@ -143,14 +143,14 @@ func (c *connectStream) waitForEnd() error {
 	ticker := time.NewTicker(sessionCheckInterval)
 	defer ticker.Stop()
 	sendClosed, sendClosedTimeout := c.sendClosed, (<-chan time.Time)(nil)
-	serving, checks := c.servingContext(c.ctx), c.newStreamChecks(c.ctx)
+	serving, expiry := c.servingContext(c.ctx), c.newStreamExpiry(c.ctx)
 	closeErr := c.checkSession() // the session may have ended before Watch
 	for closeErr == nil {
 		select {
 		case <-session.C:
 			closeErr = c.checkSession()
 		case <-ticker.C:
-			closeErr = cmp.Or(c.checkSession(), checks.count())
+			closeErr = cmp.Or(c.checkSession(), expiry.check())
 		case <-serving.Done():
 			closeErr = context.Cause(serving)
 		case <-sendClosed:

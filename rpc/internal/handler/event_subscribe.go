@@ -135,7 +135,7 @@ func (s *Service) openEventStream(
 		omitOffline:      r.Cursor != "" && s.options.Signals.Recovering(),
 		visibility:       s.newVisibility(ctx),
 		lastSessionCheck: time.Now(),
-		checks:           s.newStreamChecks(ctx),
+		expiry:           s.newStreamExpiry(ctx),
 	}
 	if r.Away {
 		events.presence = nodeinfo.Away
@@ -238,7 +238,7 @@ type eventStream struct {
 
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
 	nextHeartbeat, lastSessionCheck time.Time
-	checks                          streamChecks
+	expiry                          streamExpiry
 
 	presence           nodeinfo.Presence // of the caller on this stream
 	roomSignals        bool              // of the request
@@ -491,7 +491,7 @@ func (s *eventStream) checkCaller(ctx context.Context, now time.Time) error {
 	}
 	// No event tells the caller that a user has read their direct room.
 	s.markStale((*watchedUser).isHidden)
-	if err := cmp.Or(s.checkSession(ctx, s.caller), s.checks.count()); err != nil {
+	if err := cmp.Or(s.checkSession(ctx, s.caller), s.expiry.check()); err != nil {
 		return err
 	}
 	return s.watchUsers(ctx, s.selectWatched((*watchedUser).needsAccount))

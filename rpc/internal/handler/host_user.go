@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	gstatus "google.golang.org/grpc/status"
@@ -138,26 +139,25 @@ func (s *Service) checkHostUser(ctx context.Context, account uint64) error {
 	return err
 }
 
-// streamChecks counts down the checks, once in sessionCheckInterval, after which
-// a stream of a host user expires. The zero value never expires.
+// streamExpiry is the time after which a stream of a host user ends with its next
+// check. The zero value never expires.
 //
 // The Authenticator checks a stream with the context of its first request. If it
 // only reads the user that a middleware has put there, it never notices a revoked
 // session. A new stream passes that middleware again.
-type streamChecks int
+type streamExpiry time.Time
 
-// newStreamChecks chooses 10 to 14 checks, so that the clients of a restarted node
+// newStreamExpiry chooses a random time, so that the clients of a restarted node
 // do not all return together.
-func (s *Service) newStreamChecks(ctx context.Context) streamChecks {
+func (s *Service) newStreamExpiry(ctx context.Context) streamExpiry {
 	if s.options.Authenticator == nil || isLocal(ctx) {
-		return 0
+		return streamExpiry{}
 	}
-	return streamChecks(10 + rand.IntN(5))
+	return streamExpiry(time.Now().Add(10*time.Minute + rand.N(3*time.Minute)))
 }
 
-// count returns [chaterr.ErrStreamExpired] for the last check.
-func (left *streamChecks) count() error {
-	if *left--; *left == 0 {
+func (e streamExpiry) check() error {
+	if t := time.Time(e); !t.IsZero() && time.Now().After(t) {
 		return chaterr.ErrStreamExpired
 	}
 	return nil

@@ -55,7 +55,7 @@ func TestHostUser_EraseDeleted(t *testing.T) {
 }
 
 // TestHostUser_StreamExpires: an Authenticator may only read what a middleware
-// has found at the start of a stream. So no stream lasts for ever.
+// has found at the start of a stream. So no stream lasts forever.
 func TestHostUser_StreamExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, start := newTestHost(t, zap.NewNop()), time.Now()
