@@ -124,7 +124,7 @@ func TestDir_LinkLeavesBucket(t *testing.T) {
 	assert.NoError(t, os.Chtimes(secret, time.Time{}, time.Now().Add(-24*time.Hour)))
 	for name, target := range map[string]string{"dir": outside, "file": secret, ".unfinished": outside} {
 		if err := os.Symlink(target, filepath.Join(path, name)); err != nil {
-			t.Skip(err)
+			t.Skipf("this system allows no symbolic links: %v", err)
 		}
 	}
 	for _, key := range []string{"file", "dir/secret"} {

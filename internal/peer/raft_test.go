@@ -119,7 +119,7 @@ func newSnapshot(size int) *raft.InstallSnapshotRequest {
 	}
 }
 
-// The connections to a server that raft no longer calls do not stay for ever.
+// The connections to a server that raft no longer calls do not stay forever.
 func TestRaft_FormerServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRaftPair(t, nil)

@@ -10,7 +10,7 @@ import (
 
 // raftCaller makes the calls to one result of dialTarget.
 //
-// A NetworkTransport keeps its pooled connections to a removed server for ever,
+// A NetworkTransport keeps its pooled connections to a removed server forever,
 // each with a buffer of 256 KiB, and can only close the whole pool. So each
 // target has transports of its own.
 type raftCaller struct {

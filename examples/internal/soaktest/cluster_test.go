@@ -62,7 +62,7 @@ func (s *soak) kill(p *process) {
 }
 
 // injectFault makes a node fail for some seconds, and waits until the cluster
-// has healed. The four kinds of faults take turns, and every other turn is at
+// has healed. The four kinds of faults rotate, and every other round is at
 // the leader. The first process is only paused.
 func (s *soak) injectFault(number int) (description string) {
 	const pause, restart, newDisk, newMachine, kinds = 0, 1, 2, 3, 4
