@@ -183,7 +183,10 @@ func (k *keeper) runWithoutWindow(ctx context.Context) {
 // been uploading while the objects were listed.
 func (k *keeper) deleteBackup(ctx context.Context) (done bool, _ error) {
 	w, err := k.agreeOnWindow(ctx)
-	if k.progress.hasFoundBackup.Store(w.IsFound); err != nil || w.Duration > 0 || w.Revision == 0 {
+	if err == nil || errors.Is(err, chaterr.ErrNoBucket) { // other errors say nothing about the content
+		k.progress.hasFoundBackup.Store(w.IsFound)
+	}
+	if err != nil || w.Duration > 0 || w.Revision == 0 {
 		return true, err
 	}
 	if !k.Bucket.MayDelete() {

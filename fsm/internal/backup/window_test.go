@@ -1,12 +1,15 @@
 package backup
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
@@ -107,6 +110,10 @@ func TestWindow_Forged(t *testing.T) {
 			time.Sleep(maxPassInterval + time.Minute)
 			assert.Zero(t, c.nodes[0].BackupWindow().Duration)
 			assert.False(t, c.has("secret"))
+			c.nodes[0].expectBehind("the cluster has no window")
+
+			c.bucket.Intercept(func(context.Context, buckettest.Call) error { return errors.New("down") })
+			time.Sleep(maxPassInterval + time.Minute)
 			c.nodes[0].expectBehind("the cluster has no window")
 		})
 	}
