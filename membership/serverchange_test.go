@@ -105,6 +105,7 @@ func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int
 // TestPlanChange_AllClusters checks every cluster that has a quorum, with up to
 // four servers and in the full form with five.
 func TestPlanChange_AllClusters(t *testing.T) {
+	heavy.OrRace(t)
 	const answers = -1
 	var kinds []serverState
 	for _, voter := range []bool{true, false} {

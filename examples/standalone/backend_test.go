@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/examples/standalone/internal/demo"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 )
 
@@ -61,6 +62,7 @@ func TestBackendFlags(t *testing.T) {
 // TestBackend_LostSettings: a node that restarts without its JWT settings lets
 // nobody register.
 func TestBackend_LostSettings(t *testing.T) {
+	heavy.Only(t)
 	port := must.Get(demo.FreePorts(randomPort(), 1))[0]
 	addr := fmt.Sprint("localhost:", port)
 	args := []string{"--id", "a", "--port", fmt.Sprint(port), "--data-dir", filepath.Join(t.TempDir(), "a")}

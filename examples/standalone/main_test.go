@@ -235,6 +235,7 @@ func TestRun_Rejects(t *testing.T) {
 // TestRunNode_Listen checks that a node behind NAT works, although it can
 // neither listen on its public address nor connect to it.
 func TestRunNode_Listen(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
 	assert.NoError(t, err)

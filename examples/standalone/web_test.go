@@ -324,6 +324,7 @@ func TestAwaitsVote(t *testing.T) {
 // TestRunNode_GRPCOfProxy checks that gRPC also works on a TLS connection that
 // offers HTTP/1.1, as those of proxies do, which use it for all their requests.
 func TestRunNode_GRPCOfProxy(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 1)
 	assert.NoError(t, err)

@@ -42,6 +42,7 @@ func lacksBackupKey(n *chattest.Node) bool {
 // TestBackupKey_Life turns encryption on, forgets and mistypes the key, and
 // rotates it.
 func TestBackupKey_Life(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		const pin = "my PIN is 7391"
 		ctx := t.Context()

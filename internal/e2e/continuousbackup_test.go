@@ -46,6 +46,7 @@ func untilBackedUp(c *chattest.Cluster) {
 // The bucket never lacks a change for two seconds, although it is slow and the
 // leaders fail. The last of them loses its quorum.
 func TestContinuousBackup_TwoSeconds(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, b := startWithBackup(t, 3, time.Hour)
 		b.Intercept(func(_ context.Context, call buckettest.Call) error {

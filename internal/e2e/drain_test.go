@@ -64,6 +64,7 @@ func withSlowBot(seconds int) chattest.Option {
 // TestDrain_Application expects that all calls of the application work on a
 // node without a server, whether they begin before or after Drain.
 func TestDrain_Application(t *testing.T) {
+	heavy.Only(t)
 	for _, role := range []string{"single node", "leader", "follower", "follower and then leader"} {
 		t.Run(role, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -122,6 +123,7 @@ func TestDrain_Application(t *testing.T) {
 // TestDrain_Bot stops the leader during an answer. It expects that users leave
 // first, that the answer ends, and that the next leader gets the next question.
 func TestDrain_Bot(t *testing.T) {
+	heavy.Only(t)
 	for name, stop := range map[string]func(context.Context, *chat.Node, *grpc.Server) error{
 		"Drain": func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Drain(ctx) },
 		"Leave": func(ctx context.Context, n *chat.Node, _ *grpc.Server) error { return n.Leave(ctx) },

@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/base/testknobs"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
@@ -123,6 +124,7 @@ func (c *urlCluster) awaitVoters(want ...string) {
 // A single node with the default options grows to three with its data. One of
 // them then changes to its gRPC server, and back.
 func TestURL_Grow(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newURLCluster(t)
 		c.start("n1", chat.Options{DataDir: c.options("n1").DataDir, Test: c.knobs["n1"]})

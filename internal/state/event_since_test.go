@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state/statetest"
 )
 
@@ -249,6 +250,7 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 // subscriber would have received live. It returns each message once, and each
 // other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
+	heavy.Only(t)
 	limitActiveRooms(t, 3)
 	limitMemberEvents(t, 2)
 	h, g := newHarness(t), statetest.NewGenerator(1)

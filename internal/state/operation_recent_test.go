@@ -3,6 +3,8 @@ package state
 import (
 	"math/rand/v2"
 	"testing"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // TestRecentOperations: an operation that was carried out is never called new,
@@ -75,6 +77,7 @@ func (h *harness) isNewOperation(op []byte, a Actor) bool {
 // TestRecentOperations_FastClocks: IDs from fast clocks do not displace current
 // ones. The number of spans stays limited even if each has few IDs.
 func TestRecentOperations_FastClocks(t *testing.T) {
+	heavy.Only(t)
 	h := newHarness(t)
 	h.state.recentOperations.limit = maxRecentOperations
 	alice := h.addUser("alice")

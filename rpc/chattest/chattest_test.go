@@ -23,6 +23,7 @@ import (
 
 // TestCluster_Bubble kills, restarts and isolates leaders in a bubble.
 func TestCluster_Bubble(t *testing.T) {
+	heavy.OrRace(t)
 	t.Run("memory", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testFailovers(t) }) })
 	t.Run("disk", func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testFailovers(t, OnDisk()) }) })
 }
@@ -194,6 +195,7 @@ func (t *recordingTB) Cleanup(func()) {}
 // A goroutine that still runs after the test must fail the test, and the
 // failure must name its function.
 func TestCluster_ReportsLeakedGoroutines(t *testing.T) {
+	heavy.OrRace(t)
 	unblock := make(chan struct{})
 	defer close(unblock)
 	recorder := &recordingTB{TB: t}

@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -120,6 +121,7 @@ func (l *fakeLog) len() int {
 // end, the client knows only the members of the cluster and the nodes of its
 // first list.
 func TestDiscovery_AllNodesReplaced(t *testing.T) {
+	heavy.OrRace(t)
 	removed := func(c *replaceableCluster, i int) { c.removeNode(i, chaterr.ErrNodeRemoved) }
 	shutDown := func(c *replaceableCluster, i int) {
 		n := c.removeNode(i, chaterr.ErrDraining)
@@ -207,6 +209,7 @@ func TestDiscovery_IdleClient(t *testing.T) {
 // limited rate, and only from one node at a time. Close does not wait for a
 // response.
 func TestDiscovery_LimitedRate(t *testing.T) {
+	heavy.OrRace(t)
 	ready, notReady := newStatus(true, "n1:1", "n2:1", "n3:1"), newStatus(false, "n1:1", "n2:1", "n3:1")
 	for name, tt := range map[string]struct {
 		status    func(ctx context.Context) (*chatpb.GetStatusResponse, error)

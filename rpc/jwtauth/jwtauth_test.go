@@ -30,6 +30,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chatpb"
@@ -185,6 +186,7 @@ func TestVerify_Rotation(t *testing.T) {
 // TestCluster: users continue while the provider is down, and operators learn of
 // that, and of a node with other settings.
 func TestCluster(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		key := newSigner("key")
 		p := &fakeProvider{}

@@ -22,6 +22,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/web"
@@ -49,6 +50,7 @@ func newTLSConfig(t *testing.T) *tls.Config {
 // node. Connections that send nothing, or only the beginning of a handshake,
 // are closed after 10 s.
 func TestSplit(t *testing.T) {
+	heavy.OrRace(t)
 	for _, withTLS := range []bool{false, true} {
 		t.Run(map[bool]string{false: "plain", true: "TLS"}[withTLS], func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/base/testknobs"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // startNode starts a cluster with one node, and returns its address.
@@ -251,6 +252,7 @@ func TestRun_Interactive(t *testing.T) {
 // TestRun_Reconnects checks that the client without a terminal prints a line
 // when the subscription is interrupted, and another when it is live again.
 func TestRun_Reconnects(t *testing.T) {
+	heavy.Only(t)
 	t.Parallel()
 	node := startRelay(t)
 	r, w, err := os.Pipe()

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -206,6 +207,7 @@ func TestCommands(t *testing.T) {
 // TestCommands_WithoutQuorum checks that lists show the state of one node,
 // and say so.
 func TestCommands_WithoutQuorum(t *testing.T) {
+	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, withDirectory)
 		alice := newTestUser(t, c)

@@ -15,6 +15,8 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"github.com/charmbracelet/x/vt"
 	"golang.org/x/sys/unix"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // openTerminal opens a pseudo-terminal. The program reads from tty what the
@@ -223,6 +225,7 @@ func TestRun_Terminal(t *testing.T) {
 // TestRun_Paste checks that a paste is one message, and never a command. A
 // pasted line /logout used to log the user out.
 func TestRun_Paste(t *testing.T) {
+	heavy.Only(t)
 	addr := startNode(t)
 	u, bob := startTerminal(t, addr), registerBob(t, addr)
 	u.press(u.paste("logout\r")+"\r", "pasted text is never a command*\n*\n(alice) ▏")
@@ -241,6 +244,7 @@ func TestRun_Paste(t *testing.T) {
 // TestRun_WideCharacters checks that the screen shows what is sent. Backspace
 // used to erase only one of the two columns of a wide character.
 func TestRun_WideCharacters(t *testing.T) {
+	heavy.Only(t)
 	u := startTerminal(t, startNode(t))
 	u.press("query alice\r日本語のテキスト", "(alice to alice) 日本語のテキスト▏")
 	u.press("\x7f\x7f\x7f", "(alice to alice) 日本語のテ▏")
@@ -263,6 +267,7 @@ func TestRun_HostileMessage(t *testing.T) {
 // TestRun_InterruptedCommand checks that Ctrl-C interrupts a running command
 // without ending the program, and keeps what the user has typed ahead.
 func TestRun_InterruptedCommand(t *testing.T) {
+	heavy.Only(t)
 	node := startRelay(t)
 	u := startTerminal(t, node.addr)
 	node.setDown(true)
@@ -276,6 +281,7 @@ func TestRun_InterruptedCommand(t *testing.T) {
 // TestRun_EndOfInput checks that Ctrl-C and Ctrl-D end the program without
 // another prompt, and restore the terminal.
 func TestRun_EndOfInput(t *testing.T) {
+	heavy.Only(t)
 	for keys, want := range map[string]string{"half\x04\x03": "(alice) half", "\x04": "(alice)"} {
 		u := startTerminal(t, startNode(t))
 		u.press(keys, want+"\nlogged out\n▏")
@@ -290,6 +296,7 @@ func TestRun_EndOfInput(t *testing.T) {
 // TestRun_InterruptedPassword checks that Ctrl-C at the password prompt only
 // ends the command. The client used to ask the user to use a terminal.
 func TestRun_InterruptedPassword(t *testing.T) {
+	heavy.Only(t)
 	u := startTerminal(t, startNode(t))
 	u.press("login alice\r", "password: ▏")
 	u.press("correct\x03", "password:\ninterrupted\n(alice) ▏")

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -69,6 +70,7 @@ func TestCommands_HostUsers(t *testing.T) {
 // TestRun_Token takes a token from the environment and from a file. The end of
 // the interactive client must not revoke it.
 func TestRun_Token(t *testing.T) {
+	heavy.Only(t)
 	dir := t.TempDir()
 	session, file := filepath.Join(dir, "session"), filepath.Join(dir, "token")
 	args := []string{"--servers", startNode(t), "--session", session}

@@ -78,6 +78,7 @@ func checkPages(t *testing.T, b *Bucket, requests *atomic.Int64, sorts bool) {
 }
 
 func TestList_Orders(t *testing.T) {
+	heavy.OrRace(t)
 	byAge := func([]string) {}
 	byHash := func(entries []string) {
 		slices.SortFunc(entries, func(a, b string) int {

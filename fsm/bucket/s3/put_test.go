@@ -56,6 +56,7 @@ func demandEncryption(r *http.Request) (int, string) {
 // TestPut_Demands: the first write succeeds, whatever its size. After a change
 // of the policy, at most one write fails.
 func TestPut_Demands(t *testing.T) {
+	heavy.OrRace(t)
 	for _, reject := range []func(*http.Request) (int, string){demandChecksum, demandEncryption} {
 		f := &fake{reject: reject}
 		put(t, openFake(t, f.ServeHTTP), "empty", "")

@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
@@ -194,6 +195,7 @@ func TestReadBack_ForeignEntries(t *testing.T) {
 
 // If all new bases are lost, the good one stays, and they become rare.
 func TestReadBack_KeepsGoodBase(t *testing.T) {
+	heavy.Only(t)
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		good := c.bases()[0]
 		c.bucket.Intercept(func(ctx context.Context, call buckettest.Call) error {

@@ -108,6 +108,7 @@ func TestOpen_DiscardsLostRestore(t *testing.T) {
 }
 
 func TestIsUnused(t *testing.T) {
+	heavy.Only(t)
 	for name, use := range map[string]func(*Dir) error{
 		"":           func(d *Dir) error { return d.Promise("1") },
 		"a cluster":  func(d *Dir) error { return d.Adopt(nodeinfo.Cluster{ID: "c"}) },

@@ -375,6 +375,7 @@ func TestUpstream_StaleVote(t *testing.T) {
 // applies entries of F that were never committed. Step 7 of InstallSnapshot in
 // figure 13 of the raft paper prevents this.
 func TestUpstream_StaleEntries(t *testing.T) {
+	heavy.OrRace(t)
 	const stale, snap = 200, 300
 	for _, layers := range []bool{false, true} {
 		t.Run(fmt.Sprint("layers ", layers), func(t *testing.T) {

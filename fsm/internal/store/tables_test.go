@@ -68,6 +68,7 @@ func TestSendTable(t *testing.T) {
 
 // A table in which any bit is changed is not sent to its end.
 func TestSendTable_Corrupt(t *testing.T) {
+	heavy.Only(t)
 	good := buildTable(t, 5000, 300)
 	r := rand.New(rand.NewPCG(3, 3))
 	places := []int{0, 1, copyBufferSize - 1, copyBufferSize, len(good) - 1}

@@ -1,3 +1,5 @@
+//go:build heavy || long || race
+
 package guard_test
 
 import (

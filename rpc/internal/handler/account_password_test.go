@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -152,6 +153,7 @@ func TestLogin_FailuresOfAddress(t *testing.T) {
 // are checked, and the owner still logs in from a known network or with a
 // session.
 func TestLogin_ManyAddresses(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
 		h.options.TrustedProxies = testProxies
