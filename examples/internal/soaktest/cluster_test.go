@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,18 +24,6 @@ import (
 type process struct {
 	nodeConfig
 	cmd *exec.Cmd
-}
-
-// freeAddresses returns distinct addresses whose ports are below those of
-// outgoing connections, so that no connection takes one while its node is down.
-func freeAddresses(n int) (addresses []string) {
-	for len(addresses) < n {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10_000+rand.IntN(20_000))); err == nil {
-			defer func() { _ = l.Close() }() // nobody has connected
-			addresses = append(addresses, l.Addr().String())
-		}
-	}
-	return addresses
 }
 
 // start starts or restarts a process, which ends with the test.

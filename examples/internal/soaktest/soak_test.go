@@ -98,7 +98,10 @@ func (s *soak) startCluster() (spare *process) {
 	bucket := s3test.StartMinIO(s.T)
 	receiver := httptest.NewServer(s.newWebhookReceiver())
 	s.Cleanup(receiver.Close)
-	addresses := freeAddresses(4)
+	var addresses []string
+	for _, port := range s3test.FreePorts(4) {
+		addresses = append(addresses, "127.0.0.1:"+port)
+	}
 	s.addresses = addresses[:3]
 	for i, id := range []string{"a", "b", "c", "restored"} {
 		p := &process{nodeConfig: nodeConfig{

@@ -65,7 +65,7 @@ func Run(t *testing.T, f func(*testing.T, *Server)) {
 	t.Helper()
 	setCredentials(t)
 	used := programs[:heavy.Choose(2, len(programs))]
-	ports := freePorts(len(used) * portsEach)
+	ports := FreePorts(len(used) * portsEach)
 	for i, p := range used {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -78,7 +78,7 @@ func Run(t *testing.T, f func(*testing.T, *Server)) {
 func StartMinIO(t *testing.T) *Server {
 	t.Helper()
 	setCredentials(t)
-	return start(t, programs[0], freePorts(portsEach))
+	return start(t, programs[0], FreePorts(portsEach))
 }
 
 func setCredentials(t *testing.T) {
@@ -172,9 +172,9 @@ func (s *Server) must(err error) {
 	}
 }
 
-// freePorts returns distinct ports below those of outgoing connections, so that
+// FreePorts returns distinct ports below those of outgoing connections, so that
 // no connection takes one before the server listens.
-func freePorts(count int) (ports []string) {
+func FreePorts(count int) (ports []string) {
 	for len(ports) < count {
 		port := fmt.Sprint(10_000 + mathrand.IntN(20_000))
 		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
