@@ -48,13 +48,6 @@ func connect(user string, addresses []string, options ...client.Option) *client.
 	return c
 }
 
-// resident returns a client that lasts as long as the test.
-func (s *soak) resident(user string) *client.Client {
-	c := connect(user, s.addresses)
-	s.Cleanup(func() { _ = c.Close() }) // all is checked
-	return c
-}
-
 // startLoad starts the users. The function that it returns lets each of them
 // finish the current step.
 func (s *soak) startLoad() (stop func()) {
@@ -72,14 +65,19 @@ func (s *soak) startLoad() (stop func()) {
 			}
 		})
 	}
-	reader := s.resident("reader")
+	var residents []*client.Client
+	resident := func(name string) *client.Client {
+		residents = append(residents, connect(name, s.addresses))
+		return residents[len(residents)-1]
+	}
+	reader := resident("reader")
 	for i, name := range writers {
-		c, room := s.resident(name), []string{s.kept, s.expiring}[i%2]
+		c, room := resident(name), []string{s.kept, s.expiring}[i%2]
 		repeat("messages", 150*time.Millisecond, func(ctx context.Context) error { return s.send(ctx, c, room, s.newDraft()) })
 		repeat("files", 15*time.Second, func(ctx context.Context) error { return s.shareFile(ctx, c, reader, room) })
 		repeat("searches", 6*time.Second, func(ctx context.Context) error { return s.search(ctx, c, reader, room) })
 	}
-	asker := s.resident("asker")
+	asker := resident("asker")
 	repeat("questions", 2*time.Second, func(ctx context.Context) error {
 		_, err := asker.Send(ctx, client.ToUser(botName), s.newDraft())
 		return err
@@ -87,7 +85,13 @@ func (s *soak) startLoad() (stop func()) {
 	for range 4 {
 		repeat("visits", time.Second, s.visit)
 	}
-	stop = func() { cancel(); users.Wait() }
+	stop = func() {
+		cancel()
+		users.Wait()
+		for _, c := range residents {
+			_ = c.Close() // all calls have returned
+		}
+	}
 	s.Cleanup(stop)
 	return stop
 }

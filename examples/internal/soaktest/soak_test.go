@@ -57,6 +57,7 @@ func TestSoak(t *testing.T) {
 	s := &soak{T: t, dir: t.ArtifactDir(), ledger: newLedger()}
 	spare := s.startCluster()
 	s.createRooms()
+	atRest := must.Get(s.usageAsLeader(t.Context()))
 	stopListeners := s.startListeners()
 
 	stopLoad := s.startLoad()
@@ -89,6 +90,7 @@ func TestSoak(t *testing.T) {
 	for _, p := range s.nodes {
 		s.checkContent(p)
 	}
+	s.checkRest(atRest)
 	s.checkRestore(spare, s.stopAndCompareStates())
 	s.checkLogs()
 }

@@ -5,6 +5,8 @@ package soaktest
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -15,7 +17,9 @@ import (
 const sampleInterval = 20 * time.Second
 
 // resources are what must level off in the node that is never restarted. The
-// allowance is for noise, and for caches that fill up slowly.
+// allowance is for noise, and for caches that fill up slowly. The number of
+// goroutines varies by a hundred with the role of the node and with its
+// clients, so only checkRest finds a small leak of them.
 var resources = []struct {
 	title     string
 	of        func(usage) float64
@@ -23,7 +27,7 @@ var resources = []struct {
 }{
 	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 20},
 	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 4},
-	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 15},
+	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 60},
 	{"File descriptors", func(u usage) float64 { return u.Descriptors }, 10},
 }
 
@@ -91,4 +95,35 @@ func (s *soak) checkLevels(c chart.Chart) {
 			s.Errorf("%s: the node that is never restarted does not level off", r.title)
 		}
 	}
+}
+
+// usageAsLeader measures the node that is never restarted, always in the same
+// role.
+func (s *soak) usageAsLeader(ctx context.Context) (usage, error) {
+	if err := s.operator.TransferLeadership(ctx, s.nodes[0].ID); err != nil {
+		return usage{}, err
+	}
+	time.Sleep(5 * time.Second) // the work of a leader starts
+	return requestUsage(s.addresses[0])
+}
+
+// checkRest expects that a node without users returns to the goroutines and
+// descriptors that it had before the first user came.
+func (s *soak) checkRest(before usage) {
+	// The node opens some connections on demand. An hour has 15 faults of each
+	// kind, so a leak of one for each of them is still found.
+	const allowance = 14
+	s.until("the first node is at rest", func(ctx context.Context) error {
+		after, err := s.usageAsLeader(ctx)
+		if err != nil {
+			return err
+		}
+		text := fmt.Sprintf("at rest, the first node had %.0f goroutines and %.0f descriptors, and now has %.0f and %.0f",
+			before.Goroutines, before.Descriptors, after.Goroutines, after.Descriptors)
+		s.Log(text)
+		if after.Goroutines > before.Goroutines+allowance || after.Descriptors > before.Descriptors+allowance {
+			return errors.New(text)
+		}
+		return nil
+	})
 }
