@@ -147,6 +147,9 @@ func visitFields(data []byte, visit func(number protowire.Number, content []byte
 		if n < 0 {
 			return protowire.ParseError(n)
 		}
+		if !number.IsValid() {
+			return fmt.Errorf("%d is not a field number", number)
+		}
 		data = data[n:]
 		var content []byte
 		switch kind {
