@@ -115,6 +115,12 @@ func TestWindow_Forged(t *testing.T) {
 			c.bucket.Intercept(func(context.Context, buckettest.Call) error { return errors.New("down") })
 			time.Sleep(maxPassInterval + time.Minute)
 			c.nodes[0].expectBehind("the cluster has no window")
+
+			// The backup in the bucket of another owner does not concern this cluster.
+			c.bucket.Heal()
+			c.change(func() { c.isOwner = false })
+			time.Sleep(maxPassInterval + time.Minute)
+			assert.Equal(t, 0, len(c.nodes[0].uploader.Findings()))
 		})
 	}
 }
