@@ -31,9 +31,9 @@ const (
 	maxRest = 10 * time.Second
 )
 
-// largeStages are the sizes that the profile large measures, in twentieths of
+// largeStages are the sizes that the profile large measures, in tenths of
 // its final size.
-var largeStages = []int{1, 4, 10, 20}
+var largeStages = []int{1, 4, 10}
 
 // runLarge is the profile large. Its cluster has lost a follower while a stage
 // is filled, which saves a third of the CPU time.
@@ -49,7 +49,7 @@ func runLarge(ctx context.Context, c *harness.Cluster) error {
 	}
 	a.burst = fillBurst
 	for _, stage := range stages {
-		c.N = final * stage / 20
+		c.N = final * stage / 10
 		for _, step := range []func(context.Context) error{
 			a.loseFollower, a.measureFill, a.measureReplacement, a.measureSends, a.measureHistory, a.measureSearches,
 		} {

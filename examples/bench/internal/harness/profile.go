@@ -179,14 +179,14 @@ var Profiles = []Profile{
 		Systems: append(withEachProtocol(3), System{
 			Title: "Heartbeat 1 s", Driver: "chat", Protocol: WebSocket, Nodes: 3, Authorizer: true, Heartbeat: time.Second,
 		}),
-		N: []int{10_000}, Warm: 2 * time.Second, Repetitions: 1,
+		N: []int{10_000}, Warm: 2 * time.Second, Repetitions: 3,
 	},
 	{
 		Name: "failover",
 		Help: `The leader is killed n times, and a client sends immediately. Before
 			each round, the killed node restarts and has -warm to catch up.`,
 		Systems: []System{chat, nats, etcd},
-		N:       []int{3}, Warm: 2 * time.Second, Repetitions: 1,
+		N:       []int{3}, Warm: 2 * time.Second, Repetitions: 3,
 		run: withStore(storeRun.measureFailovers),
 	},
 	{
@@ -194,7 +194,7 @@ var Profiles = []Profile{
 		Help: `n messages of 200 random bytes fill 1,000 rooms. After a pause of -for,
 			memory and disk are measured. Then all nodes are killed and restarted.`,
 		Systems: []System{chat, nats},
-		N:       []int{1_000_000}, For: 15 * time.Second, Repetitions: 1,
+		N:       []int{1_000_000}, For: 15 * time.Second, Repetitions: 3,
 		run: withStore(storeRun.measureLoad),
 	},
 	{
@@ -204,14 +204,14 @@ var Profiles = []Profile{
 			rooms lists them. After a restart, this member searches twice for a word
 			that no message has.`,
 		Systems: []System{host("chat", "", 1)},
-		N:       []int{1_000_000, 10_000_000}, For: 15 * time.Second, Repetitions: 1,
+		N:       []int{1_000_000, 10_000_000}, For: 15 * time.Second, Repetitions: 3,
 		NeedsTexts: true,
 	},
 	{
 		Name:    "import",
 		Help:    `n messages of 1,000 senders are imported into eight rooms concurrently.`,
 		Systems: []System{chat},
-		N:       []int{1_000_000}, Repetitions: 1,
+		N:       []int{1_000_000}, Repetitions: 3,
 	},
 	{
 		Name: "files",
@@ -220,7 +220,7 @@ var Profiles = []Profile{
 			with pauses of 10 ms: first for -for without uploads, and then during them.
 			With a -for below a second, the files have only 1 MiB.`,
 		Systems: []System{host(HTTP2, HTTP2, 3), host(GRPC, GRPC, 3)},
-		N:       []int{20}, For: 5 * time.Second, Repetitions: 1,
+		N:       []int{20}, For: 5 * time.Second, Repetitions: 3,
 	},
 	{
 		Name: "large",
@@ -229,7 +229,7 @@ var Profiles = []Profile{
 			and pages of history are measured, each for -for. After a restart, a
 			member of 1,000 rooms searches them.`,
 		Systems: []System{host("chat", "", 3)},
-		N:       []int{20_000_000}, Warm: 500 * time.Millisecond, For: 4 * time.Second, Repetitions: 1,
+		N:       []int{10_000_000}, Warm: 500 * time.Millisecond, For: 4 * time.Second, Repetitions: 3,
 		NeedsTexts: true,
 	},
 }
