@@ -191,6 +191,7 @@ func FuzzHandler(f *testing.F) {
 		`{"text":"hello","target":{"user":"bob"}}`, `{"txet":1}`, "{\xff", "\x1a\x02hi", "\x1a\x01\xff", "",
 		"\x00\x00\x00\x00\x02{}", "\x00\xff\xff\xff\xff{}", "\x01\x00\x00\x00\x02{}", "\x02\x00\x00\x00\x02{}",
 		"\x80\x00\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
+		"\x00\x00\x00\x00\x00\xe0\x00\x00\x00\x00", "\x00\x00\x00\x00\x02{}\x02\x00\x00\x00\x02{}",
 	} {
 		f.Add([]byte(s))
 	}
@@ -213,13 +214,14 @@ func FuzzHandler(f *testing.F) {
 			for name, format := range formats {
 				for _, isStream := range []bool{false, true} {
 					for _, body := range [][]byte{input, frame(input)} {
-						content, isIntact := body, true
+						content, isIntact, hasMessage := body, true, true
 						if isStream || protocol != "Connect" {
-							content = body[min(5, len(body)):]
-							isIntact = bytes.Equal(body, frame(content))
+							first := trimEndFrame(protocol, body)
+							content = first[min(5, len(first)):]
+							isIntact, hasMessage = bytes.Equal(body, frame(content)), bytes.Equal(first, frame(content))
 						}
 						want := &chatpb.SendRequest{}
-						isValid := isIntact && (len(content) == 0 || format.unmarshal(content, want) == nil)
+						isValid := hasMessage && (len(content) == 0 || format.unmarshal(content, want) == nil)
 						got, err := callEcho(t.Context(), bodyReplacer{handler, body}, isStream, protocolOption, format.option)
 						if err == nil && (!isValid || !proto.Equal(got, want)) ||
 							err != nil && isIntact && !isInvalid(err) {
@@ -230,6 +232,21 @@ func FuzzHandler(f *testing.F) {
 			}
 		}
 	})
+}
+
+// trimEndFrame returns the first frame of a body if only a frame that ends the
+// stream follows it, and otherwise the body. The protocols define such a frame
+// for responses, and connect-go also accepts it at the end of a request.
+func trimEndFrame(protocol string, body []byte) []byte {
+	endFlag := map[string]byte{"Connect": 0x02, "gRPC-Web": 0x80}[protocol]
+	size := func(frame []byte) int { return 5 + int(binary.BigEndian.Uint32(frame[1:])) }
+	if len(body) < 5 || len(body) < size(body)+5 {
+		return body
+	}
+	if last := body[size(body):]; last[0]&endFlag != 0 && size(last) == len(last) {
+		return body[:size(body)]
+	}
+	return body
 }
 
 // isInvalid reports whether an error has the code of bad input, and a reason.
