@@ -19,7 +19,7 @@ const sampleInterval = 20 * time.Second
 // resources are what must level off in the node that is never restarted. The
 // allowance is for noise, and for caches that fill up slowly. The number of
 // goroutines varies by a hundred with the role of the node and with its
-// clients, so only checkRest finds a small leak of them.
+// clients, so only checkRest finds a smaller leak of them.
 var resources = []struct {
 	title     string
 	of        func(usage) float64
@@ -110,8 +110,9 @@ func (s *soak) usageAsLeader(ctx context.Context) (usage, error) {
 // checkRest expects that a node without users returns to the goroutines and
 // descriptors that it had before the first user came.
 func (s *soak) checkRest(before usage) {
-	// The node opens some connections on demand. An hour has 15 faults of each
-	// kind, so a leak of one for each of them is still found.
+	// The node opens some connections on demand. At rest, its goroutines also
+	// vary by about 20, so this finds a leak of one for each of the 60 faults of
+	// an hour, but can miss one that only a single kind of fault causes.
 	const allowance = 14
 	s.until("the first node is at rest", func(ctx context.Context) error {
 		after, err := s.usageAsLeader(ctx)
