@@ -349,6 +349,8 @@ func TestAccess_OtherUsers(t *testing.T) {
 	open := &OpenDirectRoom{Name: "bob"}
 	s.grants("met in a direct room", hasMet(s.carol, s.bob, false), does(s.carol, open))
 	s.allows("met a former member", hasMet(s.alice, s.bob, false), s.removeBob)
+	s.check("met through a ban", false, hasMet(s.carol, s.bob, false), s.withRole("carol", RoleBanned))
+	s.grants("met a blocked user", hasMet(s.carol, s.bob, false), blocksUser(s.carol, "bob"))
 	s.allows("met oneself", hasMet(s.carol, s.carol, false))
 	s.allows("met as the host", hasMet(s.carol, s.bob, true))
 

@@ -93,19 +93,29 @@ func (w *Viewer) HasMet(account uint64) (bool, error) {
 	if w.isHost || account == w.account || v.readID(directKey(w.account, account)) != 0 {
 		return true, v.err
 	}
+	if v.blocks(w.account, account) { // the block can outlast their room
+		return true, v.err
+	}
 
 	if w.knownRooms == nil {
 		w.knownRooms = v.knownRooms(w.account)
 	}
 	rooms := w.knownRooms
-	other := account
 	if theirs := v.knownRooms(account); len(theirs) < len(rooms) {
 		rooms = theirs
-		other = w.account
 	}
 
-	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool { return v.member(other, room) != nil })
+	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool {
+		return v.member(account, room) != nil && w.wasAdmitted(room)
+	})
 	return hasMet || w.sharesNamedRoom(account), v.err
+}
+
+// wasAdmitted reports whether the viewer is or was a member of a room, or is
+// invited to it. A ban creates a Member record too, but must reveal nobody.
+func (w *Viewer) wasAdmitted(room uint64) bool {
+	m := w.view.member(w.account, room)
+	return m.GetIndex() != 0 || m.GetRole() == RoleInvited
 }
 
 // knownRooms returns up to maxExaminedMemberships rooms in which an account has
