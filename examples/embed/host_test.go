@@ -48,7 +48,6 @@ func (s *testShop) options(opts ...grpc.ServerOption) []chattest.Option {
 			process := s.shop
 			byNodeID[o.NodeID] = &process
 			o.Authenticator = s.authenticate
-			o.HostStartsConversations = true
 			o.Bots = process.bots()
 		}),
 		chattest.WithLogin(func(id string) client.Option {

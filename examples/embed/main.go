@@ -124,9 +124,8 @@ func run(ctx context.Context, out io.Writer) (err error) {
 		ClusterSecret:   secret,
 		PeerTLS:         &tls.Config{RootCAs: roots}, // for connections to other nodes
 
-		Authenticator:           s.authenticate, // see chat.go
-		HostStartsConversations: true,           // users talk only about their orders
-		Bots:                    s.bots(),       // see assistant.go
+		Authenticator: s.authenticate, // see chat.go
+		Bots:          s.bots(),       // see assistant.go
 
 		Sinks: map[string]chat.Sink{"mail": mailer.sink()}, // see mail.go
 	})

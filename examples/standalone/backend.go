@@ -29,7 +29,7 @@ const defaultWebhookDelay = 5 * time.Minute
 // backendFlags connect a node with an application in another process.
 type backendFlags struct {
 	jwt                     jwtauth.Options
-	usersStart              bool
+	usersStart, directory   bool
 	webhook, delayedWebhook string
 	webhookDelay            time.Duration
 
@@ -48,6 +48,8 @@ func (f *backendFlags) addFlags(s *pflag.FlagSet) {
 	s.StringVar(&f.jwt.UserClaim, "jwt-user-claim", "", "the `claim` with the ID of the user (default sub)")
 	s.BoolVar(&f.usersStart, "users-start-conversations", false,
 		"let users with tokens create rooms and invite others; otherwise only the backend does")
+	s.BoolVar(&f.directory, "public-directory", false,
+		"let users with tokens find and write to all users, and create and join public rooms")
 
 	f.hostKey.add(s, "host-key", "let your backend create users and rooms, and post, with the key")
 
@@ -118,7 +120,7 @@ func (f backendFlags) applyTokens(ctx context.Context, o *chat.Options) error {
 		return err
 	}
 	hasJWTFlag := f.jwt.KeysURL != "" || f.jwt.Issuer != "" || f.jwt.Audience != "" || f.jwt.UserClaim != ""
-	if len(secrets) == 0 && !hasJWTFlag && !f.usersStart {
+	if len(secrets) == 0 && !hasJWTFlag && !f.usersStart && !f.directory {
 		return nil
 	}
 
@@ -133,8 +135,8 @@ func (f backendFlags) applyTokens(ctx context.Context, o *chat.Options) error {
 
 	o.Authenticator = tokens.Authenticate
 	o.AuthenticatorStatus = tokens.Status
-	o.PublicDirectory = false
-	o.HostStartsConversations = !f.usersStart
+	o.PublicDirectory = f.directory
+	o.UsersStartConversations = f.usersStart
 	return nil
 }
 

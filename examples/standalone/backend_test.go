@@ -59,8 +59,13 @@ func TestBackendFlags(t *testing.T) {
 		"--webhook https://shop.example --delayed-webhook https://shop.example", "@", file))
 	assert.NoError(t, err)
 	assert.Equal(t, []string{backendSecret, "BBBB" + backendSecret}, o.HostKeys)
-	assert.True(t, o.Authenticator != nil && o.HostStartsConversations && !o.PublicDirectory)
+	assert.True(t, o.Authenticator != nil && !o.UsersStartConversations && !o.PublicDirectory)
 	assert.Equal(t, []time.Duration{0, 5 * time.Minute}, []time.Duration{o.Sinks["webhook"].Delay, o.Sinks["delayed-webhook"].Delay})
+
+	o = must.Get(apply(t, "--users-start-conversations --jwt-secret-file "+file))
+	assert.True(t, o.UsersStartConversations && !o.PublicDirectory)
+	o = must.Get(apply(t, "--public-directory --jwt-secret-file "+file))
+	assert.True(t, o.PublicDirectory)
 }
 
 // TestBackend_LostSettings: a node that restarts without its JWT settings lets

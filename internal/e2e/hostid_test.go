@@ -95,13 +95,12 @@ func TestIdentity_IDs(t *testing.T) {
 	})
 }
 
-// TestHostStartsConversations expects that users talk only where the
+// TestReach_Default expects that users talk only where the
 // application has put them, and cannot tell users who share no room from users
 // who do not exist.
-func TestHostStartsConversations(t *testing.T) {
+func TestReach_Default(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newIdentityCluster(t, func(o *chat.Options) {
-			o.HostStartsConversations = true
 			o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) {
 				return chat.Identity{ID: strings.ToLower(id)}, nil // a database that ignores case
 			}
@@ -167,6 +166,7 @@ func TestIdentity_Profile(t *testing.T) {
 		}
 		c := newIdentityCluster(t, func(o *chat.Options) {
 			authenticate := o.Authenticator
+			o.PublicDirectory = true
 			o.LookupUser = lookUp
 			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 				user, err := authenticate(ctx)

@@ -50,6 +50,7 @@ func withBackend(change func(*chat.Options)) []chattest.Option {
 		chattest.WithOptions(func(_ int, o *chat.Options) {
 			o.HostKeys = []string{hostKey, oldHostKey}
 			o.Web.Admin = true
+			o.PublicDirectory = true
 			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 				header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 				if strings.Contains(header, hostKey) {

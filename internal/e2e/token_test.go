@@ -39,7 +39,10 @@ func TestTokenFunc_ShortTokens(t *testing.T) {
 
 		var issued atomic.Int32
 		c := chattest.New(t, 1,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator = authenticate }),
+			chattest.WithOptions(func(_ int, o *chat.Options) {
+				o.PublicDirectory = true
+				o.Authenticator = authenticate
+			}),
 			chattest.WithLogin(func(user string) client.Option {
 				return client.WithTokenFunc(func(context.Context) (string, error) {
 					issued.Add(1)
@@ -99,7 +102,10 @@ func TestPerRPCCredentials(t *testing.T) {
 			return chat.Identity{ID: strings.Join(metadata.ValueFromIncomingContext(ctx, "x-user"), "")}, nil
 		}
 		c := chattest.New(t, 1,
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator = authenticate }),
+			chattest.WithOptions(func(_ int, o *chat.Options) {
+				o.PublicDirectory = true
+				o.Authenticator = authenticate
+			}),
 			chattest.WithLogin(func(user string) client.Option { return client.WithPerRPCCredentials(userHeader(user)) }))
 		ctx := t.Context()
 		alice := c.Client("alice")

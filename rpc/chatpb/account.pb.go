@@ -1552,8 +1552,8 @@ type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Words that must each occur anywhere in the name or in the display name. In
 	// a word, * matches any characters. Case, accents and the like are ignored,
-	// as in SearchMessagesRequest.words. Empty for all names. Without a public
-	// directory, the whole name. At most 256 bytes.
+	// as in SearchMessagesRequest.words. Empty for all names. ListAccounts says
+	// when only the whole name matches. At most 256 bytes.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// The maximum number of results. 0 means 50, and values above 500 mean 500. A
 	// negative size is INVALID, and so is a malformed page_token.

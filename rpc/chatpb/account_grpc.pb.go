@@ -355,13 +355,14 @@ type AccountServiceClient interface {
 	//
 	// Callers: users.
 	ExportAccount(ctx context.Context, in *ExportAccountRequest, opts ...grpc.CallOption) (*ExportAccountResponse, error)
-	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name.
+	// ListAccounts lists the accounts that match a pattern. With a public
+	// directory, which only the application can enable, it searches all accounts,
+	// sorted by name.
 	//
-	// Such a search needs a public directory, which only the application can
-	// enable. Without a public directory, users find an account only by its exact
-	// name: the list has the account whose name equals the pattern, or is empty.
-	// Guests always find only exact names.
+	// Otherwise, and for guests, it returns the account whose name equals the
+	// pattern, as BatchGetAccounts does. If the application authenticates the
+	// users, the matching members of the caller's rooms follow, oldest account
+	// first. An archived room counts if it is among the caller's newest 1,000.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -371,9 +372,9 @@ type AccountServiceClient interface {
 	GetOwnAccount(ctx context.Context, in *GetOwnAccountRequest, opts ...grpc.CallOption) (*GetOwnAccountResponse, error)
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
-	// so clients should read the accounts again after some minutes. With
-	// GetSettingsResponse.host_starts_conversations, it also omits users who
-	// share no room with the caller.
+	// so clients should read the accounts again after some minutes. Without
+	// GetSettingsResponse.public_rooms, it also omits users who have never shared
+	// a room with the caller.
 	//
 	// Callers: users.
 	BatchGetAccounts(ctx context.Context, in *BatchGetAccountsRequest, opts ...grpc.CallOption) (*BatchGetAccountsResponse, error)
@@ -929,13 +930,14 @@ type AccountServiceServer interface {
 	//
 	// Callers: users.
 	ExportAccount(context.Context, *ExportAccountRequest) (*ExportAccountResponse, error)
-	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name.
+	// ListAccounts lists the accounts that match a pattern. With a public
+	// directory, which only the application can enable, it searches all accounts,
+	// sorted by name.
 	//
-	// Such a search needs a public directory, which only the application can
-	// enable. Without a public directory, users find an account only by its exact
-	// name: the list has the account whose name equals the pattern, or is empty.
-	// Guests always find only exact names.
+	// Otherwise, and for guests, it returns the account whose name equals the
+	// pattern, as BatchGetAccounts does. If the application authenticates the
+	// users, the matching members of the caller's rooms follow, oldest account
+	// first. An archived room counts if it is among the caller's newest 1,000.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
@@ -945,9 +947,9 @@ type AccountServiceServer interface {
 	GetOwnAccount(context.Context, *GetOwnAccountRequest) (*GetOwnAccountResponse, error)
 	// BatchGetAccounts returns accounts by their exact names, and omits names
 	// that have no account. Other users receive no event when a profile changes,
-	// so clients should read the accounts again after some minutes. With
-	// GetSettingsResponse.host_starts_conversations, it also omits users who
-	// share no room with the caller.
+	// so clients should read the accounts again after some minutes. Without
+	// GetSettingsResponse.public_rooms, it also omits users who have never shared
+	// a room with the caller.
 	//
 	// Callers: users.
 	BatchGetAccounts(context.Context, *BatchGetAccountsRequest) (*BatchGetAccountsResponse, error)

@@ -291,10 +291,9 @@ type GetSettingsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// All settings, including the defaults.
 	Settings *Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Whether only the application starts conversations. CreateRoom, invitations
-	// and calls for a direct room that does not exist then fail with NOT_ALLOWED.
-	// Users find only those with whom they share or have shared a room.
-	HostStartsConversations bool `protobuf:"varint,2,opt,name=host_starts_conversations,json=hostStartsConversations,proto3" json:"host_starts_conversations,omitempty"`
+	// Whether users start conversations. If not, CreateRoom, invitations and
+	// calls for a direct room that does not exist fail with NOT_ALLOWED.
+	UsersStartConversations bool `protobuf:"varint,2,opt,name=users_start_conversations,json=usersStartConversations,proto3" json:"users_start_conversations,omitempty"`
 	// The limits of SendRequest.text in bytes and of SendRequest.attachments, so
 	// that a client can tell its user before a send fails.
 	MaxTextBytes int32 `protobuf:"varint,3,opt,name=max_text_bytes,json=maxTextBytes,proto3" json:"max_text_bytes,omitempty"`
@@ -305,7 +304,11 @@ type GetSettingsResponse struct {
 	StoresFiles bool `protobuf:"varint,5,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
 	// Whether the application authenticates the users. Register, Login and
 	// CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
-	HostAccounts  bool `protobuf:"varint,6,opt,name=host_accounts,json=hostAccounts,proto3" json:"host_accounts,omitempty"`
+	HostAccounts bool `protobuf:"varint,6,opt,name=host_accounts,json=hostAccounts,proto3" json:"host_accounts,omitempty"`
+	// Whether users create and join public rooms, and can write to everybody. If
+	// not, they see only those who share or have shared a room with them, a
+	// public room needs an invitation, and NO_SUCH_ROOM replaces NOT_MEMBER.
+	PublicRooms   bool `protobuf:"varint,7,opt,name=public_rooms,json=publicRooms,proto3" json:"public_rooms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -347,9 +350,9 @@ func (x *GetSettingsResponse) GetSettings() *Settings {
 	return nil
 }
 
-func (x *GetSettingsResponse) GetHostStartsConversations() bool {
+func (x *GetSettingsResponse) GetUsersStartConversations() bool {
 	if x != nil {
-		return x.HostStartsConversations
+		return x.UsersStartConversations
 	}
 	return false
 }
@@ -378,6 +381,13 @@ func (x *GetSettingsResponse) GetStoresFiles() bool {
 func (x *GetSettingsResponse) GetHostAccounts() bool {
 	if x != nil {
 		return x.HostAccounts
+	}
+	return false
+}
+
+func (x *GetSettingsResponse) GetPublicRooms() bool {
+	if x != nil {
+		return x.PublicRooms
 	}
 	return false
 }
@@ -635,14 +645,15 @@ const file_raftchat_v1_cluster_proto_rawDesc = "" +
 	"\vserver_time\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\"\x14\n" +
-	"\x12GetSettingsRequest\"\x9b\x02\n" +
+	"\x12GetSettingsRequest\"\xbe\x02\n" +
 	"\x13GetSettingsResponse\x121\n" +
 	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\x12:\n" +
-	"\x19host_starts_conversations\x18\x02 \x01(\bR\x17hostStartsConversations\x12$\n" +
+	"\x19users_start_conversations\x18\x02 \x01(\bR\x17usersStartConversations\x12$\n" +
 	"\x0emax_text_bytes\x18\x03 \x01(\x05R\fmaxTextBytes\x12'\n" +
 	"\x0fmax_attachments\x18\x04 \x01(\x05R\x0emaxAttachments\x12!\n" +
 	"\fstores_files\x18\x05 \x01(\bR\vstoresFiles\x12#\n" +
-	"\rhost_accounts\x18\x06 \x01(\bR\fhostAccounts\"\xf7\x03\n" +
+	"\rhost_accounts\x18\x06 \x01(\bR\fhostAccounts\x12!\n" +
+	"\fpublic_rooms\x18\a \x01(\bR\vpublicRooms\"\xf7\x03\n" +
 	"\bSettings\x12:\n" +
 	"\vedit_window\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"editWindow\x12>\n" +

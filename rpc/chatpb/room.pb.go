@@ -869,7 +869,9 @@ type CreateRoomRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// 1 to 64 bytes; see CreateRoom.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC.
+	// PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC. Without
+	// GetSettingsResponse.public_rooms, it means PRIVATE, and PUBLIC fails with
+	// NOT_ALLOWED.
 	Kind RoomKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.v1.RoomKind" json:"kind,omitempty"`
 	// At most 1,024 bytes.
 	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`

@@ -119,7 +119,8 @@ type RoomServiceClient interface {
 	// Room IDs are easy to guess. So without a public directory (see
 	// AccountService.ListAccounts), the call accepts a room ID only if the caller
 	// was invited to the room or has been a member. Join other public rooms by
-	// name.
+	// name. Without GetSettingsResponse.public_rooms, each room needs an
+	// invitation.
 	//
 	// Callers: users.
 	//
@@ -264,7 +265,9 @@ type RoomServiceClient interface {
 	GetUnreadCount(ctx context.Context, in *GetUnreadCountRequest, opts ...grpc.CallOption) (*GetUnreadCountResponse, error)
 	// SearchRooms lists the public rooms whose names match a pattern, sorted by
 	// name. Without a public directory (see AccountService.ListAccounts), the
-	// pattern must be the exact name of a room.
+	// pattern must be the exact name of a room. Without
+	// GetSettingsResponse.public_rooms, the caller must also be a member of the
+	// room, or be invited.
 	//
 	// Callers: users.
 	SearchRooms(ctx context.Context, in *SearchRoomsRequest, opts ...grpc.CallOption) (*SearchRoomsResponse, error)
@@ -538,7 +541,8 @@ type RoomServiceServer interface {
 	// Room IDs are easy to guess. So without a public directory (see
 	// AccountService.ListAccounts), the call accepts a room ID only if the caller
 	// was invited to the room or has been a member. Join other public rooms by
-	// name.
+	// name. Without GetSettingsResponse.public_rooms, each room needs an
+	// invitation.
 	//
 	// Callers: users.
 	//
@@ -683,7 +687,9 @@ type RoomServiceServer interface {
 	GetUnreadCount(context.Context, *GetUnreadCountRequest) (*GetUnreadCountResponse, error)
 	// SearchRooms lists the public rooms whose names match a pattern, sorted by
 	// name. Without a public directory (see AccountService.ListAccounts), the
-	// pattern must be the exact name of a room.
+	// pattern must be the exact name of a room. Without
+	// GetSettingsResponse.public_rooms, the caller must also be a member of the
+	// room, or be invited.
 	//
 	// Callers: users.
 	SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error)

@@ -215,6 +215,7 @@ func TestCluster(t *testing.T) {
 					options.Secrets = [][]byte{[]byte(rand.Text() + rand.Text())}
 				}
 				v := must.Get(New(t.Context(), options))
+				o.PublicDirectory = true
 				o.Authenticator = v.Authenticate
 				o.AuthenticatorStatus = v.Status
 			}))
@@ -267,6 +268,7 @@ func BenchmarkSend(b *testing.B) {
 				o.Limits = chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1}
 				if name == "ES256" {
 					v := must.Get(New(b.Context(), (&fakeProvider{signers: []signer{key}}).options()))
+					o.PublicDirectory = true
 					o.Authenticator = v.Authenticate
 				}
 			})}

@@ -544,6 +544,7 @@ func TestFileURL_Host(t *testing.T) {
 					return handle(srv, s)
 				}},
 				chat: func(o *chat.Options) {
+					o.PublicDirectory = true
 					o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 						return chat.Identity{ID: ctx.Value(cookieKey{}).(string)}, nil
 					}

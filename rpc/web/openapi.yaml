@@ -619,13 +619,14 @@ paths:
   /raftchat.v1.AccountService/ListAccounts:
     post:
       summary: |-
-        ListAccounts lists the accounts whose names match a pattern, sorted by
-        name.
+        ListAccounts lists the accounts that match a pattern. With a public
+        directory, which only the application can enable, it searches all accounts,
+        sorted by name.
       description: |-
-        Such a search needs a public directory, which only the application can
-        enable. Without a public directory, users find an account only by its exact
-        name: the list has the account whose name equals the pattern, or is empty.
-        Guests always find only exact names.
+        Otherwise, and for guests, it returns the account whose name equals the
+        pattern, as BatchGetAccounts does. If the application authenticates the
+        users, the matching members of the caller's rooms follow, oldest account
+        first. An archived room counts if it is among the caller's newest 1,000.
 
         Callers: users.
       operationId: AccountService_ListAccounts
@@ -673,9 +674,9 @@ paths:
       summary: |-
         BatchGetAccounts returns accounts by their exact names, and omits names
         that have no account. Other users receive no event when a profile changes,
-        so clients should read the accounts again after some minutes. With
-        GetSettingsResponse.host_starts_conversations, it also omits users who
-        share no room with the caller.
+        so clients should read the accounts again after some minutes. Without
+        GetSettingsResponse.public_rooms, it also omits users who have never shared
+        a room with the caller.
       description: 'Callers: users.'
       operationId: AccountService_BatchGetAccounts
       responses:
@@ -1626,7 +1627,8 @@ paths:
         Room IDs are easy to guess. So without a public directory (see
         AccountService.ListAccounts), the call accepts a room ID only if the caller
         was invited to the room or has been a member. Join other public rooms by
-        name.
+        name. Without GetSettingsResponse.public_rooms, each room needs an
+        invitation.
 
         Callers: users.
 
@@ -1888,7 +1890,9 @@ paths:
       summary: |-
         SearchRooms lists the public rooms whose names match a pattern, sorted by
         name. Without a public directory (see AccountService.ListAccounts), the
-        pattern must be the exact name of a room.
+        pattern must be the exact name of a room. Without
+        GetSettingsResponse.public_rooms, the caller must also be a member of the
+        room, or be invited.
       description: 'Callers: users.'
       operationId: RoomService_SearchRooms
       responses:
@@ -3284,7 +3288,10 @@ definitions:
         description: 1 to 64 bytes; see CreateRoom.
       kind:
         $ref: '#/definitions/RoomKind'
-        description: PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC.
+        description: |-
+          PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC. Without
+          GetSettingsResponse.public_rooms, it means PRIVATE, and PUBLIC fails with
+          NOT_ALLOWED.
       topic:
         type: string
         description: At most 1,024 bytes.
@@ -5859,12 +5866,11 @@ definitions:
       settings:
         $ref: '#/definitions/Settings'
         description: All settings, including the defaults.
-      hostStartsConversations:
+      usersStartConversations:
         type: boolean
         description: |-
-          Whether only the application starts conversations. CreateRoom, invitations
-          and calls for a direct room that does not exist then fail with NOT_ALLOWED.
-          Users find only those with whom they share or have shared a room.
+          Whether users start conversations. If not, CreateRoom, invitations and
+          calls for a direct room that does not exist fail with NOT_ALLOWED.
       maxTextBytes:
         type: integer
         format: int32
@@ -5885,6 +5891,12 @@ definitions:
         description: |-
           Whether the application authenticates the users. Register, Login and
           CreateGuest then fail with HOST_ACCOUNTS, so a page offers no login.
+      publicRooms:
+        type: boolean
+        description: |-
+          Whether users create and join public rooms, and can write to everybody. If
+          not, they see only those who share or have shared a room with them, a
+          public room needs an invitation, and NO_SUCH_ROOM replaces NOT_MEMBER.
   raftchat.v1.ListAccountsRequest:
     type: object
     properties:
@@ -5893,8 +5905,8 @@ definitions:
         description: |-
           Words that must each occur anywhere in the name or in the display name. In
           a word, * matches any characters. Case, accents and the like are ignored,
-          as in SearchMessagesRequest.words. Empty for all names. Without a public
-          directory, the whole name. At most 256 bytes.
+          as in SearchMessagesRequest.words. Empty for all names. ListAccounts says
+          when only the whole name matches. At most 256 bytes.
       pageSize:
         type: integer
         format: int32

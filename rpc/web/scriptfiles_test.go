@@ -37,6 +37,7 @@ func TestScript_Files(t *testing.T) {
 	}
 
 	c := chattest.New(t, 5, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.PublicDirectory = true
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			user, err := checkExpiringToken(fmt.Sprint(metadata.ValueFromIncomingContext(ctx, "authorization")))
 			return chat.Identity{ID: user}, err

@@ -108,6 +108,7 @@ func newMirrorCluster(t *testing.T, nodes int) *chattest.Cluster {
 		t.Skip("no Node.js; install it with: apt-get install nodejs")
 	}
 	return chattest.New(t, nodes, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.PublicDirectory = true
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 			return chat.Identity{ID: strings.TrimPrefix(header, "Bearer ")}, nil

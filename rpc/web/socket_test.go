@@ -247,6 +247,7 @@ func testSocketSession(t *testing.T, intercepts bool) {
 func blockingHost(t *testing.T, o testOptions) (h *testHost, unblock func()) {
 	blocked, unblock := context.WithCancel(t.Context())
 	o.chat = func(o *chat.Options) {
+		o.PublicDirectory = true
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			user := strings.TrimPrefix(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ""), "Bearer ")
 			if user == "slow" {
@@ -345,6 +346,7 @@ func TestSocket_Cookies(t *testing.T) {
 				}))
 			},
 			chat: func(o *chat.Options) {
+				o.PublicDirectory = true
 				o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 					md, _ := metadata.FromIncomingContext(ctx)
 					switch {

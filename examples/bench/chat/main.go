@@ -81,6 +81,7 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 		Seeds:           grpcAddrs(config.Addrs),
 		BootstrapExpect: len(config.Addrs),
 		ClusterSecret:   clusterSecret,
+		PublicDirectory: true,
 		Authenticator:   authenticateByName,
 		Heartbeat:       config.Job.System.Heartbeat,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},

@@ -22,6 +22,7 @@ import (
 // withHostUsers makes the IDs of four users their tokens.
 func withHostUsers(_ int, o *chat.Options) {
 	names := map[string]string{"id|me": "Mia May", "id|aB": "Ada Byron", "id|Ab": "Abe", "id|x": "Abe"}
+	o.PublicDirectory = true
 	o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 		header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 		id := strings.TrimPrefix(header, "Bearer ")

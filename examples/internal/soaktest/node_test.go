@@ -78,6 +78,7 @@ func runNode(c nodeConfig) error {
 		Bucket:          must.Get(s3.Open(c.Bucket)),
 		BackupWindow:    backupWindow,
 		BackupKey:       []byte(backupKey),
+		PublicDirectory: true,
 		Authenticator:   tokens.Authenticate,
 		HostKeys:        []string{hostKey},
 		Web:             chat.WebOptions{Admin: true},

@@ -181,7 +181,7 @@ func TestLogin_Guest(t *testing.T) {
 func TestLogin_HostCookies(t *testing.T) {
 	pages.enter(t)
 	s := startSite(t, hostUsers(map[string]string{"u1": "Ann", "u2": "Ben"}),
-		func(o *chat.Options) { o.HostStartsConversations = true })
+		func(o *chat.Options) { o.PublicDirectory = false })
 	ann := s.newUserNamed("u1")
 	ben := s.newUserNamed("u2")
 	ben.send(s.newKeyRoom("Order 1", ann, ben), "hello")
@@ -208,6 +208,7 @@ func TestLogin_HostCookies(t *testing.T) {
 	tab.click("chat-rooms .icon", "Add rooms")
 	tab.sees(".menu", "Show archived rooms")
 	tab.misses(".menu", "Create room")
+	tab.misses(".menu", "Show all rooms")
 	tab.press("Escape")
 
 	tab.write("chat-rooms input", "u2")

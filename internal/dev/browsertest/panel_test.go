@@ -133,7 +133,7 @@ func TestPanel_Members(t *testing.T) {
 func TestPanel_HostRoom(t *testing.T) {
 	pages.enter(t)
 	names := map[string]string{"ID-1": "Ann Lee", "ID-2": "Ben Okafor"}
-	s := startSite(t, hostUsers(names), func(o *chat.Options) { o.HostStartsConversations = true })
+	s := startSite(t, hostUsers(names), func(o *chat.Options) { o.PublicDirectory = false })
 	ann := s.newUserNamed("ID-1")
 	ben := s.newUserNamed("ID-2")
 	room := s.newKeyRoom("Order 1", ann, ben)

@@ -195,3 +195,27 @@ func TestUnread(t *testing.T) {
 	tab.sees("#all >>> .badge", "1 unread message")
 	tab.expect(`attempts.filter((a) => /Messages|Members|BatchGet/.test(a))`, "")
 }
+
+// TestRoomList_Colleagues: users who start conversations without a directory
+// find their colleagues by name, and are offered only private rooms.
+func TestRoomList_Colleagues(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(map[string]string{"u1": "Ann", "u2": "Bob Roy", "u3": "Bob Kim"}), func(o *chat.Options) {
+		o.PublicDirectory = false
+		o.UsersStartConversations = true
+	})
+	ann := s.newUserNamed("u1")
+	s.newKeyRoom("Acme", ann, s.newUserNamed("u2"))
+	s.newKeyRoom("Globex", s.newUserNamed("u3"))
+
+	tab := ann.open(appTag, pageOptions{})
+	tab.write("chat-rooms input", "bob")
+	tab.sees(".result", "Bob Roy")
+	tab.misses(".result", "Bob Kim")
+
+	tab.click("chat-finder .entry", "Create room")
+	tab.sees(".dialog", "Create room")
+	tab.misses(".dialog [type=checkbox]", "")
+	tab.click(".dialog button", "Create room")
+	tab.sees("textarea", "")
+}

@@ -79,9 +79,11 @@ func startSite(t *testing.T, changes ...func(*chat.Options)) testSite {
 }
 
 // hostUsers lets the application authenticate its users. The token or the
-// cookie "user" is the ID. displayNames has the display names by ID.
+// cookie "user" is the ID. displayNames has the display names by ID. The
+// directory is public, so that the users of a test can create its rooms.
 func hostUsers(displayNames map[string]string) func(*chat.Options) {
 	return func(o *chat.Options) {
+		o.PublicDirectory = true
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			header := func(name string) string { return strings.Join(metadata.ValueFromIncomingContext(ctx, name), "") }
 			id := strings.TrimPrefix(header("authorization"), "Bearer ")

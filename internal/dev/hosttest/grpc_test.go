@@ -140,7 +140,7 @@ func TestGRPCMiddleware_Logging(t *testing.T) {
 func TestGRPCMiddleware_Web(t *testing.T) {
 	t.Parallel()
 	var log messageLog
-	o := chat.Options{Authenticator: asAlice}
+	o := chat.Options{Authenticator: asAlice, PublicDirectory: true}
 	o.Web.UnaryInterceptor, o.Web.StreamInterceptor = log.interceptors()
 	checkHTTP(t, serve(t, newMux(startNode(t, o).Handler("/chat/"))))
 	log.check(t, []string{"?token="}, "*chatpb.BatchGetFileURLsResponse", "*chatpb.SubscribeRequest", "*chatpb.UploadFileRequest")
@@ -173,6 +173,7 @@ func TestGRPCMiddleware_Auth(t *testing.T) {
 					grpc.StreamInterceptor(auth.StreamServerInterceptor(authenticate)))
 			}),
 			chattest.WithOptions(func(_ int, o *chat.Options) {
+				o.PublicDirectory = true
 				o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 					return chat.Identity{ID: ctx.Value(userKey{}).(string)}, nil
 				}

@@ -50,6 +50,7 @@ func newHandler(t *testing.T) http.Handler {
 	t.Helper()
 	return startNode(t, chat.Options{
 		Authenticator:   asAlice,
+		PublicDirectory: true,
 		NodeID:          "n1",
 		Advertise:       "http://n1.invalid/chat/",
 		BootstrapExpect: 1,

@@ -166,7 +166,7 @@ func TestFx(t *testing.T) {
 	l := listen(t)
 	app := fx.New(fx.NopLogger,
 		fx.Provide(func(life fx.Lifecycle) *chat.Node {
-			node := startNode(t, chat.Options{Authenticator: asAlice})
+			node := startNode(t, chat.Options{Authenticator: asAlice, PublicDirectory: true})
 			life.Append(fx.StopHook(node.Close))
 			return node
 		}),

@@ -330,54 +330,12 @@ func (s accountService) DeleteAccount(
 	return &chatpb.DeleteAccountResponse{}, err
 }
 
-func (s accountService) ListAccounts(
-	ctx context.Context, r *chatpb.ListAccountsRequest,
-) (*chatpb.ListAccountsResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
-	if err != nil {
-		return nil, err
-	}
-	pattern, err := parseNamePattern(r.Pattern)
-	if err != nil {
-		return nil, err
-	}
-
-	page := matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)}
-	next := ""
-	if s.hasDirectory(ctx) {
-		err = s.withQueuedView(ctx, func(v *state.View) (err error) {
-			viewer := viewerOf(ctx, v)
-			matches := s.userMatcher(pattern, r.Pattern)
-			next, err = v.Accounts(p.after, maxExaminedRecords, matches, func(a state.Account) bool {
-				return page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
-			})
-			return err
-		})
-	} else {
-		var found []*chatpb.Account
-		if found, err = s.findAccount(ctx, r.Pattern); len(found) > 0 {
-			page.add(found[0], "")
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	omitHidden := func(a []*chatpb.Account) []*chatpb.Account {
-		const method = chatpb.AccountService_ListAccounts_FullMethodName
-		return omitHiddenUsers(ctx, page.visibility, method, a, (*chatpb.Account).GetName)
-	}
-	resp := &chatpb.ListAccountsResponse{}
-	resp.Accounts, resp.NextPageToken, err = page.finish(encodePageToken(next), omitHidden)
-	return resp, err
-}
-
 // findAccount returns the account or the user of the application with a whole
 // name. The result has at most one element.
 func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb.Account, error) {
 	name, _ = s.accountName("pattern", name) // no account has an empty name
 	accounts, err := s.readAccounts(ctx, []string{name})
-	if err != nil || len(accounts) > 0 || name == "" || s.mayNotStartConversations(ctx) {
+	if err != nil || len(accounts) > 0 || name == "" || s.callerReach(ctx) != reachEverybody {
 		return accounts, err
 	}
 
@@ -412,15 +370,15 @@ func (s accountService) BatchGetAccounts(
 }
 
 // readAccounts returns the accounts with these names, with the fields that the
-// caller may see. It skips names that have no account.
+// caller may see. It skips names that have no account, and hidden users.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withQueuedView(ctx, func(v *state.View) error {
 		viewer := viewerOf(ctx, v)
 		for _, name := range names {
 			name, _ = s.accountName("names", name) // no account has an empty name
 			a, found, err := v.AccountByName(name)
-			if found && s.mayNotStartConversations(ctx) {
-				found, err = viewer.HasMet(a.ID)
+			if found {
+				found, err = s.seesUser(ctx, viewer, a.ID)
 			}
 			if err != nil {
 				return err

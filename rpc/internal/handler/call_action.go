@@ -62,7 +62,7 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
 	}
-	if err := s.checkStartsNoConversation(ctx, req); err != nil {
+	if err := s.checkReach(ctx, req); err != nil {
 		return nil, err
 	}
 

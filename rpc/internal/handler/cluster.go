@@ -30,7 +30,8 @@ func (s clusterService) GetStatus(ctx context.Context, _ *chatpb.GetStatusReques
 
 func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest) (*chatpb.GetSettingsResponse, error) {
 	resp := &chatpb.GetSettingsResponse{
-		HostStartsConversations: s.options.HostStartsConversations,
+		UsersStartConversations: s.userReach() != reachOwnRooms,
+		PublicRooms:             s.userReach() == reachEverybody,
 		MaxTextBytes:            state.MaxText,
 		MaxAttachments:          state.MaxAttachments,
 		StoresFiles:             s.options.Bucket.Exists() == nil,

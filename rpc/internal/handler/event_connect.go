@@ -328,7 +328,7 @@ func (c *connectStream) submit(ctx context.Context, commands []*state.Command, c
 // a message before it is sent.
 func (s *Service) needsHook(r *chatpb.SendRequest) bool {
 	o := s.options
-	mustCheckRecipient := (o.LookupUser != nil || o.HostStartsConversations) && r.GetTarget().GetUser() != ""
+	mustCheckRecipient := (o.LookupUser != nil || s.userReach() != reachEverybody) && r.GetTarget().GetUser() != ""
 	return o.Authorizer != nil || o.BeforeCommit != nil || mustCheckRecipient
 }
 
@@ -420,7 +420,7 @@ func (c *connectStream) addOutcome(call sendCall, result *state.Result, err erro
 		outcome = toOutcome(call.number, result)
 	} else {
 		c.failedCalls.CountN(rateKey(c.ctx), 1)
-		failure := httpcall.ToFailure(c.toStatus(connectMethod, err))
+		failure := httpcall.ToFailure(c.toStatus(connectMethod, c.hideNotMember(c.ctx, err)))
 		outcome = &chatpb.SendOutcome{Number: call.number, Outcome: &chatpb.SendOutcome_Failure{Failure: failure}}
 	}
 

@@ -297,6 +297,9 @@ func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.LookupUser == nil {
 		return nil
 	}
+	if s.callerReach(ctx) != reachEverybody { // each user whom the caller sees has an account
+		return nil
+	}
 	// Do not create an account only to delete it: its erasure would erase
 	// nothing.
 	if _, isDeletion := req.(*adminpb.DeleteAccountRequest); isDeletion {

@@ -57,6 +57,9 @@ func (s roomService) CreateRoom(ctx context.Context, r *chatpb.CreateRoomRequest
 		AvatarUri:   r.AvatarUri,
 		Data:        r.Data,
 	}
+	if command.Kind == 0 && s.callerReach(ctx) != reachEverybody {
+		command.Kind = state.PrivateRoom
+	}
 	if command.Kind == state.PublicRoom {
 		command.Kind = 0 // the state takes 0 as PublicRoom
 	}
@@ -233,6 +236,11 @@ func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomReques
 		return 0, err
 	}
 
+	errUnknown := chaterr.ErrNoSuchRoom
+	if s.callerReach(ctx) != reachEverybody {
+		errUnknown = errUnknownRoom
+	}
+
 	err = s.withView(func(v *state.View) error {
 		known := false
 		if name == "" {
@@ -241,8 +249,13 @@ func (s roomService) resolveRoomID(ctx context.Context, r *chatpb.JoinRoomReques
 			id, err = v.RoomByName(name)
 			known = id != 0
 		}
-		if err == nil && !known {
-			err = chaterr.ErrNoSuchRoom
+		if err != nil || !known {
+			return cmp.Or(err, errUnknown)
+		}
+
+		isHidden, err := s.hidesPublicRoom(ctx, v, id)
+		if isHidden {
+			return cmp.Or(err, errUnknown)
 		}
 		return err
 	})
@@ -293,6 +306,10 @@ func (s roomService) SearchRooms(
 			if err != nil || id == 0 {
 				return err
 			}
+			if isHidden, err := s.hidesPublicRoom(ctx, v, id); isHidden || err != nil {
+				return err
+			}
+
 			room, err := v.VisibleRoom(account, id)
 			page.add(toRoom(room), "")
 			return err

@@ -181,7 +181,7 @@ type Policy struct {
 	BeforeCommit            func(ctx context.Context, a Action, draft *chatpb.SendRequest) error
 	TrustedProxies          Proxies
 	HostKeys                HostKeys
-	HostStartsConversations bool
+	UsersStartConversations bool
 	PublicDirectory         bool
 	ReservedNames           []string
 	FailedLoginsPerMinute   int
@@ -444,7 +444,7 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 		err = s.countResponse(ctx, method, resp.(proto.Message))
 	}
 	if err != nil {
-		return nil, err
+		return nil, s.hideNotMember(ctx, err)
 	}
 	return resp, nil
 }
@@ -508,7 +508,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 			if errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved) {
 				s.setServersTrailer(stream)
 			}
-			return err
+			return s.hideNotMember(wrapped.Context(), err)
 		})
 	}
 	return desc

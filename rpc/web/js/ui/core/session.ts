@@ -66,8 +66,11 @@ class Session {
   /** What a message can contain, or undefined until the settings are loaded. */
   limits?: { maxTextBytes: number; maxAttachments: number; storesFiles: boolean };
 
-  /** Whether only the application creates rooms and adds members. */
-  hostStartsConversations = false;
+  /** Whether users create rooms, open direct rooms and invite. */
+  usersStartConversations = false;
+
+  /** Whether users create and join public rooms. */
+  publicRooms = false;
 
   #configuration: Configuration = {};
   #listeners = new Set<() => void>();
@@ -409,7 +412,8 @@ class Session {
 
     this.settings = response.settings;
     this.limits = response;
-    this.hostStartsConversations = response.hostStartsConversations;
+    this.usersStartConversations = response.usersStartConversations;
+    this.publicRooms = response.publicRooms;
     this.#hasHostAccounts = response.hostAccounts;
     this.notify();
 

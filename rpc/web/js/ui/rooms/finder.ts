@@ -274,14 +274,15 @@ function createMatcher(text: string): (name: string) => boolean {
 
 /** createRoom asks for the title of a new room, and opens the room. */
 export function createRoom(from: Element, title: string, onCreated?: () => void) {
+  const { publicRooms } = session;
   const fields = [
     { name: "title", label: t("newRoomTitle"), value: title, required: true },
     { name: "topic", label: t("newRoomTopic"), hint: t("newRoomTopicHint") },
-    { name: "isPrivate", type: "checkbox", label: t("newRoomPrivate") },
+    ...(publicRooms ? [{ name: "isPrivate", type: "checkbox", label: t("newRoomPrivate") }] : []),
   ];
 
   ask(from, { title: t("createRoom"), fields, action: t("createRoom") }, async ({ title, topic, isPrivate }) => {
-    const kind = isPrivate ? RoomKind.PRIVATE : RoomKind.PUBLIC;
+    const kind = isPrivate || !publicRooms ? RoomKind.PRIVATE : RoomKind.PUBLIC;
     const { room } = await withRoomName(title, (names) => session.client.rooms.createRoom({ ...names, topic, kind }));
     onCreated?.();
     navigate(from, { key: room!.id });

@@ -54,7 +54,7 @@ export function fireOpen(from: Element, { key, seq }: Place, replace = false): s
 }
 
 /** mayStart reports whether the user can create rooms and direct rooms. */
-export const mayStart = () => !session.hostStartsConversations && !isGuest();
+export const mayStart = () => session.usersStartConversations && !isGuest();
 
 /** RoomList shows the conversations of the user, and a field to find more. */
 export class RoomList extends ChatElement {
@@ -202,7 +202,7 @@ export class RoomList extends ChatElement {
 
     openMenu(button, [
       mayStart() && { label: t("createRoomItem"), run: create },
-      !isGuest() && { label: t("showDirectory"), run: list("all") },
+      mayStart() && { label: t("showDirectory"), run: list("all") },
       { label: t("showArchived"), run: list("archived") },
     ]);
   }

@@ -1,0 +1,189 @@
+package handler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
+)
+
+// reach says whom a caller sees, and which conversations the caller starts. The
+// users of an application are often customers who must not learn of each other.
+// So by default, they reach only those who are in a room with them.
+type reach uint8
+
+const (
+	// reachOwnRooms sees the users who share or have shared a room with the
+	// caller, and starts nothing.
+	reachOwnRooms reach = iota
+
+	// reachKnownUsers sees the same users, and starts private rooms, direct
+	// rooms and invitations with them.
+	reachKnownUsers
+
+	// reachEverybody sees all users and public rooms, and starts everything.
+	reachEverybody
+)
+
+var (
+	errMayNotStart = fmt.Errorf("%w: only the application starts conversations; use a room that it has created, "+
+		"or set Options.UsersStartConversations (--users-start-conversations)", chaterr.ErrNotAllowed)
+
+	errNoPublicRooms = fmt.Errorf("%w: users cannot create public rooms; create a private room, "+
+		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNotAllowed)
+
+	// errUnknownUser is the error for both hidden and missing users.
+	errUnknownUser = fmt.Errorf("%w: users see only those who have shared a room with them; put both into a room, "+
+		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNoSuchUser)
+
+	// errUnknownRoom is the error of JoinRoom for both hidden and missing rooms.
+	errUnknownRoom = fmt.Errorf("%w: users join only the rooms to which they are invited; ask for an invitation, "+
+		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNoSuchRoom)
+)
+
+// userReach returns the reach of ordinary users.
+func (s *Service) userReach() reach {
+	switch {
+	case s.options.Authenticator == nil, s.options.PublicDirectory:
+		return reachEverybody
+	case s.options.UsersStartConversations:
+		return reachKnownUsers
+	default:
+		return reachOwnRooms
+	}
+}
+
+// callerReach returns the reach of a call. The application and the API for
+// operators reach everybody.
+func (s *Service) callerReach(ctx context.Context) reach {
+	_, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller)
+	if isAdminCall || byApplication(ctx) {
+		return reachEverybody
+	}
+	return s.userReach()
+}
+
+// seesUser decides whether the caller may know that an account exists. A bot is
+// a user like any other. Mentions, presence and the sender of a search have a
+// stricter rule, because they match only within the caller's present rooms.
+func (s *Service) seesUser(ctx context.Context, viewer *state.Viewer, account uint64) (bool, error) {
+	switch {
+	case account == 0:
+		return false, nil
+	case s.callerReach(ctx) == reachEverybody:
+		return true, nil
+	default:
+		return viewer.HasMet(account)
+	}
+}
+
+// hidesPublicRoom reports whether a room is public, but beyond the caller's
+// reach. Whoever joins a room meets its members, so without reachEverybody, a
+// public room needs an invitation like a private room.
+func (s *Service) hidesPublicRoom(ctx context.Context, v *state.View, id uint64) (bool, error) {
+	if s.callerReach(ctx) == reachEverybody {
+		return false, nil
+	}
+
+	room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
+	if errors.Is(err, chaterr.ErrNoSuchRoom) { // the state hides it already
+		return false, nil
+	}
+	return room.Role < state.RoleInvited, err
+}
+
+// hideNotMember returns the error that a caller receives in place of err.
+// ErrNotMember would tell a caller who sees no public rooms that one exists.
+func (s *Service) hideNotMember(ctx context.Context, err error) error {
+	if errors.Is(err, chaterr.ErrNotMember) && s.callerReach(ctx) != reachEverybody {
+		return chaterr.ErrNoSuchRoom
+	}
+	return err
+}
+
+// checkReach rejects a request that starts a conversation, or names a user,
+// beyond the caller's reach. It runs before the hooks, so that their responses
+// cannot reveal a hidden user either.
+func (s *Service) checkReach(ctx context.Context, req any) error {
+	reach := s.callerReach(ctx)
+	if reach == reachEverybody {
+		return nil
+	}
+
+	creation, createsRoom := req.(*chatpb.CreateRoomRequest)
+	roleChange, _ := req.(*chatpb.SetRoleRequest)
+	invites := roleChange.GetRole() == chatpb.MemberRole_MEMBER_ROLE_INVITED
+	name := s.targetName(req)
+	switch {
+	case reach == reachOwnRooms && (createsRoom || invites):
+		return errMayNotStart
+	case creation.GetKind() == chatpb.RoomKind_ROOM_KIND_PUBLIC:
+		return errNoPublicRooms
+	case name == "":
+		return nil
+	}
+
+	check := func(v *state.View) error {
+		if reach == reachOwnRooms && namesDirectRoom(req.(proto.Message)) {
+			return requireDirectRoom(ctx, v, name)
+		}
+		return s.requireSeesUser(ctx, v, name)
+	}
+	if s.withView(check) == nil {
+		return nil
+	}
+
+	// The application may have started the conversation through another node.
+	if err := s.waitLinearizable(ctx); err != nil {
+		return err
+	}
+	return s.withQueuedView(ctx, func(v *state.View) error {
+		// A retry gets its first result, even if the user was deleted since.
+		if isRetry, err := wasCarriedOut(ctx, v, req); isRetry || err != nil {
+			return err
+		}
+		return check(v)
+	})
+}
+
+// requireDirectRoom returns errMayNotStart unless the caller has a direct room
+// with a user.
+func requireDirectRoom(ctx context.Context, v *state.View, name string) error {
+	room, err := v.DirectRoom(callerFromContext(ctx).Account, name)
+	if (err == nil && room == 0) || errors.Is(err, chaterr.ErrNoSuchUser) {
+		return errMayNotStart
+	}
+	return err
+}
+
+// requireSeesUser returns errUnknownUser unless the caller sees a user.
+func (s *Service) requireSeesUser(ctx context.Context, v *state.View, name string) error {
+	account, err := v.AccountID(name)
+	if err != nil {
+		return err
+	}
+
+	sees, err := s.seesUser(ctx, viewerOf(ctx, v), account)
+	if !sees {
+		return cmp.Or(err, errUnknownUser)
+	}
+	return err
+}
+
+// wasCarriedOut reports whether the state has a result for the operation ID of
+// a request. Such a request changes nothing.
+func wasCarriedOut(ctx context.Context, v *state.View, req any) (bool, error) {
+	change, isChange := req.(interface{ GetOperationId() string })
+	if !isChange {
+		return false, nil
+	}
+
+	id, _ := parseOperationID(change.GetOperationId()) // an invalid ID has no result
+	return v.HasOperation(callerFromContext(ctx).Account, id)
+}
