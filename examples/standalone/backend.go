@@ -46,6 +46,7 @@ func (f *backendFlags) addFlags(s *pflag.FlagSet) {
 	s.StringVar(&f.jwt.Audience, "jwt-audience", "", "the `audience` of the tokens; required with --jwt-keys, "+
 		"and otherwise chat by default")
 	s.StringVar(&f.jwt.UserClaim, "jwt-user-claim", "", "the `claim` with the ID of the user (default sub)")
+	s.BoolVar(&f.jwt.ProviderProfiles, "jwt-provider-profiles", false, "trust name and picture in the provider's tokens")
 	s.BoolVar(&f.usersStart, "users-start-conversations", false,
 		"let users with tokens create rooms and invite others; otherwise only the backend does")
 	s.BoolVar(&f.directory, "public-directory", false,
@@ -119,7 +120,8 @@ func (f backendFlags) applyTokens(ctx context.Context, o *chat.Options) error {
 	if err != nil {
 		return err
 	}
-	hasJWTFlag := f.jwt.KeysURL != "" || f.jwt.Issuer != "" || f.jwt.Audience != "" || f.jwt.UserClaim != ""
+	hasJWTFlag := f.jwt.KeysURL != "" || f.jwt.Issuer != "" || f.jwt.Audience != "" || f.jwt.UserClaim != "" ||
+		f.jwt.ProviderProfiles
 	if len(secrets) == 0 && !hasJWTFlag && !f.usersStart && !f.directory {
 		return nil
 	}

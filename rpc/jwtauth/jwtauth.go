@@ -10,9 +10,12 @@
 //	options.Authenticator = tokens.Authenticate
 //	options.AuthenticatorStatus = tokens.Status
 //
-// A token needs the claims sub, aud and exp. The claims name and picture become
-// the profile of the user. Nobody can revoke a token, so keep its life short.
-// Clients renew tokens by themselves; see client.WithTokenFunc.
+// A token needs the claims sub, aud and exp. In the application's own tokens,
+// the claims name and picture become the profile of the user.
+// examples/docs/howto/tokens.md has the options for common providers.
+//
+// Nobody can revoke a token, so keep its life short. Clients renew tokens by
+// themselves; see client.WithTokenFunc.
 //
 // The checks follow RFC 8725: the options decide about the algorithms and the
 // keys, and a token cannot choose others.
@@ -23,7 +26,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -58,12 +60,20 @@ type Options struct {
 	// any issuer.
 	Issuer string
 
-	// Audience must be in the claim aud of each token. Empty means "chat".
+	// Audience must be in the claim aud of each token. Empty means "chat". A
+	// provider's token without aud must have it in client_id, or else in azp.
 	Audience string
 
 	// UserClaim is the claim with the [chat.Identity.ID], which is a string or
-	// an integer. Empty means "sub".
+	// an integer. Empty means "sub". Choose a claim that users cannot edit.
+	// Outside of sub, an email address or a phone_number is an ID only if the
+	// provider has verified it.
 	UserClaim string
+
+	// ProviderProfiles takes the profile from the claims name and picture of
+	// the provider's tokens, too. Set it only if users cannot edit these at the
+	// provider: other users trust the name, and their browsers load the picture.
+	ProviderProfiles bool
 
 	// Transport fetches KeysURL. nil means [http.DefaultTransport].
 	Transport http.RoundTripper
@@ -134,7 +144,7 @@ func New(ctx context.Context, o Options) (*Verifier, error) {
 	}
 
 	v.parser = jwt.NewParser(jwt.WithValidMethods(methods), jwt.WithJSONNumber(), jwt.WithoutClaimsValidation())
-	v.validator = jwt.NewValidator(jwt.WithAudience(o.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(leeway))
+	v.validator = jwt.NewValidator(jwt.WithExpirationRequired(), jwt.WithLeeway(leeway))
 	return v, nil
 }
 
@@ -208,7 +218,7 @@ func (v *Verifier) Verify(token string) (chat.Identity, error) {
 		return chat.Identity{}, err
 	}
 
-	user, err := v.userOf(claims)
+	user, err := v.userOf(claims, v.isFromProvider(parsed))
 	if err == nil {
 		expiry, _ := claims.GetExpirationTime() // findKeys has checked it
 		v.verified.Add(hash, verifiedToken{user, expiry.Time, keys})
@@ -225,15 +235,11 @@ func (v *Verifier) isFromProvider(t *jwt.Token) bool {
 // first, so that a token which no key could make valid is rejected immediately,
 // and causes no request to the provider.
 func (v *Verifier) findKeys(t *jwt.Token, keys *keySet, hash tokenHash) (any, error) {
-	if err := v.validator.Validate(t.Claims); err != nil {
+	if err := v.checkClaims(t); err != nil {
 		return nil, err
 	}
 	if _, ok := t.Header["crit"]; ok { // RFC 7515, section 4.1.11
 		return nil, errors.New("the token needs an extension that this node does not know")
-	}
-	needsIssuer := v.isFromProvider(t) || (v.provider == nil && v.options.Issuer != "")
-	if issuer, _ := t.Claims.GetIssuer(); needsIssuer && issuer != v.options.Issuer {
-		return nil, jwt.ErrTokenInvalidIssuer
 	}
 
 	if !v.isFromProvider(t) {
@@ -243,25 +249,6 @@ func (v *Verifier) findKeys(t *jwt.Token, keys *keySet, hash tokenHash) (any, er
 		return found, nil
 	}
 	return nil, v.provider.explainUnknownKey(keys, hash)
-}
-
-// userOf returns the user in the claims of a valid token.
-func (v *Verifier) userOf(claims jwt.MapClaims) (user chat.Identity, err error) {
-	switch id := claims[v.options.UserClaim].(type) {
-	case string:
-		user.ID = id
-	case json.Number: // a float64 would give two large IDs one account
-		if !strings.ContainsAny(id.String(), ".eE") {
-			user.ID = id.String()
-		}
-	}
-	if user.ID == "" {
-		return user, fmt.Errorf("the token names no user: its claim %q must be a string or an integer", v.options.UserClaim)
-	}
-
-	user.DisplayName, _ = claims["name"].(string)
-	user.AvatarURI, _ = claims["picture"].(string)
-	return user, nil
 }
 
 // Status is the function for [chat.Options.AuthenticatorStatus]. settings
@@ -275,6 +262,8 @@ func (v *Verifier) Status() (settings string, fault error) {
 		keysURL = []string{o.KeysURL}
 		fault = v.provider.fault()
 	}
-	return fmt.Sprintf("jwt.Secrets=%s jwt.KeysURL=%s jwt.Issuer=%s jwt.Audience=%s jwt.UserClaim=%s",
-		fingerprint.Of(o.Secrets), fingerprint.Of(keysURL), word(o.Issuer), word(o.Audience), word(o.UserClaim)), fault
+	return fmt.Sprintf("jwt.Secrets=%s jwt.KeysURL=%s jwt.Issuer=%s jwt.Audience=%s jwt.UserClaim=%s "+
+		"jwt.ProviderProfiles=%t",
+		fingerprint.Of(o.Secrets), fingerprint.Of(keysURL), word(o.Issuer), word(o.Audience), word(o.UserClaim),
+		o.ProviderProfiles), fault
 }

@@ -1,0 +1,109 @@
+package jwtauth
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"example.com/chat"
+)
+
+// maxExpiry is the last second of the year 9999. A later exp is probably in
+// milliseconds, and its token would never expire.
+const maxExpiry = 253402300799
+
+// checkClaims checks the times, the issuer and the audience of a token.
+func (v *Verifier) checkClaims(t *jwt.Token) error {
+	claims, _ := t.Claims.(jwt.MapClaims) // Verify has chosen the type
+	fromProvider := v.isFromProvider(t)
+
+	expiry, _ := claims["exp"].(json.Number) // the validator rejects other types
+	if seconds, _ := expiry.Float64(); seconds > maxExpiry {
+		return errors.New("the token expires after the year 9999; set exp in seconds, not in milliseconds")
+	}
+	if err := v.validator.Validate(claims); err != nil {
+		return err
+	}
+
+	needsIssuer := fromProvider || (v.provider == nil && v.options.Issuer != "")
+	if issuer, _ := claims.GetIssuer(); needsIssuer && issuer != v.options.Issuer {
+		return jwt.ErrTokenInvalidIssuer
+	}
+
+	claim, audiences := audiencesOf(claims, fromProvider)
+	if !slices.Contains(audiences, v.options.Audience) {
+		return fmt.Errorf("%w: its claim %s must name this application", jwt.ErrTokenInvalidAudience, claim)
+	}
+	return nil
+}
+
+// audiencesOf returns the claim that says for whom a token is, and its values.
+// Cognito and Clerk name only the client that has asked for the token. If there
+// is an aud, the client does not count: it may have asked for another service.
+func audiencesOf(claims jwt.MapClaims, fromProvider bool) (claim string, audiences []string) {
+	if _, hasAudience := claims["aud"]; fromProvider && !hasAudience {
+		for _, claim := range []string{"client_id", "azp"} {
+			if client, ok := claims[claim].(string); ok {
+				return claim, []string{client}
+			}
+		}
+	}
+
+	audiences, _ = claims.GetAudience() // a malformed claim names nobody
+	return "aud", audiences
+}
+
+// userOf returns the user in the claims of a valid token.
+func (v *Verifier) userOf(claims jwt.MapClaims, fromProvider bool) (user chat.Identity, err error) {
+	switch id := claims[v.options.UserClaim].(type) {
+	case string:
+		user.ID = id
+	case json.Number: // a float64 would give two large IDs one account
+		if !strings.ContainsAny(id.String(), ".eE") {
+			user.ID = id.String()
+		}
+	}
+	if user.ID == "" {
+		return user, fmt.Errorf("the token names no user: its claim %q must be a string or an integer", v.options.UserClaim)
+	}
+	if err := v.checkVerified(claims, user.ID, fromProvider); err != nil {
+		return chat.Identity{}, err
+	}
+
+	if !fromProvider || v.options.ProviderProfiles {
+		user.DisplayName, _ = claims["name"].(string)
+		user.AvatarURI, _ = claims["picture"].(string)
+	}
+	return user, nil
+}
+
+// checkVerified rejects an ID that is an unverified email address or phone
+// number, because anybody can enter that of another user at a provider.
+func (v *Verifier) checkVerified(claims jwt.MapClaims, id string, fromProvider bool) error {
+	claim := v.options.UserClaim
+	switch {
+	case claim == "sub": // the issuer assigns it
+		return nil
+	case claim == "email", claim == "phone_number":
+	case fromProvider && strings.Contains(id, "@"): // as in preferred_username
+		claim = "email"
+	default:
+		return nil
+	}
+
+	proof, hasProof := claims[claim+"_verified"]
+	if !fromProvider && !hasProof { // the application knows its users
+		return nil
+	}
+
+	isVerified := proof == true || proof == "true" // some providers send a string
+	if !isVerified || claims[claim] != id {
+		return fmt.Errorf("the token does not prove its user: the claim %s must have the ID, and %[1]s_verified "+
+			"must be true; verify it at the provider, or identify users by sub", claim)
+	}
+	return nil
+}
