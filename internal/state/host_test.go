@@ -166,3 +166,15 @@ func TestRemoveMembers_Owner(t *testing.T) {
 		t.Errorf("account %d owns the room, want %d", owner, carol.Account)
 	}
 }
+
+// TestPostMessage_SenderCannotDeleteCard: a card is a record of the
+// application, even in the name of a user.
+func TestPostMessage_SenderCannotDeleteCard(t *testing.T) {
+	r, _ := newHelpDesk(t)
+	card := &SendMessage{Target: ToRoom(r.room), Text: "Offer accepted", Type: "offer"}
+	seq := r.mustApply(Actor{}, &PostMessage{Sender: "eve", Message: card}).Seq
+
+	remove := &DeleteMessages{Room: r.room, Seqs: []uint64{seq}}
+	r.checkRejected(r.eve, nil, remove, chaterr.ErrNotAllowed)
+	hostDoes(r.eve, remove)(r.harness)
+}

@@ -168,11 +168,11 @@ func (t *tx) checkSend(a *access, c *SendMessage) *Result {
 	return nil
 }
 
-// mayUseType reports whether the actor may send or edit a message with a type,
-// which may be empty. Clients trust the data of such a message, so persons must
-// not write it, not even in a message that the application has posted in their
-// name. Nor must a bot that an operator has made, because operators are
-// persons.
+// mayUseType reports whether the actor may send, edit or delete its message
+// with a type, which may be empty. Clients trust the data of such a message, so
+// persons must not change it, not even in a message that the application has
+// posted in their name. Nor must a bot that an operator has made, because
+// operators are persons.
 func (t *tx) mayUseType(messageType string) bool {
 	return messageType == "" || t.byApplication || t.reader.account(t.account).GetHostBot()
 }
@@ -430,6 +430,8 @@ func (t *tx) deleteMessages(c *DeleteMessages) *Result {
 		case r != nil || m.role >= RoleModerator:
 		case !mayDelete(m.Message, t.account):
 			r = notAllowed("only the sender and moderators can delete this message; hide it, or report it")
+		case !t.mayUseType(m.Type):
+			r = notAllowed("only the application, its bots and moderators can delete a message with a type; hide it")
 		case !c.ByApplication && m.DeleteTimeMs == 0 && t.isTooLate(m, windowMS):
 			r = newRejection(fsmpb.Reason_REASON_TOO_LATE)
 		}

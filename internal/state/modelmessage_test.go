@@ -108,7 +108,8 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 
 	if _, ok := payload.(*DeleteMessages); ok {
 		isOwn := msg.sender == account || (msg.payer == account && msg.typ == "")
-		if !isOwn && role < RoleModerator {
+		isLockedCard := msg.typ != "" && !m.accounts[account].hostBot
+		if (!isOwn || isLockedCard) && role < RoleModerator {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {

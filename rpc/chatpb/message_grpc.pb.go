@@ -176,7 +176,8 @@ type MessageServiceClient interface {
 	// deletes none.
 	//
 	// Callers: the sender of the messages, the user on whose behalf they were
-	// sent (see Message.requester), and moderators of the room.
+	// sent (see Message.requester), and moderators of the room. For a message
+	// with a type, only moderators and a sender who could edit it.
 	//
 	// Reasons:
 	//
@@ -597,7 +598,8 @@ type MessageServiceServer interface {
 	// deletes none.
 	//
 	// Callers: the sender of the messages, the user on whose behalf they were
-	// sent (see Message.requester), and moderators of the room.
+	// sent (see Message.requester), and moderators of the room. For a message
+	// with a type, only moderators and a sender who could edit it.
 	//
 	// Reasons:
 	//

@@ -52,8 +52,8 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
 
   const isOwn = m.sender === user;
   const isThread = room.id !== key;
-  const isPayer = isOwn || (m.requester === user && !m.type && !m.system);
-  const mayDelete = (isPayer && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
+  const isPayer = isOwn || (m.requester === user && !m.system);
+  const mayDelete = (isPayer && !m.type && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
 
   const call = (label: string, start: () => Promise<unknown>) => ({ label, run: () => change(row, m, start()) });
   const pin = () => client.messages.pinMessage({ roomId, seq, remove: !!m.pinTime });
