@@ -12,8 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -203,9 +207,14 @@ func TestIdentity_Profile(t *testing.T) {
 		wantError(t, "change the avatar", update(ann, "Ann Lee", ""), client.ErrNotAllowed)
 
 		supply("aB", "Ann Ray", "")
-		wantProfile("aB", "Ann Ray|")
-		wantError(t, "change a field that the host leaves empty", update(ann, "Ann Ray", "own.png"), nil)
+		wantProfile("aB", "Ann Ray|a.png")
+		supply("aB", "", "b.png")
+		wantProfile("aB", "Ann Ray|b.png")
 		supply("aB", "", "")
+		must.Do(c.Nodes[0].Admin().EnsureUser(ctx, admin.User{ID: "aB", DisplayName: "Ann Ray"}))
+		wantProfile("aB", "Ann Ray|")
+		wantError(t, "choose a first name", update(c.Client("unnamed"), "Shop Support", ""), client.ErrNotAllowed)
+		wantError(t, "change a field that the host leaves empty", update(ann, "Ann Ray", "own.png"), nil)
 		wantProfile("aB", "Ann Ray|own.png")
 
 		host, err := c.Nodes[0].Client(ctx, "aB")
@@ -259,6 +268,50 @@ func TestIdentity_Profile(t *testing.T) {
 		}
 		for m, err := range ann.SearchMembers(ctx, room.ID, "very") {
 			t.Errorf("a part of an ID finds %q, %v", m.Name, err)
+		}
+	})
+}
+
+// TestIdentity_StaysDeleted erases a user who is still logged in, and whom
+// LookupUser still knows.
+func TestIdentity_StaysDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newIdentityCluster(t, func(o *chat.Options) {
+			o.PublicDirectory = true
+			o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) {
+				if id == "nobody" {
+					return chat.Identity{}, nil
+				}
+				return chat.Identity{ID: id}, nil
+			}
+		})
+		ctx := t.Context()
+		node := c.Nodes[0]
+		host := node.Admin()
+		ben := c.Client("ben")
+		send := func(to string) error { return errorOf(ben.Send(ctx, client.ToUser(to), client.Draft{Text: "x"})) }
+
+		for _, readmit := range []func(){
+			func() { must.Do(host.EnsureUser(ctx, admin.User{ID: "ann"})) },
+			func() { must.Get(host.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: "ann"})) },
+		} {
+			ann := c.Client("ann")
+			must.Get(ann.Subscribe(ctx, client.SubscribeOptions{}))
+			must.Get(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+			time.Sleep(time.Second)
+
+			applied := node.Status().Applied
+			wantError(t, "her call", errorOf(ann.OwnAccount(ctx)), client.ErrUnauthenticated)
+			assert.Equal(t, applied, node.Status().Applied)
+
+			assert.EqualError(t, send("ann"), strings.ReplaceAll(send("nobody").Error(), "nobody", "ann"))
+			wantError(t, "read", firstError(ben.History(ctx, client.ToUser("ann"), client.Query{})), client.ErrNoSuchUser)
+			wantError(t, "act as her", errorOf(node.Client(ctx, "ann")), client.ErrNoSuchUser)
+			_, err := host.EnsureRoom(ctx, admin.Room{Key: "order", Members: []string{"ann"}})
+			wantError(t, "add her", err, client.ErrNoSuchUser)
+
+			readmit()
+			must.Get(c.Client("ann").OwnAccount(ctx))
 		}
 	})
 }

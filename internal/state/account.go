@@ -33,13 +33,19 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 		return r
 	}
 
-	id, a, r := t.addAccount(newName{c.Name, c.Skeleton, c.PasswordHash == noPassword}, c.PasswordHash)
+	hostUser := c.PasswordHash == noPassword
+	if hostUser && !c.Recreates && t.isDeletedName(c.Name) {
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
+	}
+
+	id, a, r := t.addAccount(newName{c.Name, c.Skeleton, hostUser}, c.PasswordHash)
 	if r != nil {
 		return r
 	}
 
 	profile := new(fsmpb.Profile)
-	if changed := applyHostProfile(profile, c.DisplayName, c.AvatarUri); changed {
+	supplied := &SetHostProfile{DisplayName: c.DisplayName, AvatarUri: c.AvatarUri}
+	if changed := applyHostProfile(profile, supplied); changed {
 		t.put(profileKey(id), profile)
 	}
 	if c.LogsIn {
@@ -107,7 +113,7 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	switch {
 	case len(c.GetData()) > MaxData:
 		return tooLong("data", MaxData)
-	case !c.ByApplication && changesHostField(c, profile):
+	case !c.ByApplication && changesHostField(c, a, profile):
 		return notAllowed("the application supplies this display name or avatar; change it there")
 	}
 

@@ -37,6 +37,7 @@ func (t *tx) takeAccountName(account uint64, a *fsmpb.Account, n newName) bool {
 	a.Name = n.name
 	a.SkeletonHash = hash
 	t.setID(accountNameKey(n.name), account)
+	t.releaseName(deletedNameHash(n.name))
 
 	rec := t.skeleton(hash)
 	rec.Names++
@@ -66,16 +67,37 @@ func (t *tx) holdAccountName(a *fsmpb.Account) {
 	rec.Names--
 	if a.Kind != Guest {
 		t.beginHold(a.SkeletonHash, rec)
+		t.holdDeletedName(a.Name)
 	}
 	t.putSkeleton(a.SkeletonHash, rec)
 }
 
+// holdDeletedName keeps the next call of a user of the application from
+// recreating a deleted account. The hold of the skeleton cannot do that,
+// because it would also lock out other users whose IDs look alike.
+func (t *tx) holdDeletedName(name string) {
+	hash := deletedNameHash(name)
+	rec := t.skeleton(hash)
+	t.beginHold(hash, rec)
+	t.putSkeleton(hash, rec)
+}
+
+// IsDeletedName reports whether a deleted account holds exactly this name.
+func (v *View) IsDeletedName(name string) (bool, error) { return v.isDeletedName(name), v.err }
+
+func (r *reader) isDeletedName(name string) bool { return r.has(skeletonKey(deletedNameHash(name))) }
+
+// deletedNameHash is skeletonHash for an exact name. No name has a line break,
+// so the hash is not that of a skeleton.
+func deletedNameHash(name string) uint64 { return skeletonHash("deleted\n"+name, "") }
+
 // adminReleaseName releases a name that an account or a public room has had.
 func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
 	ofAccount := t.releaseName(skeletonHash("", c.Skeleton))
+	ofHostUser := t.releaseName(deletedNameHash(c.Name))
 	ofRoom := t.releaseName(roomSkeletonHash("", c.Skeleton))
 	ofImport := t.forgetImportedUsers(c.Skeleton)
-	if !ofAccount && !ofRoom && !ofImport {
+	if !ofAccount && !ofHostUser && !ofRoom && !ofImport {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
 	return &Result{}

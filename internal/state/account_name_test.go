@@ -37,7 +37,7 @@ func TestNames_HostUsers(t *testing.T) {
 	// The user returns, and the second deletion begins a new hold.
 	h.mustApply(Actor{}, &AdminDeleteAccount{Name: "userl", Erase: true})
 	h.nowMS++
-	h.mustApply(Actor{}, &RegisterAccount{Name: "userl", Skeleton: "userl", PasswordHash: noPassword})
+	h.mustApply(Actor{}, &RegisterAccount{Name: "userl", Skeleton: "userl", PasswordHash: noPassword, Recreates: true})
 	h.mustApply(Actor{}, &AdminDeleteAccount{Name: "userl", Erase: true})
 	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS})
 	h.checkRejected(Actor{}, nil, stranger, chaterr.ErrNameTaken)
@@ -74,4 +74,27 @@ func TestNames_FormerRoom(t *testing.T) {
 	h.mustApply(alice, &DeleteRoom{Room: room})
 	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
 	h.mustApply(eve, news)
+}
+
+// TestNames_DeletedHostUser: a deletion locks out one ID, whatever happens to
+// the IDs that look like it.
+func TestNames_DeletedHostUser(t *testing.T) {
+	h := newHarness(t)
+	firstCall := func(id string) *RegisterAccount {
+		return &RegisterAccount{Name: id, Skeleton: "userl", PasswordHash: noPassword}
+	}
+	for _, id := range []string{"userl", "user1", "userI"} {
+		h.mustApply(Actor{}, firstCall(id))
+		h.mustApply(Actor{}, &AdminDeleteAccount{Name: id})
+	}
+
+	for _, id := range []string{"userl", "user1"} {
+		h.checkRejected(Actor{}, nil, firstCall(id), chaterr.ErrNoSuchUser)
+		h.mustApply(Actor{}, &AdminReleaseName{Name: id, Skeleton: "userl"})
+		h.mustApply(Actor{}, firstCall(id))
+	}
+
+	h.checkRejected(Actor{}, nil, firstCall("userI"), chaterr.ErrNoSuchUser)
+	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
+	h.mustApply(Actor{}, firstCall("userI"))
 }

@@ -14,7 +14,7 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	}
 
 	profile := t.profile(c.Account)
-	if changed := applyHostProfile(profile, c.DisplayName, c.AvatarUri); !changed {
+	if changed := applyHostProfile(profile, c); !changed {
 		return &Result{Account: c.Account}
 	}
 	return t.recordAccount(c.Account, a, profile)
@@ -22,7 +22,7 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 
 // applyHostProfile changes a record as [SetHostProfile] describes, and reports
 // whether the record differs afterwards.
-func applyHostProfile(p *fsmpb.Profile, displayName, avatarURI string) (changed bool) {
+func applyHostProfile(p *fsmpb.Profile, c *SetHostProfile) (changed bool) {
 	apply := func(field *string, fromHost *bool, value string) {
 		if supplied := value != ""; supplied != *fromHost || (supplied && value != *field) {
 			*field = value
@@ -30,27 +30,35 @@ func applyHostProfile(p *fsmpb.Profile, displayName, avatarURI string) (changed 
 			changed = true
 		}
 	}
-	apply(&p.DisplayName, &p.DisplayNameFromHost, displayName)
-	apply(&p.AvatarUri, &p.AvatarFromHost, avatarURI)
+
+	if c.DisplayName != "" {
+		apply(&p.DisplayName, &p.DisplayNameFromHost, c.DisplayName)
+	}
+	if c.AvatarUri != "" || c.ReplacesAvatar {
+		apply(&p.AvatarUri, &p.AvatarFromHost, c.AvatarUri)
+	}
 	return changed
 }
 
 // changesHostField reports whether a command would change a field that belongs
 // to the application. A form sends its unchanged fields too, so an equal value
 // is no change.
-func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
+func changesHostField(c *UpdateAccount, a *fsmpb.Account, p *fsmpb.Profile) bool {
+	// Nobody sees the ID of a user of the application, so a chosen name could
+	// imitate anybody. Interfaces mark a guest.
+	isHostName := p.DisplayNameFromHost || (c.HostUser && a.Kind != Guest)
+
 	changesName := c.DisplayName != nil && *c.DisplayName != p.DisplayName
 	changesAvatar := c.AvatarUri != nil && *c.AvatarUri != p.AvatarUri
-	return (p.DisplayNameFromHost && changesName) || (p.AvatarFromHost && changesAvatar)
+	return (isHostName && changesName) || (p.AvatarFromHost && changesAvatar)
 }
 
-// NeedsHostProfile reports whether a [SetHostProfile] with these fields would
-// change the account.
-func (a *Account) NeedsHostProfile(displayName, avatarURI string) bool {
+// NeedsHostProfile reports whether a command would change the account.
+func (a *Account) NeedsHostProfile(c *SetHostProfile) bool {
 	return applyHostProfile(&fsmpb.Profile{
 		DisplayName:         a.DisplayName,
 		DisplayNameFromHost: a.DisplayNameFromHost,
 		AvatarUri:           a.AvatarURI,
 		AvatarFromHost:      a.AvatarFromHost,
-	}, displayName, avatarURI)
+	}, c)
 }

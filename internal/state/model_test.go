@@ -153,7 +153,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *CreateGuest:
 		return m.createGuest(p, r)
 	case *RegisterAccount:
-		if m.settings.GetRegistrationClosed() {
+		if p.PasswordHash != noPassword && m.settings.GetRegistrationClosed() {
 			return fsmpb.Reason_REASON_REGISTRATION_CLOSED
 		}
 		return m.registerAccount(p, r)
@@ -163,9 +163,9 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 			return fsmpb.Reason_REASON_NO_SUCH_USER
 		}
 		r.Account = p.Account
-		if a.nameFromHost || p.DisplayName != "" {
+		if p.DisplayName != "" {
 			a.displayName = p.DisplayName
-			a.nameFromHost = p.DisplayName != ""
+			a.nameFromHost = true
 		}
 		return 0
 	case *CreateSession:
@@ -381,16 +381,21 @@ func (r *modelRoom) ownerID() uint64 {
 }
 
 func (m *model) registerAccount(p *RegisterAccount, r *Result) fsmpb.Reason {
-	if m.isNameTaken(p.Name) {
+	switch {
+	case !m.isNameTaken(p.Name):
+	case p.PasswordHash != noPassword, m.accountIDs[p.Name] != 0:
 		return fsmpb.Reason_REASON_NAME_TAKEN
+	case !p.Recreates:
+		return fsmpb.Reason_REASON_NO_SUCH_USER
 	}
+
 	r.Account = m.newID()
 	m.accountIDs[p.Name] = r.Account
 	m.accounts[r.Account] = &modelAccount{
 		name:            p.Name,
 		passwordVersion: 1,
 		kind:            Person,
-		hasPassword:     p.PasswordHash != "",
+		hasPassword:     p.PasswordHash != "" && p.PasswordHash != noPassword,
 		blocks:          map[uint64]bool{},
 	}
 	return 0
@@ -442,7 +447,8 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if p.AvatarUri != nil { // the generator sets nothing else then
 			return m.setAvatar(actor.Account, &a.avatar, *p.AvatarUri)
 		}
-		if a.nameFromHost && *p.DisplayName != a.displayName {
+		isHostName := a.nameFromHost || (p.HostUser && a.kind != Guest)
+		if isHostName && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		a.displayName = *p.DisplayName

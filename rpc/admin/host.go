@@ -18,15 +18,15 @@ type User struct {
 	ID string
 
 	// DisplayName and AvatarURI are what other users see, in at most 256 and
-	// 1,024 bytes. They replace the profile that the application has supplied
-	// before, unless both are empty.
+	// 1,024 bytes. An empty DisplayName keeps the present name. A DisplayName
+	// without an AvatarURI removes the avatar that the application has supplied.
 	DisplayName, AvatarURI string
 }
 
 // EnsureUser creates the account of a user of the application, or updates its
 // profile. Call it for a user who may never have opened the chat, so that
 // others see a name. It is idempotent, and a call that changes nothing causes
-// no event.
+// no event. A user whom you have deleted gets a new account.
 //
 // Errors: [client.ErrNameTaken] if somebody has registered the name with a
 // password, and [client.ErrNoSuchUser] if chat.Options.LookupUser does not know

@@ -84,11 +84,12 @@ type EnsureUserRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// The ID of the user, as in the tokens of the application.
 	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
-	// At most 256 bytes. This field and avatar_uri replace the profile that the
-	// application has supplied, unless both are empty. The user cannot change a
-	// field that has a value. A token with a profile replaces both fields again.
+	// At most 256 bytes. Empty keeps the present name. A token with a name
+	// replaces it again.
 	DisplayName string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	// At most 1,024 bytes, and not a file of the cluster.
+	// At most 1,024 bytes, and not a file of the cluster. The components load it,
+	// and the user cannot change it. A request with only a display_name removes
+	// the avatar that the application has supplied.
 	AvatarUri     string `protobuf:"bytes,4,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -54,11 +54,12 @@ const (
 //
 // Users: If the application authenticates the users itself, a user whom
 // EnsureRoom or Post names gets an account, unless the application says that it
-// has no such user.
+// has no such user, or has deleted the account.
 type HostServiceClient interface {
 	// EnsureUser creates the account of a user of the application, or updates its
 	// profile. So other users see the name of a user who has never opened the
-	// chat. A call that changes nothing causes no event.
+	// chat. A call that changes nothing causes no event. A deleted user gets a
+	// new account, but not from the retry of an earlier change.
 	//
 	// Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
 	// with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
@@ -306,11 +307,12 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 //
 // Users: If the application authenticates the users itself, a user whom
 // EnsureRoom or Post names gets an account, unless the application says that it
-// has no such user.
+// has no such user, or has deleted the account.
 type HostServiceServer interface {
 	// EnsureUser creates the account of a user of the application, or updates its
 	// profile. So other users see the name of a user who has never opened the
-	// chat. A call that changes nothing causes no event.
+	// chat. A call that changes nothing causes no event. A deleted user gets a
+	// new account, but not from the retry of an earlier change.
 	//
 	// Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
 	// with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it

@@ -385,7 +385,8 @@ type AccountServiceClient interface {
 	BatchGetPresences(ctx context.Context, in *BatchGetPresencesRequest, opts ...grpc.CallOption) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// application supplies.
+	// application supplies, or the display name of an account with name_is_id
+	// that is no guest.
 	//
 	// Callers: users.
 	//
@@ -960,7 +961,8 @@ type AccountServiceServer interface {
 	BatchGetPresences(context.Context, *BatchGetPresencesRequest) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// application supplies.
+	// application supplies, or the display name of an account with name_is_id
+	// that is no guest.
 	//
 	// Callers: users.
 	//

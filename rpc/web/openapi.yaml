@@ -261,7 +261,7 @@ tags:
 
       Users: If the application authenticates the users itself, a user whom
       EnsureRoom or Post names gets an account, unless the application says that it
-      has no such user.
+      has no such user, or has deleted the account.
   - name: EventService
     description: |-
       EventService has the long-lived streams of a client: one for events, and one
@@ -725,7 +725,8 @@ paths:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
         the request. It fails with NOT_ALLOWED if it would change a field that the
-        application supplies.
+        application supplies, or the display name of an account with name_is_id
+        that is no guest.
       description: |-
         Callers: users.
 
@@ -1160,7 +1161,8 @@ paths:
         deletes none.
       description: |-
         Callers: the sender of the messages, the user on whose behalf they were
-        sent (see Message.requester), and moderators of the room.
+        sent (see Message.requester), and moderators of the room. For a message
+        with a type, only moderators and a sender who could edit it.
 
         Reasons:
 
@@ -2210,9 +2212,10 @@ paths:
     post:
       summary: |-
         DeleteAccount deletes an account, like
-        raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
-        new account with the user's next call. To lock such a user out, disable the
-        account instead.
+        raftchat.v1.AccountService.DeleteAccount. A user of the application stays
+        deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
+        ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
+        the user with NO_SUCH_USER.
       description: |-
         A deleted account has no name, so this method cannot erase it later. For
         that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -2246,7 +2249,8 @@ paths:
         otherwise stay taken for 30 days. The new account receives what users send
         to that name, so create it immediately if the name is for a certain user.
         ReleaseName also frees the name of a deleted or renamed public room, and
-        removes the hash by which imports recognize a deleted user.
+        removes the hash by which imports recognize a deleted user. A deleted user
+        of the application can then return.
       description: |-
         Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
         like it is held.
@@ -2547,7 +2551,8 @@ paths:
       summary: |-
         EnsureUser creates the account of a user of the application, or updates its
         profile. So other users see the name of a user who has never opened the
-        chat. A call that changes nothing causes no event.
+        chat. A call that changes nothing causes no event. A deleted user gets a
+        new account, but not from the retry of an earlier change.
       description: |-
         Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
         with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
@@ -3385,12 +3390,14 @@ definitions:
       displayName:
         type: string
         description: |-
-          At most 256 bytes. This field and avatar_uri replace the profile that the
-          application has supplied, unless both are empty. The user cannot change a
-          field that has a value. A token with a profile replaces both fields again.
+          At most 256 bytes. Empty keeps the present name. A token with a name
+          replaces it again.
       avatarUri:
         type: string
-        description: At most 1,024 bytes, and not a file of the cluster.
+        description: |-
+          At most 1,024 bytes, and not a file of the cluster. The components load it,
+          and the user cannot change it. A request with only a display_name removes
+          the avatar that the application has supplied.
   EnsureUserResponse:
     type: object
   ExportAccountRequest:

@@ -3,6 +3,9 @@ package browsertest
 import (
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -23,4 +26,32 @@ func TestHostRoom(t *testing.T) {
 	tab.expect(`[rejection, room.key, room.lastSeq]`, "NOT_ALLOWED,"+room.Key+",2")
 	tab.sees(".row", "Order placed")
 	tab.misses(".row .tag", "")
+}
+
+// TestHostRoom_SuppliedData: the components load the application's avatar from
+// another origin. They offer neither to delete its card nor to choose a name.
+func TestHostRoom_SuppliedData(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(nil))
+	ann := s.newUserNamed("ann")
+	room := s.newKeyRoom("Order 1", ann)
+
+	cdn := sharedSite(t)
+	avatar := cdn.url + cdn.serve("image/svg+xml", "", `<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>`)
+	assert.NoError(t, s.node.Admin().EnsureUser(t.Context(), admin.User{ID: "ann", AvatarURI: avatar}))
+	_, err := s.node.Admin().PostAs(t.Context(), "ann", client.ToRoom(room.ID), client.Draft{Text: "Accepted", Type: "offer"})
+	assert.NoError(t, err)
+
+	tab := ann.open(room.appTag(), pageOptions{noPolicy: true})
+	tab.waitFor(`$(".avatar img")?.naturalWidth === 7`)
+
+	tab.hover(".row", "Accepted")
+	tab.click(".actions button:last-child", "")
+	tab.sees(".menu button", "Copy text")
+	tab.misses(".menu button", "Delete for everybody")
+	tab.press("Escape")
+
+	tab.chooseInAccount("Profile and privacy")
+	tab.sees("dialog [name=hidePresence]", "")
+	tab.misses("dialog [name=displayName]", "")
 }

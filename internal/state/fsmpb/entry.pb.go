@@ -1192,7 +1192,10 @@ type RegisterAccount struct {
 	AvatarUri   string `protobuf:"bytes,6,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	// Whether a user of the application makes a first call, which counts as a
 	// login.
-	LogsIn        bool `protobuf:"varint,7,opt,name=logs_in,json=logsIn,proto3" json:"logs_in,omitempty"`
+	LogsIn bool `protobuf:"varint,7,opt,name=logs_in,json=logsIn,proto3" json:"logs_in,omitempty"`
+	// Whether a user of the application gets an account even if an account with
+	// this name was deleted, and the name is still held.
+	Recreates     bool `protobuf:"varint,8,opt,name=recreates,proto3" json:"recreates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1272,6 +1275,13 @@ func (x *RegisterAccount) GetAvatarUri() string {
 func (x *RegisterAccount) GetLogsIn() bool {
 	if x != nil {
 		return x.LogsIn
+	}
+	return false
+}
+
+func (x *RegisterAccount) GetRecreates() bool {
+	if x != nil {
+		return x.Recreates
 	}
 	return false
 }
@@ -1419,6 +1429,9 @@ type UpdateAccount struct {
 	// Whether the application acts as the account. Otherwise the command is
 	// rejected if it would change a field that belongs to the application.
 	ByApplication bool `protobuf:"varint,7,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
+	// Whether the application authenticates the users. Then the display name
+	// belongs to the application even if it has supplied none, except for guests.
+	HostUser      bool `protobuf:"varint,8,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1502,16 +1515,26 @@ func (x *UpdateAccount) GetByApplication() bool {
 	return false
 }
 
+func (x *UpdateAccount) GetHostUser() bool {
+	if x != nil {
+		return x.HostUser
+	}
+	return false
+}
+
 // SetHostProfile stores the profile that the application has supplied for an
 // account. A field with a value then belongs to the application. An empty field
-// that has belonged to it is cleared, and belongs to the user again.
+// changes nothing.
 type SetHostProfile struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
-	DisplayName   string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
-	AvatarUri     string                 `protobuf:"bytes,3,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Account     uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	DisplayName string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	AvatarUri   string                 `protobuf:"bytes,3,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	// Whether an empty avatar_uri removes an avatar that belongs to the
+	// application.
+	ReplacesAvatar bool `protobuf:"varint,4,opt,name=replaces_avatar,json=replacesAvatar,proto3" json:"replaces_avatar,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SetHostProfile) Reset() {
@@ -1563,6 +1586,13 @@ func (x *SetHostProfile) GetAvatarUri() string {
 		return x.AvatarUri
 	}
 	return ""
+}
+
+func (x *SetHostProfile) GetReplacesAvatar() bool {
+	if x != nil {
+		return x.ReplacesAvatar
+	}
+	return false
 }
 
 // BlockAccount blocks an account for the caller, or ends the block.
@@ -5568,6 +5598,7 @@ type AdminReleaseName struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in RegisterAccount.
 	Skeleton      string `protobuf:"bytes,1,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5605,6 +5636,13 @@ func (*AdminReleaseName) Descriptor() ([]byte, []int) {
 func (x *AdminReleaseName) GetSkeleton() string {
 	if x != nil {
 		return x.Skeleton
+	}
+	return ""
+}
+
+func (x *AdminReleaseName) GetName() string {
+	if x != nil {
+		return x.Name
 	}
 	return ""
 }
@@ -7024,7 +7062,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xdb\x01\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xf9\x01\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
@@ -7033,7 +7071,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fdisplay_name\x18\x05 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\x12\x17\n" +
-	"\alogs_in\x18\a \x01(\bR\x06logsIn\"\x99\x01\n" +
+	"\alogs_in\x18\a \x01(\bR\x06logsIn\x12\x1c\n" +
+	"\trecreates\x18\b \x01(\bR\trecreates\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -7042,7 +7081,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\anetwork\x18\x04 \x01(\rR\anetwork\"P\n" +
 	"\rDeleteAccount\x12)\n" +
 	"\x10password_version\x18\x01 \x01(\x04R\x0fpasswordVersion\x12\x14\n" +
-	"\x05erase\x18\x02 \x01(\bR\x05erase\"\x94\x03\n" +
+	"\x05erase\x18\x02 \x01(\bR\x05erase\"\xb1\x03\n" +
 	"\rUpdateAccount\x12&\n" +
 	"\fdisplay_name\x18\x01 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12\"\n" +
 	"\n" +
@@ -7051,18 +7090,20 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\rhide_presence\x18\x04 \x01(\bH\x03R\fhidePresence\x88\x01\x01\x12/\n" +
 	"\x11hide_read_markers\x18\x05 \x01(\bH\x04R\x0fhideReadMarkers\x88\x01\x01\x123\n" +
 	"\x13reject_new_contacts\x18\x06 \x01(\bH\x05R\x11rejectNewContacts\x88\x01\x01\x12%\n" +
-	"\x0eby_application\x18\a \x01(\bR\rbyApplicationB\x0f\n" +
+	"\x0eby_application\x18\a \x01(\bR\rbyApplication\x12\x1b\n" +
+	"\thost_user\x18\b \x01(\bR\bhostUserB\x0f\n" +
 	"\r_display_nameB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_reject_new_contacts\"l\n" +
+	"\x14_reject_new_contacts\"\x95\x01\n" +
 	"\x0eSetHostProfile\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
-	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\":\n" +
+	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\x12'\n" +
+	"\x0freplaces_avatar\x18\x04 \x01(\bR\x0ereplacesAvatar\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xa9\x01\n" +
@@ -7364,9 +7405,10 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05label\x18\x03 \x01(\tR\x05label\">\n" +
 	"\x12AdminDeleteAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05erase\x18\x02 \x01(\bR\x05erase\".\n" +
+	"\x05erase\x18\x02 \x01(\bR\x05erase\"B\n" +
 	"\x10AdminReleaseName\x12\x1a\n" +
-	"\bskeleton\x18\x01 \x01(\tR\bskeleton\"z\n" +
+	"\bskeleton\x18\x01 \x01(\tR\bskeleton\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"z\n" +
 	"\fAdminSetRole\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +

@@ -683,6 +683,7 @@ func (x *Account) GetHostBot() bool {
 
 // Skeleton says why the names that look like one name are taken. Its key is a
 // hash of their skeleton, which differs between accounts and public rooms.
+// A deleted account also has such a record under a hash of its exact name.
 type Skeleton struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Number of accounts or rooms with such a name. Only users of the application

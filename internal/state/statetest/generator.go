@@ -67,13 +67,17 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	// Without a release, there would soon be no free name.
 	if len(g.deletedAccounts) > 0 && len(g.Accounts) < userCount && g.IntN(4) == 0 {
 		if g.IntN(2) == 0 {
-			return 0, 0, &fsmpb.AdminReleaseName{Skeleton: g.userName()}
+			name := g.userName()
+			return 0, 0, &fsmpb.AdminReleaseName{Name: name, Skeleton: name}
 		}
 		return 0, 0, &fsmpb.ExpireNames{BeforeMs: g.timeMS - g.Int64N(20_000)}
 	}
 	if n := len(g.Accounts); n == 0 || (n < userCount && g.IntN(4) == 0) || g.IntN(40) == 0 {
 		if !g.KeepAccounts && g.IntN(3) == 0 { // a guest may expire
 			return 0, 0, &fsmpb.CreateGuest{Name: g.userName(), TokenHash: g.tokenHash(), Network: uint32(n % 3)}
+		}
+		if len(g.deletedAccounts)%2 == 1 { // a user of the application
+			return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "!", Recreates: n%2 == 0}
 		}
 		return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "hash", Network: uint32(n % 3)}
 	}
@@ -466,7 +470,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 63, 64:
 		return &fsmpb.BlockAccount{Name: g.userName(), Remove: g.IntN(2) == 0}
 	case 65:
-		return &fsmpb.UpdateAccount{DisplayName: &text, RejectNewContacts: new(g.IntN(3) == 0)}
+		return &fsmpb.UpdateAccount{DisplayName: &text, RejectNewContacts: new(g.IntN(3) == 0), HostUser: g.timeMS%4 == 0}
 	case 66:
 		return &fsmpb.UpdateSession{Label: &text, PushToken: new(text[:1])}
 	case 67, 68, 69:

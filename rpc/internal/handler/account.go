@@ -408,6 +408,7 @@ func (s accountService) UpdateAccount(
 		AvatarUri:         r.AvatarUri,
 		Data:              r.Data,
 		ByApplication:     byApplication(ctx),
+		HostUser:          s.options.Authenticator != nil,
 		HidePresence:      r.HidePresence,
 		HideReadMarkers:   r.HideReadMarkers,
 		RejectNewContacts: r.RejectNewContacts,

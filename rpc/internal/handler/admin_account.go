@@ -246,7 +246,7 @@ func (s adminService) ReleaseName(
 		return nil, err
 	}
 
-	err = s.proposeChange(ctx, r, &state.AdminReleaseName{Skeleton: text.Skeleton(name)})
+	err = s.proposeChange(ctx, r, &state.AdminReleaseName{Name: name, Skeleton: text.Skeleton(name)})
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
 		err = fmt.Errorf("%w: no deleted account or room holds this name; check its spelling", err)
 	}

@@ -31,8 +31,7 @@ func (s hostService) EnsureUser(
 ) (*adminpb.EnsureUserResponse, error) {
 	name, err := s.accountName("user", r.User)
 	user := Identity{ID: name, DisplayName: r.DisplayName, AvatarURI: r.AvatarUri}
-	displayName, avatarURI := user.profile()
-	if avatarURI != r.AvatarUri { // profile has omitted it
+	if _, avatarURI := user.profile(); avatarURI != r.AvatarUri { // profile has omitted it
 		err = cmp.Or(checkSize("avatar_uri", r.AvatarUri, state.MaxTopic),
 			grpcerr.Invalid("avatar_uri", "names a file of the cluster; use a URL"))
 	}
@@ -40,13 +39,68 @@ func (s hostService) EnsureUser(
 		return nil, err
 	}
 
-	a, err := s.ensureHostAccount(ctx, user, false)
-	hasProfile := displayName != "" || avatarURI != ""
-	if err == nil && hasProfile && a.NeedsHostProfile(displayName, avatarURI) {
-		change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName, AvatarUri: avatarURI}
-		_, err = s.proposeCommand(ctx, r.OperationId, change)
+	return &adminpb.EnsureUserResponse{}, s.ensureUser(ctx, r.OperationId, user)
+}
+
+// ensureUser either creates the account of a user, or changes its profile.
+func (s hostService) ensureUser(ctx context.Context, operationID string, user Identity) error {
+	a, err := s.findHostAccount(user.ID)
+	if err != nil {
+		return err
 	}
-	return &adminpb.EnsureUserResponse{}, err
+
+	if a.ID == 0 {
+		if err := s.createUser(ctx, operationID, user); !errors.Is(err, chaterr.ErrNameTaken) {
+			return err
+		}
+		// Another call has created the account in the meantime.
+		if err := s.waitLinearizable(ctx); err != nil {
+			return err
+		}
+		if a, err = s.findHostAccount(user.ID); err != nil {
+			return err
+		}
+	}
+
+	change := &state.SetHostProfile{Account: a.ID}
+	change.DisplayName, change.AvatarUri = user.profile()
+	change.ReplacesAvatar = change.DisplayName != ""
+	if !a.NeedsHostProfile(change) {
+		return nil
+	}
+	return s.proposeForUser(ctx, operationID, user, change)
+}
+
+// createUser creates the account of a user, who may have been deleted.
+func (s hostService) createUser(ctx context.Context, operationID string, user Identity) error {
+	known, err := s.requireHostUser(ctx, user.ID)
+	if err != nil {
+		return err
+	}
+	known.DisplayName = cmp.Or(user.DisplayName, known.DisplayName)
+	known.AvatarURI = cmp.Or(user.AvatarURI, known.AvatarURI)
+
+	change := newRegistration(known)
+	change.Recreates = true
+	return s.proposeForUser(ctx, operationID, user, change)
+}
+
+// proposeForUser proposes a command of EnsureUser. A retry can choose another
+// command than the first attempt, and must not undo a deletion between the two.
+// So all commands for a user have the same request hash.
+func (s hostService) proposeForUser(ctx context.Context, operationID string, user Identity, payload proto.Message) error {
+	command, err := newCommand(state.Actor{}, operationID, payload)
+	if err != nil {
+		return err
+	}
+	registration, err := newCommand(state.Actor{}, operationID, newRegistration(user))
+	if err != nil {
+		return err
+	}
+
+	command.RequestHash = state.RequestHash(registration)
+	_, err = s.propose(ctx, command)
+	return err
 }
 
 func (s hostService) EnsureRoom(
@@ -104,11 +158,10 @@ func (s hostService) memberNames(members []string) (names []string, err error) {
 func (s hostService) proposeWithAccounts(
 	ctx context.Context, operationID string, payload proto.Message, names ...string,
 ) (*state.Result, error) {
-	hasHostUsers := s.options.Authenticator != nil || s.options.LookupUser != nil
 	var unknown string
 	for _, name := range names {
 		a, err := s.accountByName(name)
-		if err == nil && a.ID == 0 && hasHostUsers {
+		if err == nil && a.ID == 0 && s.hasHostUsers() {
 			a, err = s.ensureHostAccount(ctx, Identity{ID: name}, false)
 		}
 		if err != nil && !errors.Is(err, chaterr.ErrNoSuchUser) {

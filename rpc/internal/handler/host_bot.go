@@ -52,8 +52,9 @@ func (s *Service) EnsureBot(ctx context.Context, name, displayName string) (a st
 	}
 
 	displayName, _ = Identity{DisplayName: displayName}.profile()
-	if displayName != "" && a.NeedsHostProfile(displayName, "") {
-		_, err = s.proposeCommand(ctx, "", &state.SetHostProfile{Account: a.ID, DisplayName: displayName})
+	change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName}
+	if a.NeedsHostProfile(change) {
+		_, err = s.proposeCommand(ctx, "", change)
 	}
 	return a, err
 }

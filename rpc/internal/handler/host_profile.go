@@ -49,7 +49,8 @@ func (s *Service) storeHostProfile(a *state.Account, user Identity) {
 	if avatarURI != user.AvatarURI {
 		s.logUnstored("profile", a.ID, errBadAvatar)
 	}
-	if !a.NeedsHostProfile(displayName, avatarURI) {
+	change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName, AvatarUri: avatarURI}
+	if !a.NeedsHostProfile(change) {
 		return
 	}
 
@@ -61,7 +62,6 @@ func (s *Service) storeHostProfile(a *state.Account, user Identity) {
 		return
 	}
 
-	change := &state.SetHostProfile{Account: a.ID, DisplayName: displayName, AvatarUri: avatarURI}
 	s.submitInBackground("profile", a.ID, newOwnCommand(state.Actor{}, change))
 }
 

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -180,8 +181,7 @@ var errAuthenticateAgain = gstatus.Error(codes.Unavailable,
 // All clients of a host user share one session. When that session ends, only
 // the Authenticator knows which client has logged out. So these clients get
 // errAuthenticateAgain, and the Authenticator decides about each new call. The
-// clients of a disabled or deleted account do not retry, because a new call
-// would create a deleted account again.
+// clients of a disabled or deleted account do not retry.
 func (s *Service) retryIfHostUser(ctx context.Context, err error) error {
 	if !errors.Is(err, chaterr.ErrUnauthenticated) || !s.hasIdentity(ctx) {
 		return err
@@ -220,7 +220,7 @@ func (s *Service) findHostAccount(name string) (state.Account, error) {
 // authenticated is true if the Authenticator has returned the user, which
 // proves that the user exists. Otherwise ensureHostAccount asks
 // [Options.LookupUser], if that is set, and returns ErrNoSuchUser for an
-// unknown user.
+// unknown user. It does not recreate a deleted account; EnsureUser does.
 func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenticated bool) (state.Account, error) {
 	name := user.ID
 	a, err := s.findHostAccount(name)
@@ -235,23 +235,23 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 		return a, err
 	}
 
-	if !authenticated && s.options.LookupUser != nil {
-		if user, err = s.lookUpHostUser(ctx, name); err != nil {
+	// The state checks this too, but each call would add a command to the log.
+	if isDeleted, err := s.isDeletedHostUser(name); isDeleted || err != nil {
+		return a, cmp.Or(err, deletedUserError(name, authenticated))
+	}
+	if !authenticated {
+		if user, err = s.requireHostUser(ctx, name); err != nil {
 			return a, err
-		}
-		if user.ID == "" {
-			return a, fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, name)
 		}
 	}
 
-	change := &state.RegisterAccount{
-		Name:         name,
-		Skeleton:     text.Skeleton(name),
-		PasswordHash: auth.NoPassword,
-		LogsIn:       authenticated,
-	}
-	change.DisplayName, change.AvatarUri = user.profile()
+	change := newRegistration(user)
+	change.LogsIn = authenticated
+	change.Recreates = !s.hasHostUsers() // the account is the application's own
 	_, err = s.proposeCommand(ctx, "", change)
+	if errors.Is(err, chaterr.ErrNoSuchUser) {
+		return a, deletedUserError(name, authenticated)
+	}
 	// Another node or a user may have registered the name in the meantime.
 	if errors.Is(err, chaterr.ErrNameTaken) {
 		err = s.waitLinearizable(ctx)
@@ -261,18 +261,76 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 	}
 
 	if a, err = s.findHostAccount(name); err == nil && a.ID == 0 {
-		err = chaterr.ErrUnauthenticated // the account was deleted immediately
+		err = deletedUserError(name, authenticated)
 	}
 	return a, err
 }
 
+// newRegistration returns the command that creates the account of a host user.
+func newRegistration(user Identity) *state.RegisterAccount {
+	c := &state.RegisterAccount{Name: user.ID, Skeleton: text.Skeleton(user.ID), PasswordHash: auth.NoPassword}
+	c.DisplayName, c.AvatarUri = user.profile()
+	return c
+}
+
+// hasHostUsers reports whether the application has users of its own.
+func (s *Service) hasHostUsers() bool {
+	return s.options.Authenticator != nil || s.options.LookupUser != nil
+}
+
+// isDeletedHostUser reports whether a user of the application must stay without
+// an account.
+func (s *Service) isDeletedHostUser(name string) (isDeleted bool, err error) {
+	if !s.hasHostUsers() {
+		return false, nil
+	}
+	err = s.withView(func(v *state.View) (err error) {
+		isDeleted, err = v.IsDeletedName(name)
+		return err
+	})
+	return isDeleted, err
+}
+
+// deletedUserError returns the error for the deleted user who makes a call, or
+// for the application. Other users must not learn of the deletion.
+func deletedUserError(name string, isCaller bool) error {
+	if isCaller {
+		return fmt.Errorf("%w: the account was deleted; only the application can create it again, with EnsureUser",
+			chaterr.ErrUnauthenticated)
+	}
+	return fmt.Errorf("%w: %q was deleted; call EnsureUser to create a new account", chaterr.ErrNoSuchUser, name)
+}
+
+// requireHostUser returns the user of the application with an ID, or
+// ErrNoSuchUser. Without [Options.LookupUser], each ID is that of a user.
+func (s *Service) requireHostUser(ctx context.Context, id string) (Identity, error) {
+	if s.options.LookupUser == nil {
+		return Identity{ID: id}, nil
+	}
+
+	user, err := s.callLookupUser(ctx, id)
+	if err == nil && user.ID == "" {
+		err = fmt.Errorf("%w: %q", chaterr.ErrNoSuchUser, id)
+	}
+	return user, err
+}
+
 // lookUpHostUser returns the user of the application with an ID. It returns the
-// zero Identity if there is none, or if [Options.LookupUser] is nil.
-func (s *Service) lookUpHostUser(ctx context.Context, id string) (user Identity, err error) {
+// zero Identity if there is none, if the account was deleted, or if
+// [Options.LookupUser] is nil.
+func (s *Service) lookUpHostUser(ctx context.Context, id string) (Identity, error) {
 	if s.options.LookupUser == nil {
 		return Identity{}, nil
 	}
+	if isDeleted, err := s.isDeletedHostUser(id); isDeleted || err != nil {
+		return Identity{}, err
+	}
+	return s.callLookupUser(ctx, id)
+}
 
+// callLookupUser calls [Options.LookupUser], which must be set. It returns the
+// zero Identity for an unknown user.
+func (s *Service) callLookupUser(ctx context.Context, id string) (user Identity, err error) {
 	if err = s.callHook(ctx, "LookupUser", func(ctx context.Context) (err error) {
 		user, err = s.options.LookupUser(ctx, id)
 		return err

@@ -10,6 +10,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 )
 
@@ -56,6 +58,26 @@ func TestHostUser_EraseDeleted(t *testing.T) {
 	if a, _ := h.findHostAccount("alice"); err != nil || a.ID != 0 {
 		t.Errorf("got the account %d, %v", a.ID, err)
 	}
+}
+
+// TestHostUser_LateRetry: the retry of an EnsureUser must not undo a deletion,
+// whether the first attempt has created or renamed the account.
+func TestHostUser_LateRetry(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	creation := newOperationID()
+	renaming := newOperationID()
+	ensure := func(operationID, name string) (stored string) {
+		r := &adminpb.EnsureUserRequest{OperationId: operationID, User: "ann", DisplayName: name}
+		must.Get(hostService{Service: h.Service}.EnsureUser(t.Context(), r))
+		return must.Get(h.findHostAccount("ann")).DisplayName
+	}
+	assert.Equal(t, "Ann", ensure(creation, "Ann"))
+	assert.Equal(t, "Ann B.", ensure(renaming, "Ann B."))
+	assert.Equal(t, "Ann B.", ensure(creation, "Ann"))
+
+	h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "ann"})
+	assert.Equal(t, "", ensure(creation, "Ann"))
+	assert.Equal(t, "", ensure(renaming, "Ann B."))
 }
 
 // TestHostUser_StreamExpires: an Authenticator may only read what a middleware

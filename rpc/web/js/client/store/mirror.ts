@@ -251,7 +251,7 @@ export class Mirror {
    * user is always current, and includes the privacy settings.
    *
    * Users choose displayName and avatarUri freely. Always show the unique name,
-   * too, and load no pictures from foreign servers.
+   * too, and load no pictures from foreign servers without avatarFromHost.
    */
   profile(user: string): Account | undefined {
     return user === this.user ? this.#account : this.#profiles.get(user);

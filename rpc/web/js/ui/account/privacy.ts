@@ -1,4 +1,4 @@
-import { reason, type Message, type Privacy } from "chat-client";
+import { AccountKind, reason, type Message, type Privacy } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ask, showError, type Field } from "../widgets/dialog.ts";
@@ -28,14 +28,15 @@ export async function editProfile(from: Element) {
     type: "checkbox",
     value: !!account.privacy?.[name],
   });
+  const nameField = {
+    name: "displayName",
+    label: t("profileName"),
+    value: account.displayName,
+    hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
+  };
+  const isHostName = account.displayNameFromHost || (account.nameIsId && account.kind !== AccountKind.GUEST);
   const fields: Field[] = [
-    {
-      name: "displayName",
-      label: t("profileName"),
-      value: account.displayName,
-      readOnly: account.displayNameFromHost,
-      hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
-    },
+    ...(isHostName ? [] : [nameField]),
     checkbox("hidePresence", "profilePresence", "profilePresenceHint"),
     checkbox("hideReadMarkers", "profileMarkers", "profileMarkersHint"),
     checkbox("rejectNewContacts", "profileContacts", "profileContactsHint"),

@@ -8,12 +8,6 @@ import { session } from "./session.ts";
 const maxWatched = 500; // the limit of Mirror.watchPresence
 const profileTimeoutMs = 3000;
 
-// Users choose the address of their picture. A foreign server would learn who
-// reads the chat, and another path of this server would receive requests with
-// the cookies of each reader. So pictures come only from the cluster, and from
-// this path.
-const picturePath = /^\/?avatars\/[\w-]+\.\w+$/;
-
 const profile = (user: string) => session.mirror.profile(user);
 
 /** isGuest reports whether the user of the page is a guest. */
@@ -114,26 +108,36 @@ export function loadNames(users: readonly string[]): Promise<void> {
  * the presence. The CSS variable --size sets its size.
  */
 export function renderAvatar(user: string) {
-  const label = displayName(profile(user)) || (user ? shortName(user) : "–");
-  return renderFace(user, label, profile(user)?.avatarUri ?? "", presenceState(user));
+  const account = profile(user);
+  const label = displayName(account) || (user ? shortName(user) : "–");
+  return renderFace(user, label, account, presenceState(user));
 }
+
+/** Picture has the avatar of an account or a room. */
+type Picture = Partial<Pick<Account, "avatarUri" | "avatarFromHost">>;
 
 /**
  * renderFace shows the picture of a user or a room, or else the first letter of
  * its label in the color of its ID.
  */
-export function renderFace(id: string, label: string, uri: string, presence = "") {
+export function renderFace(id: string, label: string, picture: Picture = {}, presence = "") {
   let hash = 7;
   for (const c of id) hash = (hash * 31 + c.codePointAt(0)!) % 9973;
   const hue = (hash * 137.5) % 360; // neighboring numbers get distant colors
   return html`<span class="avatar" part="avatar" aria-hidden="true" data-presence=${presence}
-    ${style({ "--hue": hue })}>${[...label][0]?.toUpperCase()}${keyed(uri, renderPicture(uri))}</span>`;
+    ${style({ "--hue": hue })}>${[...label][0]?.toUpperCase()}${keyed(picture.avatarUri, renderPicture(picture))}</span>`;
 }
 
-/** A picture without a text for screen readers is invisible if it fails. */
-function renderPicture(uri: string) {
-  if (isStoredFile(uri)) return html`<img alt="" ${storedSource(uri)} />`;
-  return picturePath.test(uri) ? html`<img alt="" src=${uri} />` : nothing;
+/**
+ * renderPicture loads only files of the cluster, and what the application has
+ * supplied. With an address that a user has chosen, a foreign server would learn
+ * who reads the chat, or this server would get a request with their cookies.
+ *
+ * A picture without a text for screen readers is invisible if it fails.
+ */
+function renderPicture({ avatarUri = "", avatarFromHost }: Picture) {
+  if (isStoredFile(avatarUri)) return html`<img alt="" ${storedSource(avatarUri)} />`;
+  return avatarUri && avatarFromHost ? html`<img alt="" referrerpolicy="strict-origin" src=${avatarUri} />` : nothing;
 }
 
 /**

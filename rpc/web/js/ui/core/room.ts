@@ -47,7 +47,7 @@ export function renderTitle(room: Room) {
  */
 export function renderSign(room: Room) {
   if (!room.avatarUri && (isDirect(room) || partnerOf(room))) return renderAvatar(partnerOf(room));
-  if (room.avatarUri || room.key) return renderFace(room.id, title(room), room.avatarUri);
+  if (room.avatarUri || room.key) return renderFace(room.id, title(room), room);
 
   const roomSign = room.kind === RoomKind.PUBLIC ? "hash" : "lock";
   const sign = room.threadRoot ? "thread" : roomSign;
