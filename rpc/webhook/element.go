@@ -27,8 +27,11 @@ type element struct {
 	// because an event can have thousands of elements.
 	head, tail []byte
 
-	isLast        bool // among the elements of its event
-	failedAsProbe bool
+	isLast bool // among the elements of its event
+	isStub bool // see newStub
+
+	failures int   // of the requests that had only this element
+	err      error // the result of the last such request
 }
 
 // newElements returns the elements for an event and its users; at least one.

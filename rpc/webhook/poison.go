@@ -1,8 +1,10 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,50 +21,101 @@ import (
 // comparable event that the receiver accepts meanwhile. A ping would say
 // nothing about real events. None of this needs state that a failover would
 // lose.
+//
+// One user can send thousands of poison events, so all events of a batch share
+// the probes. An event that fails after a probe has succeeded is a suspect, and
+// the delivery continues. In the end, all suspects are sent once more, between
+// two rounds of probes.
 
 const (
-	// confirmations is the number of equal results in a row that the sender
+	// confirmations is the number of failures in a row that the sender
 	// believes. During a deployment, only some instances behind a load balancer
 	// may work.
-	confirmations = 5
+	confirmations = 12
+
+	// floodConfirmations replaces confirmations for the further suspects of the
+	// same user, as long as the receiver has not contradicted itself.
+	floodConfirmations = 2
+
+	// probesPerRound is how often in a row the receiver must accept a probe.
+	probesPerRound = 4
 
 	// gracePeriod is how long after its Delay an event is retried after a
 	// failure that may be temporary.
 	gracePeriod = 2 * time.Minute
 )
 
-// retryOrSkip handles an element of a request that has failed. It returns nil
-// if a retry succeeds, or if the element keeps failing while a probe keeps
-// succeeding.
-func (s *sender) retryOrSkip(ctx context.Context, e *element, later []*element) (err error) {
-	var probe *element
-	// The second round covers a receiver that has recovered just before the
-	// first probe.
-	for range 2 {
-		if err = s.retry(ctx, e); !s.mayBePoison(e, err) {
-			return err
-		}
-
-		if probe == nil {
-			probe = s.findProbe(ctx, e, later)
-		}
-		if probe == nil && errors.Is(err, errRejected) && !s.isInGracePeriod(e) {
-			probe = s.newStub(e)
-		}
-		if probe == nil {
-			return err
-		}
-
-		for range confirmations {
-			if s.post(ctx, probe) != nil {
-				return err
-			}
-		}
+// sendOrSuspect sends one element. It returns nil if the receiver accepts the
+// element, or if the element is a suspect, which keeps its e.err.
+func (b *batch) sendOrSuspect(ctx context.Context, e *element, later []*element) error {
+	if !b.keepsFailing(ctx, e, 1) {
+		return e.err
 	}
 
-	s.options.Logger.Warn("skipped an event that the webhook receiver rejects; check its size limit and its validation",
-		zap.String("cursor", e.Cursor), zap.Stringer("kind", e.Kind), zap.String("user", e.User),
-		zap.String("room", e.RoomID), zap.Uint64("seq", e.Message.Seq), zap.Error(err))
+	attempts := confirmations - 1
+	switch {
+	case !b.hasProbe(e):
+		// The second half covers a receiver that recovers just before the probe.
+		attempts = confirmations / 2
+		if !b.keepsFailing(ctx, e, attempts) {
+			return e.err
+		}
+		if !b.addProbe(ctx, e, later) {
+			return e.err
+		}
+	case b.suspectedUsers[e.User] && !b.isFlaky:
+		attempts = floodConfirmations - e.failures
+	}
+	if !b.keepsFailing(ctx, e, attempts) {
+		return e.err
+	}
+
+	b.suspectedUsers[e.User] = true
+	return nil
+}
+
+// skipSuspects marks the pending elements as done, if the suspects among them
+// keep failing while the probes keep succeeding.
+func (b *batch) skipSuspects(ctx context.Context) error {
+	pending := b.pending
+	b.pending = nil
+	if len(pending) == 0 {
+		return nil
+	}
+
+	suspects := slices.DeleteFunc(slices.Clone(pending), func(e *element) bool { return e.err == nil })
+	if err := b.sendProbes(ctx); err != nil {
+		return err
+	}
+	for _, e := range suspects {
+		attempts := 1
+		if b.isFlaky {
+			attempts = max(1, confirmations-e.failures)
+		}
+		if !b.keepsFailing(ctx, e, attempts) || !b.hasProbe(e) {
+			return cmp.Or(e.err, errFlaky)
+		}
+	}
+	if err := b.sendProbes(ctx); err != nil {
+		return err
+	}
+
+	for _, e := range suspects {
+		b.options.Logger.Warn("skipped an event that the webhook receiver rejects; check its size limit and its validation",
+			zap.String("cursor", e.Cursor), zap.Stringer("kind", e.Kind), zap.String("user", e.User),
+			zap.String("room", e.RoomID), zap.Uint64("seq", e.Message.Seq), zap.Error(e.err))
+	}
+	b.markDone(pending...)
+	return nil
+}
+
+// sendProbes sends one round of probes, and returns the first error.
+func (b *batch) sendProbes(ctx context.Context) error {
+	for _, probe := range slices.Repeat(b.probes, probesPerRound) {
+		if err := b.post(ctx, probe); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -81,36 +134,41 @@ func (s *sender) isInGracePeriod(e *element) bool {
 	return time.Since(e.Time) <= s.options.Delay+gracePeriod
 }
 
-// retry sends an element until it succeeds, or its failure is confirmed.
-func (s *sender) retry(ctx context.Context, e *element) (err error) {
-	for range confirmations {
-		if err = s.post(ctx, e); !s.mayBePoison(e, err) {
-			break
-		}
-	}
-	return err
-}
-
-// findProbe returns a later element that the receiver has accepted, or nil. A
-// broken receiver may still accept what it ignores. So a probe is a message or
-// an event of the same kind, and has users to notify if the element has.
-func (s *sender) findProbe(ctx context.Context, e *element, later []*element) *element {
-	for _, other := range later {
-		isComparable := other.Kind == e.Kind || other.Kind == client.MessageSent
-		lacksUsers := len(other.notify) == 0 && len(e.notify) > 0
-		if other.failedAsProbe || !isComparable || lacksUsers {
+// addProbe looks for a probe for an element that has failed, and reports
+// whether the receiver has accepted one.
+func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool {
+	for _, probe := range append(slices.Clip(later), b.newStub(e)) {
+		if probe.failures > 0 || !b.isProbeFor(probe, e) {
 			continue
 		}
 
-		switch err := s.post(ctx, other); {
+		switch err := b.post(ctx, probe); {
 		case err == nil:
-			return other
+			b.probes = append(b.probes, probe)
+			return true
 		case errors.Is(err, errRetryLater):
-			return nil
+			return false
 		}
-		other.failedAsProbe = true
+		probe.failures++
 	}
-	return nil
+	return false
+}
+
+func (b *batch) hasProbe(e *element) bool {
+	return slices.ContainsFunc(b.probes, func(probe *element) bool { return b.isProbeFor(probe, e) })
+}
+
+// isProbeFor reports whether the success of a probe says something about the
+// failure of e. A broken receiver may still accept what it ignores. So a probe
+// is a message or an event of the same kind, and has users to notify if e has.
+func (s *sender) isProbeFor(probe, e *element) bool {
+	if probe.isStub {
+		return probe.Kind == e.Kind && errors.Is(e.err, errRejected) && !s.isInGracePeriod(e)
+	}
+
+	isComparable := probe.Kind == e.Kind || probe.Kind == client.MessageSent
+	lacksUsers := len(probe.notify) == 0 && len(e.notify) > 0
+	return isComparable && !lacksUsers
 }
 
 // newStub returns a probe for the case that there is no later event, or that a
@@ -122,7 +180,7 @@ func (s *sender) newStub(e *element) *element {
 	stub.Cursor += ".stub" // so that the event itself is no duplicate of it
 	removeContent(stub.ProtoReflect())
 	head, _ := s.encodeHead(stub) // the event itself could be encoded
-	return &element{head: head, tail: []byte(`"notify":[],"probe":true}`)}
+	return &element{Event: e.Event, head: head, tail: []byte(`"notify":[],"probe":true}`), isStub: true}
 }
 
 // removeContent removes what users have written. A text keeps an ordinary size,

@@ -96,6 +96,9 @@ var errRetryLater = errors.New("the events wait")
 // errRejected stands for a status with which a receiver blames the request.
 var errRejected = errors.New("the request was rejected")
 
+// errFlaky ends a call in which a suspect was no poison.
+var errFlaky = errors.New("the receiver accepts an event that it has rejected before; check all its instances")
+
 // sender sends events to one receiver.
 type sender struct {
 	options Options
@@ -220,46 +223,6 @@ func (s *sender) deliver(ctx context.Context, events []chat.Event, notify func(c
 func isPrivate(e chat.Event) bool {
 	return e.Kind == client.MarkerMoved || e.Kind == client.MessagesHidden || e.Kind == client.SettingsChanged ||
 		e.Kind == client.BlocksChanged
-}
-
-// sendAll sends a queue in as few requests as possible.
-func (s *sender) sendAll(ctx context.Context, queue []*element) error {
-	for len(queue) > 0 {
-		n := 1
-		size := len(bodyStart) + queue[0].size() + len(bodyEnd)
-		for ; n < len(queue) && size+queue[n].size() <= maxBodyBytes; n++ {
-			size += queue[n].size()
-		}
-
-		if err := s.send(ctx, queue, n); err != nil {
-			return err
-		}
-		queue = queue[n:]
-	}
-	return nil
-}
-
-// send sends the first n elements of a queue in one request. If one of them may
-// be the cause of a failure, it divides them until it has found that element.
-func (s *sender) send(ctx context.Context, queue []*element, n int) error {
-	err := s.post(ctx, queue[:n]...)
-	switch {
-	case err == nil:
-		s.markDone(queue[:n]...)
-		return nil
-	case !s.mayBePoison(queue[0], err):
-		return err
-	case n > 1:
-		if err := s.send(ctx, queue, n/2); err != nil {
-			return err
-		}
-		return s.send(ctx, queue[n/2:], n-n/2)
-	}
-
-	if err = s.retryOrSkip(ctx, queue[0], queue[1:]); err == nil {
-		s.markDone(queue[0])
-	}
-	return err
 }
 
 func (s *sender) markDone(elements ...*element) {

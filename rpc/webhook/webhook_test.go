@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -125,7 +126,7 @@ func newEvent(sender, text string) chat.Event {
 	cursor := rand.Text()
 	message := &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}
 	return chat.Event{
-		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: cursor},
+		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: cursor, User: sender},
 		Proto: &chatpb.Event{Cursor: cursor, Time: timestamppb.Now(), Kind: message},
 	}
 }
@@ -333,6 +334,78 @@ func TestDeliver_LosesNothing(t *testing.T) {
 		}
 	}
 	check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
+}
+
+// The poison events of a batch share their probes, and a slow receiver still
+// makes progress in each call.
+func TestDeliver_Flood(t *testing.T) {
+	for latency, maxRequests := range map[time.Duration]int{50 * time.Millisecond: 850, 200 * time.Millisecond: 1500} {
+		synctest.Test(t, func(t *testing.T) {
+			var events []chat.Event
+			for range 255 {
+				events = append(events, newEvent("eve", "poison"))
+			}
+			events = slices.Insert(events, 100, newEvent("ann", "hi"))
+			events = append(events, newEvent("ann", "bye"))
+
+			requests := 0
+			var deadline time.Time
+			p := newProxy(func(body string) int {
+				requests++
+				time.Sleep(latency)
+				switch {
+				case time.Now().After(deadline):
+					return http.StatusTooManyRequests
+				case strings.Contains(body, "poison"):
+					return http.StatusForbidden
+				}
+				return 0
+			})
+
+			s := p.sender()
+			for isDone := false; !isDone; {
+				deadline = time.Now().Add(time.Minute)
+				ctx, cancel := context.WithDeadline(t.Context(), deadline)
+				isDone = s.deliverAll(ctx, events) == nil
+				cancel()
+				assert.True(t, requests <= maxRequests, "%d requests at %v", requests, latency)
+			}
+			assert.Equal(t, []string{"hi", "bye"}, p.texts())
+			assert.True(t, len(p.messages) < requests/10, "%d copies at %v", len(p.messages), latency)
+		})
+	}
+}
+
+// Events between poison events survive an outage at any moment, and broken
+// instances behind a load balancer.
+func TestDeliver_FaultDuringFlood(t *testing.T) {
+	var events []chat.Event
+	for _, text := range []string{"poison", "a", "poison", "b", "poison", "c"} {
+		events = append(events, newEvent("eve", text))
+	}
+
+	check := func(name string, fails func(request int) bool) {
+		requests := 0
+		p := newProxy(func(body string) int {
+			requests++
+			if (requests < 200 && fails(requests)) || strings.Contains(body, "poison") {
+				return http.StatusForbidden
+			}
+			return 0
+		})
+		for s := p.sender(); s.deliverAll(t.Context(), events) != nil; {
+			assert.True(t, requests < 400, "%s: no progress", name)
+		}
+		assert.Equal(t, []string{"a", "b", "c"}, slices.Sorted(slices.Values(p.texts())), name)
+	}
+
+	random := mathrand.New(mathrand.NewPCG(1, 2))
+	for start := range 40 {
+		for _, length := range []int{3, 8, 200} {
+			check(fmt.Sprint("outage ", start, length), func(i int) bool { return start <= i && i < start+length })
+		}
+		check("broken instances", func(int) bool { return random.IntN(5) <= start%4 })
+	}
 }
 
 // A receiver is too slow for a whole batch, and rejects a user's event and also
