@@ -204,6 +204,8 @@ func NewMachine(o Options) *Machine {
 		Place:    dir.Place(),
 		Replica:  raft,
 		Logger:   o.Logger.Named("bucket"),
+
+		UploadReserve: func(total uint64) uint64 { return maintenance.UploadReserve(total, o.MinFreeDisk) },
 	})
 	jobs := maintenance.New(maintenance.Options{
 		Replica:           raft,

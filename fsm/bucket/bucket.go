@@ -54,6 +54,15 @@ type Versioner interface {
 	KeepsVersions() bool
 }
 
+// SpaceReporter is an optional interface of a [Bucket] that can become full,
+// such as a [Dir]. A node rejects the uploads of users while little space is
+// free, so that the rest remains for messages and the continuous backup.
+type SpaceReporter interface {
+	// Space returns the free space and the capacity in bytes. Both are 0 if
+	// they are unknown. A node calls it for each 256 KiB of an upload.
+	Space() (free, total uint64)
+}
+
 // Object describes an object in the result of [Bucket.List].
 type Object struct {
 	Key  string

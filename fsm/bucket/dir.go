@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 const (
@@ -50,7 +52,10 @@ type Dir struct {
 	sync func(*os.File) error // tests replace it to simulate a power loss
 }
 
-var _ Bucket = (*Dir)(nil)
+var (
+	_ Bucket        = (*Dir)(nil)
+	_ SpaceReporter = (*Dir)(nil)
+)
 
 // OpenDir returns the bucket in the directory at path. It does not access the
 // directory, so a file system that hangs cannot delay the start of a program.
@@ -68,6 +73,16 @@ func OpenDir(path string) (*Dir, error) {
 
 // String returns the absolute path of the directory.
 func (d *Dir) String() string { return d.path }
+
+// Space implements [SpaceReporter] for the file system of the directory. The
+// space is unknown until the directory exists.
+func (d *Dir) Space() (free, total uint64) {
+	usage, err := vfs.Default.GetDiskUsage(d.path)
+	if err != nil {
+		return 0, 0
+	}
+	return usage.AvailBytes, usage.TotalBytes
+}
 
 // Put implements [Bucket]. It writes and syncs a new file, gives the file its
 // name, and syncs the directories above it.

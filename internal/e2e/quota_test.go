@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/grpc"
@@ -19,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
@@ -322,4 +324,21 @@ func newFlooder(
 			&chatpb.SendRequest{OperationId: ulid.Make().String(), Target: target, Text: text})
 		return err
 	}
+}
+
+// TestQuota_FullBucket gives a node with free space a directory bucket whose
+// disk is below the reserve. It expects that only uploads fail.
+func TestQuota_FullBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Bucket = must.Get(bucket.OpenDir(t.TempDir()))
+			o.MinFreeDisk = 1 << 60 // the data directory is in memory, and has no size
+		}))
+		eve := c.Client("eve")
+
+		_, err := eve.Upload(t.Context(), strings.NewReader("photo"), client.UploadOptions{})
+		expectError(t, err, client.ErrNoSpace)
+		assert.Contains(t, err.Error(), "the bucket has no space")
+		must.Get(eve.Send(t.Context(), client.ToUser("eve"), client.Draft{Text: "hello"}))
+	})
 }

@@ -33,6 +33,9 @@ type Options struct {
 	NodeID string
 	// ServerID and Place are those of the node's data directory.
 	ServerID, Place string
+	// UploadReserve returns the bytes that the files of users must leave free
+	// in a [bucket.SpaceReporter] with a capacity of total bytes.
+	UploadReserve func(total uint64) uint64
 
 	Replica Replica
 	Logger  *zap.Logger
@@ -58,6 +61,7 @@ type Replica interface {
 //     and the bucket belongs to another cluster.
 //   - [chaterr.ErrBucketUnavailable]: the bucket fails or hangs, or is not the
 //     one that the cluster uses. A change may have been made.
+//   - [chaterr.ErrNoSpace] from Put, for the file of a user.
 //   - [fs.ErrNotExist] from Open, and the error of the reader from Put.
 //   - The errors of the context and of a proposal, and [chaterr.ErrClosed].
 //
@@ -69,9 +73,10 @@ type Bucket struct {
 	ctx    context.Context // canceled by Close
 	cancel context.CancelCauseFunc
 
-	abandoned atomic.Int64   // calls that still run although nobody waits
-	hangs     atomic.Bool    // the last check by Run has received no response
-	logRate   rate.Sometimes // for failed calls
+	abandoned   atomic.Int64   // calls that still run although nobody waits
+	hangs       atomic.Bool    // the last check by Run has received no response
+	logRate     rate.Sometimes // for failed calls
+	fullLogRate rate.Sometimes // for uploads without space
 
 	// These subscribers are set before the first call of another method.
 	onReplacement func()
@@ -101,6 +106,7 @@ func New(o Options) *Bucket {
 		options:       o,
 		busy:          make(chan struct{}, 1),
 		logRate:       rate.Sometimes{Interval: logInterval},
+		fullLogRate:   rate.Sometimes{Interval: logInterval},
 		onReplacement: func() {},
 		backup:        func() nodeinfo.Backup { return nodeinfo.Backup{} },
 	}

@@ -155,7 +155,7 @@ func (b *Bucket) put(ctx context.Context, key string, r io.Reader, size int64) e
 	defer cancel(nil)
 	from, to := io.Pipe()
 	context.AfterFunc(ctx, func() { to.CloseWithError(context.Cause(ctx)) })
-	t := b.start(func() error { return b.options.Bucket.Put(ctx, key, from, size) }, nil)
+	t := b.start(func() error { return b.options.Bucket.Put(ctx, key, b.limitToSpace(key, from, size), size) }, nil)
 	go func() { // a bucket that fails stops reading
 		select {
 		case <-t.done:
@@ -189,6 +189,9 @@ func (b *Bucket) put(ctx context.Context, key string, r io.Reader, size int64) e
 	switch {
 	case readErr != nil && readErr != io.EOF:
 		return readErr
+	case errors.Is(err, errFull): // the bucket itself works
+		b.fullLogRate.Do(func() { b.options.Logger.Warn("rejected an upload because the bucket is almost full; add disk space") })
+		return errFull
 	case err != nil && paused && ctx.Err() == nil: // no user can cause a finding
 		return privateError{chaterr.ErrBucketUnavailable, err}
 	case err == nil && writeErr != nil:

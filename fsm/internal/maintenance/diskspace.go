@@ -197,6 +197,16 @@ func reserve(total uint64, minFree int64) uint64 {
 	}
 }
 
+// UploadReserve returns the free space in bytes that uploads must leave on the
+// disk of a bucket. The node may use the same disk, so uploads end one default
+// reserve before that disk is low. minFree is Options.MinFreeDisk.
+func UploadReserve(total uint64, minFree int64) uint64 {
+	if minFree < 0 {
+		return 0
+	}
+	return reserve(total, minFree) + reserve(total, 0)
+}
+
 // usageLimit returns the usage in bytes below which an account may add data to
 // a low disk. One account must not stop all others by filling the disks. So the
 // first half of the reserve is for small accounts, and the limit falls while
