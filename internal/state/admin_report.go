@@ -58,7 +58,7 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 		}
 		if seq == c.Seq {
 			copied.Text = original.Text
-			copied.Attachments = original.Attachments
+			copied.Attachments = t.affordableEvidence(original.Attachments)
 			copied.Data = original.Data
 			copied.Type = original.Type
 			copied.Choices = original.Choices

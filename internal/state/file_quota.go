@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -57,6 +58,26 @@ func (t *tx) takeOverFile(f *fsmpb.File, requester uint64) (rejection *Result) {
 	}
 	f.Requester = requester
 	return nil
+}
+
+// affordableEvidence returns the attachments that a report of the actor keeps.
+// It omits the stored files if they exceed the actor's quota.
+//
+// The reporter pays from the start. If the charge began with the deletion of
+// the message, any number of reports could pass this check before it.
+func (t *tx) affordableEvidence(attachments []*Attachment) []*Attachment {
+	u := t.fileUsage(t.account)
+	bytes := u.Bytes
+	for _, id := range filesOf(attachments) {
+		bytes += int64(t.file(id).GetSizeBytes())
+	}
+
+	quota, grants := t.fileQuota(t.settings(), t.activeAccount(t.account), u)
+	if quota == 0 || bytes/grants <= quota {
+		return attachments
+	}
+	hasFile := func(a *Attachment) bool { return len(filesOf([]*Attachment{a})) > 0 }
+	return slices.DeleteFunc(slices.Clone(attachments), hasFile)
 }
 
 // fileQuota returns the quota of the payer, whose records a and u are, and how
@@ -116,25 +137,33 @@ func (t *tx) countFile(before, after *fsmpb.File) {
 		before = nil
 	}
 
-	files := oneIf(isCharged(after)) - oneIf(isCharged(before))
+	f := cmp.Or(before, after)
 	unused := oneIf(isUnused(after)) - oneIf(isUnused(before))
-	if files == 0 && unused == 0 {
+	t.addFileUsage(filePayer(f), f, oneIf(isCharged(after))-oneIf(isCharged(before)), unused)
+	t.addFileUsage(0, f, oneIf(isKept(after))-oneIf(isKept(before)), unused)
+}
+
+// addFileUsage adds a file n times to the usage of an account or the cluster,
+// and changes its number of unused files.
+func (t *tx) addFileUsage(owner uint64, f *fsmpb.File, n, unused int64) {
+	if n == 0 && unused == 0 {
 		return
 	}
 
-	f := cmp.Or(before, after)
-	for _, id := range []uint64{filePayer(f), 0} {
-		u := t.fileUsage(id)
-		u.Files += files
-		u.Bytes += files * int64(f.SizeBytes)
-		u.Unused += unused
-		t.put(fileUsageKey(id), u)
-	}
+	u := t.fileUsage(owner)
+	u.Files += n
+	u.Bytes += n * int64(f.SizeBytes)
+	u.Unused += unused
+	t.put(fileUsageKey(owner), u)
 }
 
 // isCharged reports whether a file, which may be nil, counts for its payer.
-// Evidence does not, because the usage would reveal the report.
+// Evidence counts only for its reporters, because the usage of the payer would
+// reveal the report.
 func isCharged(f *fsmpb.File) bool { return f != nil && f.Status < fileEvidence }
+
+// isKept reports whether a file, which may be nil, counts for the cluster.
+func isKept(f *fsmpb.File) bool { return f != nil && f.Status < fileQueued }
 
 func oneIf(condition bool) int64 {
 	if condition {
@@ -151,7 +180,8 @@ func (r *reader) fileUsage(id uint64) *fsmpb.FileUsage {
 	return u
 }
 
-// FileUsage counts files. Running uploads count, and deleted files do not.
+// FileUsage counts files. Running uploads count, and deleted files do not. The
+// files of a report also count for the reporter, and once for the cluster.
 type FileUsage struct {
 	Files, Bytes int64
 	Quota        *int64 // in bytes; nil without a quota of its own, and 0 for no limit

@@ -454,3 +454,28 @@ func TestFile_TimeInFuture(t *testing.T) {
 		t.Errorf("got %v, %v, want %s", got, err, id)
 	}
 }
+
+// A user who reports and deletes her own files stores no more than her quota.
+func TestFile_EvidenceQuota(t *testing.T) {
+	h, alice, _, room := newFileRoom(t)
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "alice", FileQuotaBytes: new(int64(20))})
+	reportAndDelete := func(seq uint64) (file string, report uint64) {
+		file = h.sendFile(alice, room)
+		op := h.newULID()
+		for range 2 {
+			assert.NoError(t, Err(h.apply(alice, op, &ReportMessage{Room: room, Seq: seq})))
+		}
+		h.mustApply(alice, &DeleteMessages{Room: room, Seqs: []uint64{seq}})
+		return file, h.state.meta.LastId
+	}
+
+	kept, report := reportAndDelete(1)
+	aboveQuota, _ := reportAndDelete(2)
+	h.checkAccess(Host, kept, FileOfReport)
+	h.checkDeletable(aboveQuota)
+	assert.Equal(t, 10, h.newView().fileUsage(alice.Account).Bytes)
+	h.checkRejected(alice, nil, &ReserveFile{Id: h.newFileID(), SizeBytes: 11}, chaterr.ErrQuotaExceeded)
+
+	h.mustApply(Actor{}, &DeleteReports{Reports: []uint64{report}})
+	assert.Equal(t, 0, h.newView().fileUsage(alice.Account).Bytes)
+}

@@ -68,11 +68,12 @@ func (t *tx) trackFiles() *Result {
 			continue
 		}
 
-		var before []string
+		var earlier []byte
 		t.readEarlierValue(c.key, func(v []byte) error {
-			before = t.filesInRecord(c.key, v)
+			earlier = slices.Clone(v)
 			return nil
 		})
+		before := t.filesInRecord(c.key, earlier)
 		after := t.filesInRecord(c.key, c.value)
 
 		var rejection *Result
@@ -83,8 +84,8 @@ func (t *tx) trackFiles() *Result {
 		case keyDetails:
 			rejection = t.replaceFiles(before, after, fileUse{status: fileRoomAvatar, account: t.account, room: id})
 		case keyReport:
-			t.countReports(after, 1)
-			t.countReports(before, -1)
+			t.countReports(decodeAs[fsmpb.Report](&t.reader, c.key, c.value).Reporter, after, 1)
+			t.countReports(decodeAs[fsmpb.Report](&t.reader, c.key, earlier).Reporter, before, -1)
 		}
 		if rejection != nil {
 			return rejection
@@ -195,10 +196,11 @@ func (t *tx) releaseFile(id string) {
 }
 
 // countReports adds n, which is 1 or -1, to the number of reports that have
-// each of some files.
-func (t *tx) countReports(ids []string, n int) {
+// each of some files, and to the usage of the reporter.
+func (t *tx) countReports(reporter uint64, ids []string, n int64) {
 	for _, id := range ids {
 		if f := t.file(id); f != nil {
+			t.addFileUsage(reporter, f, n, 0)
 			f.Reports += uint64(n)
 			t.keepOrQueue(id, f)
 		}

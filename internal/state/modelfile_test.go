@@ -197,6 +197,11 @@ func (h *harness) checkFileRecords() {
 			refer(r.filesInRecord(k, v), "room", parseIDKey(k))
 		case keyReport:
 			refer(r.filesInRecord(k, v), "report")
+			reporter := decodeAs[fsmpb.Report](r, k, v).Reporter
+			for _, id := range r.filesInRecord(k, v) {
+				add(recorded, 1, "files", reporter)
+				add(recorded, int64(r.file(id).GetSizeBytes()), "bytes", reporter)
+			}
 		case keyList:
 			if isInList(k, listUnusedFiles) || isInList(k, listQueuedFiles) {
 				add(found, 1, k)
@@ -219,6 +224,8 @@ func (h *harness) checkFileRecords() {
 				add(recorded, 1, id, []any{"room", f.Room})
 			case fileEvidence:
 				add(recorded, oneIf(f.Reports == 0), id, "evidence without a report")
+				add(recorded, 1, "files", 0)
+				add(recorded, int64(f.SizeBytes), "bytes", 0)
 			default:
 				add(recorded, 1, fileListKey(id, f))
 			}

@@ -256,6 +256,9 @@ type MessageServiceClient interface {
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
+	// The files of the message count for the caller's file quota while the report
+	// keeps them. If they exceed that quota, the report keeps only the text.
+	//
 	// Callers: members of the room.
 	//
 	// Reasons:
@@ -677,6 +680,9 @@ type MessageServiceServer interface {
 	// application, with a copy of the message and of the messages around it; see
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
+	//
+	// The files of the message count for the caller's file quota while the report
+	// keeps them. If they exceed that quota, the report keeps only the text.
 	//
 	// Callers: members of the room.
 	//

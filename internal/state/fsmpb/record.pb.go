@@ -2329,7 +2329,8 @@ func (x *File) GetHeight() uint32 {
 // FileUsage counts the files of an account, of a pool, or of the cluster.
 type FileUsage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Files from their reservation to the end of their use. 0 for a pool.
+	// Files from their reservation to the end of their use, and the files in the
+	// reports of the account. The cluster counts each file once. 0 for a pool.
 	Files int64 `protobuf:"varint,1,opt,name=files,proto3" json:"files,omitempty"`
 	Bytes int64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// How many of them are reserved or unused.
