@@ -17,10 +17,12 @@ import (
 // the same token again postpones its expiry.
 func (t *tx) updateDevice(a *fsmpb.Account, c *UpdateSession) *Result {
 	token := c.GetPushToken()
-	t.removeDevices(t.account, c.OldPushToken, token)
+	t.removeDevices(t.account, c.OldPushToken)
 	if token != "" {
 		// A session token is hashed with SHA-256, so none has this hash.
 		hash := sha512.Sum512_256(append(accountKey(t.account), token...))
+		t.claimPushToken(token, hash[:])
+
 		device := &fsmpb.Session{Label: c.GetLabel(), PushToken: token, Device: true}
 		if r := t.addSession(t.account, a, hash[:], device); Err(r) != nil {
 			return r

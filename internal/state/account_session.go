@@ -151,25 +151,13 @@ func (t *tx) updateSession(c *UpdateSession) *Result {
 	}
 
 	setIfPresent(&s.Label, c.Label)
-	setIfPresent(&s.PushToken, c.PushToken)
+	if c.PushToken != nil {
+		t.releasePushToken(s.PushToken)
+		t.claimPushToken(*c.PushToken, parseTokenKey(k))
+		s.PushToken = *c.PushToken
+	}
 	t.put(k, s)
 	return &Result{Account: t.account}
-}
-
-// removePushToken removes a push token from the sessions of an account. It does
-// nothing if the account or the token does not exist.
-func (t *tx) removePushToken(c *RemovePushToken) *Result {
-	account := t.accountID(c.Name)
-	t.removeDevices(account, c.PushToken)
-	for _, session := range t.sessionIDs(account) {
-		k := t.findTokenKey(account, session)
-		s := &fsmpb.Session{}
-		if t.get(k, s) && s.PushToken != "" && s.PushToken == c.PushToken {
-			s.PushToken = ""
-			t.put(k, s)
-		}
-	}
-	return &Result{}
 }
 
 // revokeSession ends one session of the actor, or all sessions of the account.
@@ -219,7 +207,13 @@ func (t *tx) replaceHostSession(account uint64, a *fsmpb.Account) {
 }
 
 func (t *tx) endSession(account, session uint64) {
-	t.remove(t.findTokenKey(account, session))
+	k := t.findTokenKey(account, session)
+	var s fsmpb.Session
+	if t.get(k, &s) && s.PushToken != "" {
+		t.remove(pushTokenKey(s.PushToken))
+	}
+
+	t.remove(k)
 	t.remove(sessionKey(account, session))
 	t.emit(Event{Kind: SessionEnded, Account: account, Session: session})
 }

@@ -197,7 +197,7 @@ func TestBatch_Scan(t *testing.T) {
 				got.applyBatch(got.missingEntries(want, size))
 			}
 			checkEqual(t, got, want)
-			if n := got.countRecords(keySession) + got.countRecords(keyToken) + got.countRecords(keyRoster); n != 0 {
+			if n := got.countRecords(keySession) + got.countRecords(keyToken) + got.countRecords(keyPushToken) + got.countRecords(keyRoster); n != 0 {
 				t.Errorf("%d records of the deleted account are left", n)
 			}
 		})

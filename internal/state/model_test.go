@@ -434,9 +434,12 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 			a.sessions = slices.DeleteFunc(a.sessions, func(s uint64) bool { return a.devices[s] != "" })
 		}
 	case *UpdateSession:
+		for _, other := range m.accounts {
+			other.sessions = slices.DeleteFunc(other.sessions, func(s uint64) bool { return other.devices[s] == *p.PushToken })
+		}
 		if m.isHostSession(actor) {
 			id := m.newID()
-			a.sessions = append(slices.DeleteFunc(a.sessions, func(s uint64) bool { return a.devices[s] == *p.PushToken }), id)
+			a.sessions = append(a.sessions, id)
 			a.sessions = a.sessions[max(0, len(a.sessions)-MaxSessions):]
 			if a.devices == nil {
 				a.devices = map[uint64]string{}

@@ -346,7 +346,7 @@ func (a *access) notificationLevel() NotificationLevel {
 func (v *View) pushTokens(account uint64) (tokens []string) {
 	sessions, _ := v.Sessions(account) // v.err has the error
 	for _, s := range sessions {
-		if s.PushToken != "" && !slices.Contains(tokens, s.PushToken) {
+		if s.PushToken != "" {
 			tokens = append(tokens, s.PushToken)
 		}
 	}

@@ -54,9 +54,9 @@ func (h *harness) addPushUsers(n int, room uint64) []pushUser {
 		})
 		for i, r := range sessions {
 			users[i].Session = r.Session
-			users[i].tokens = []string{"phone", "tablet"}
+			users[i].tokens = []string{users[i].name + "/phone", users[i].name + "/tablet"}
 		}
-		h.applyToAll(users, func(*pushUser) proto.Message { return &UpdateSession{PushToken: &token} })
+		h.applyToAll(users, func(u *pushUser) proto.Message { return &UpdateSession{PushToken: new(u.name + "/" + token)} })
 	}
 
 	h.applyToAll(users, func(*pushUser) proto.Message { return &JoinRoom{Room: room} })
@@ -407,10 +407,10 @@ func TestRemovePushToken(t *testing.T) {
 	h := newHarness(t)
 	users := h.addPushUsers(2, h.mustApply(h.addUser("owner"), &CreateRoom{Name: "room"}).Room)
 	for _, name := range []string{"user0", "user0", "nobody"} {
-		h.mustApply(Actor{}, &RemovePushToken{Name: name, PushToken: "phone"})
+		h.mustApply(Actor{}, &RemovePushToken{Name: name, PushToken: "user0/phone"})
 	}
 	v := h.newView()
-	if got := fmt.Sprint(v.pushTokens(users[0].Account), v.pushTokens(users[1].Account)); got != "[tablet] [phone tablet]" {
+	if got := fmt.Sprint(v.pushTokens(users[0].Account), v.pushTokens(users[1].Account)); got != "[user0/tablet] [user1/phone user1/tablet]" {
 		t.Errorf("the users have the tokens %s", got)
 	}
 }

@@ -54,7 +54,7 @@ func (s *State) ResetForNewCluster(c NewCluster) error {
 		}
 	}
 	if c.EndSessions || wrongTime {
-		obsolete = append(obsolete, keySession, keyToken)
+		obsolete = append(obsolete, keySession, keyToken, keyPushToken)
 	}
 	for _, letter := range obsolete {
 		if err := b.DeleteRange(kindPrefix(letter), kindEnd(letter), nil); err != nil {

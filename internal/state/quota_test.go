@@ -20,6 +20,7 @@ import (
 func (h *harness) checkUsage() {
 	h.t.Helper()
 	h.checkFileRecords()
+	h.checkPushTokens()
 
 	r := &reader{store: h.db}
 	got := map[uint64]int64{}

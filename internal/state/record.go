@@ -19,6 +19,7 @@ const (
 	keySkeleton     = 'k'
 	keySession      = 's' // finds the sessions of an account
 	keyToken        = 't' // finds a session by its token
+	keyPushToken    = 'T' // finds the one session that has a push token
 	keyRoom         = 'r' // name, last message number, position of the last event
 	keyPublic       = 'p' // finds a public room by its name
 	keyRoomKey      = 'K' // finds a room of the application by its key
@@ -90,7 +91,9 @@ var recordKinds = [256]recordKind{
 	// The value is the time of the expiry and the hash of the token.
 	keySession: {name: "AccountSession", key: "account, session", keySize: 16, valueSize: 40},
 	keyToken:   {name: "Session", key: "token hash", keySize: 32, value: new(fsmpb.Session)},
-	keyRoom:    {name: "Room", key: "room", keySize: 8, value: new(fsmpb.Room)},
+	// The value is the token hash of the session.
+	keyPushToken: {name: "PushToken", key: "push token hash", keySize: 32, valueSize: 32},
+	keyRoom:      {name: "Room", key: "room", keySize: 8, value: new(fsmpb.Room)},
 	// The value is the ID of the room.
 	keyPublic: {name: "PublicRoom", key: "name", keySize: anySize, valueSize: 8},
 	// The value is the ID of the room.

@@ -56,6 +56,11 @@ func sessionPrefix(account uint64) []byte       { return key(keySession, account
 func tokenKey(tokenHash []byte) []byte          { return append([]byte{keyToken}, tokenHash...) }
 func parseTokenKey(k []byte) (tokenHash []byte) { return k[1:] }
 
+func pushTokenKey(token string) []byte {
+	hash := sha256.Sum256([]byte(token))
+	return append([]byte{keyPushToken}, hash[:]...)
+}
+
 func operationKey(ulid []byte, account uint64) []byte {
 	return appendNumbers(operationPrefix(ulid), account)
 }

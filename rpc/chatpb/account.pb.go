@@ -2255,8 +2255,9 @@ type UpdateSessionRequest struct {
 	// A description of the device, such as "Firefox on Linux". At most 256 bytes.
 	Label *string `protobuf:"bytes,2,opt,name=label,proto3,oneof" json:"label,omitempty"`
 	// The address of the device for push notifications, in the form that the
-	// application expects. It is deleted when the session ends. At most 2,048
-	// bytes.
+	// application expects. It is deleted when the session ends, or when another
+	// session of any user stores the same token. So an app with several accounts
+	// must make their tokens distinct. At most 2,048 bytes.
 	PushToken *string `protobuf:"bytes,3,opt,name=push_token,json=pushToken,proto3,oneof" json:"push_token,omitempty"`
 	// Only for a user of the application: the former push token of this device,
 	// which push_token replaces. With an empty push_token, it is only removed.

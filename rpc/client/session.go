@@ -48,6 +48,10 @@ type SessionUpdate struct {
 	// cluster deletes it when the session ends, and an empty token deletes it
 	// now.
 	//
+	// A token belongs to the session that has set it last, so a device does not
+	// notify its previous user. An app with several accounts must make their
+	// tokens distinct, for example with a prefix.
+	//
 	// If the application manages the users, the token itself identifies the
 	// device. So set it at each start of the program: that postpones its
 	// expiry, and tells [Client.Logout] which token to delete.

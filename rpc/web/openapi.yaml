@@ -1360,6 +1360,9 @@ paths:
         Report. The sender is not informed. The caller can also report a message
         after hiding it, or after blocking its sender.
       description: |-
+        The files of the message count for the caller's file quota while the report
+        keeps them. If they exceed that quota, the report keeps only the text.
+
         Callers: members of the room.
 
         Reasons:
@@ -5539,8 +5542,9 @@ definitions:
         type: string
         description: |-
           The address of the device for push notifications, in the form that the
-          application expects. It is deleted when the session ends. At most 2,048
-          bytes.
+          application expects. It is deleted when the session ends, or when another
+          session of any user stores the same token. So an app with several accounts
+          must make their tokens distinct. At most 2,048 bytes.
       oldPushToken:
         type: string
         description: |-
