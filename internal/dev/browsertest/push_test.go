@@ -101,6 +101,13 @@ func TestPage_Push(t *testing.T) {
 	choose("Turn on notifications")
 	waitFor(t, tab, subscribed+` && localStorage.getItem("chat push") !== null`)
 
+	// The subscription of a previous user, who has not logged out, ends.
+	tab.run(`localStorage["chat push"] = JSON.stringify({ ...JSON.parse(localStorage["chat push"]), user: "previous" })`)
+	tab.reload()
+	waitFor(t, tab, `window.subscribedKey === "" && localStorage.getItem("chat push") === null`)
+	choose("Turn on notifications")
+	waitFor(t, tab, subscribed+` && localStorage.getItem("chat push") !== null`)
+
 	// A new password begins a new session, which needs the subscription.
 	tab.run(`sessionUpdate = ""`)
 	choose("Change password")

@@ -3,8 +3,8 @@
 import { session, t } from "./ui.js";
 
 // A browser has one push subscription for all tabs. So localStorage holds the
-// user of that subscription and the key of the server, and what the function
-// logout of ui.js needs to end the subscription.
+// user of that subscription and the key of the server, and what ui.js needs to
+// end the subscription at a logout, or when another user opens the chat.
 const storageKey = "chat push";
 const stored = () => JSON.parse(localStorage.getItem(storageKey) ?? "{}");
 const isOn = () => Notification.permission === "granted" && stored().user === session.user;

@@ -1,6 +1,6 @@
 import { Client, Mirror, reason, retryable, type Account, type Options, type Settings } from "chat-client";
 import { isBrowser } from "./browser.ts";
-import { removePushTokens } from "./push.ts";
+import { endPushOfOthers, removePushTokens } from "./push.ts";
 import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin, type Store } from "./storage.ts";
 
 /**
@@ -314,6 +314,7 @@ class Session {
   #open(user: string, signal: AbortSignal) {
     this.user = user;
     this.storage = localStore(user, signal);
+    void endPushOfOthers(user);
 
     const rescued = this.#rescued?.user === user ? this.#rescued.texts : [];
     for (const [key, text] of rescued) this.storage.setItem(key, this.storage.getItem(key) ?? text);
