@@ -2,8 +2,11 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 // TestPrint_JSON: the output with --json cannot control a terminal, and a
@@ -17,4 +20,10 @@ func TestPrint_JSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(line), &got); err != nil || got.Text != text || sanitize(line) != line {
 		t.Errorf("%+q has the text %+q, %v", line, got.Text, err)
 	}
+}
+
+func TestExitCode_HostileError(t *testing.T) {
+	var out strings.Builder
+	ExitCode(t.Context(), "tool", errors.New("one\x1b[2J\ntwo"), &out)
+	assert.Equal(t, "tool: one\ufffd[2J\ntwo\n", out.String())
 }

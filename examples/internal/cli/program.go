@@ -118,7 +118,11 @@ func ExitCode(ctx context.Context, program string, err error, errOut io.Writer) 
 		_, _ = fmt.Fprintf(errOut, "%s: interrupted\n", program)
 	default:
 		// The name of package chat means nothing to the user.
-		_, _ = fmt.Fprintf(errOut, "%s: %s\n", program, strings.TrimPrefix(err.Error(), "chat: "))
+		lines := strings.Split(strings.TrimPrefix(err.Error(), "chat: "), "\n")
+		for i := range lines {
+			lines[i] = sanitize(lines[i]) // an error can quote any server
+		}
+		_, _ = fmt.Fprintf(errOut, "%s: %s\n", program, strings.Join(lines, "\n"))
 	}
 	if errors.As(err, new(config.UsageError)) {
 		return ExitUsage

@@ -248,7 +248,7 @@ func (c *Conn) ReadFrame() ([]byte, error) {
 			return nil, io.EOF
 		}
 		if !ok {
-			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, c.receiveErr)
+			return nil, fmt.Errorf("tunnel from %q: %w", c.remote.Node, quoteIfUnsafe(c.receiveErr))
 		}
 
 		if c.session == nil {

@@ -15,7 +15,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"unicode"
 
 	"github.com/gobwas/ws"
 	"google.golang.org/grpc/codes"
@@ -146,12 +145,6 @@ func wantsTLS(resp *http.Response) bool {
 	}
 	body, _ := io.ReadAll(resp.Body) // a part is enough
 	return bytes.Contains(body, []byte("HTTPS"))
-}
-
-// printable makes the text of an unauthenticated server safe for a terminal.
-func printable(text string) string {
-	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar })
-	return fmt.Sprintf("%.250s", strings.Join(words, " "))
 }
 
 // explainGRPCError adds the fix to the error of a tunnel if the host:port in

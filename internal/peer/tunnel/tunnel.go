@@ -345,7 +345,7 @@ func (e *Endpoint) dialOn(ctx context.Context, key poolKey, p Purpose, node stri
 			// error says nothing about the node, so try the new connection.
 			return e.dialOn(ctx, key, p, node)
 		}
-		err = pooled.explain(key.addr, err)
+		err = quoteIfUnsafe(pooled.explain(key.addr, err))
 		return nil, fmt.Errorf("open a tunnel for %s to node %q at %s: %w", p, node, key.addr, err)
 	}
 
