@@ -36,6 +36,9 @@ func (s accountService) Register(ctx context.Context, r *chatpb.RegisterRequest)
 	if err := s.requireOpenRegistration(ctx, r.OperationId); err != nil {
 		return nil, err
 	}
+	if err := s.requireVerifiedAddress(ctx); err != nil {
+		return nil, err
+	}
 	if err := s.requireFreeName(ctx, r.OperationId, name, skeleton); err != nil {
 		return nil, explainTakenAccountName(err)
 	}

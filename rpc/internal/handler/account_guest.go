@@ -28,6 +28,9 @@ func (s accountService) CreateGuest(
 		return nil, err
 	}
 
+	if err := s.requireVerifiedAddress(ctx); err != nil {
+		return nil, err
+	}
 	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
 		return nil, s.rejectRegistration(ctx, wait)
 	}

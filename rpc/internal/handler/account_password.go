@@ -151,6 +151,8 @@ func (s *Service) verifyPassword(ctx context.Context, a state.Account, password 
 
 	switch {
 	case err != nil:
+	case client.isUnverified:
+		err = rejectUnverified("failed_logins")
 	case len(password) > maxPasswordBytes:
 		err = chaterr.ErrBadCredentials
 	default:

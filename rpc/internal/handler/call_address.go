@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
@@ -30,6 +31,10 @@ type clientAddress struct {
 	// It is also true for a call through a known proxy, because the proxy is
 	// responsible for the encryption.
 	isPrivate bool
+
+	// isUnverified is true if the client may have chosen addr; see
+	// [Proxies.mayBeForged]. All such clients have the same network.
+	isUnverified bool
 }
 
 // clientAddressOf returns the address of the client that makes a call.
@@ -44,13 +49,18 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 		return clientAddress{isShared: true}
 	}
 	addr, isIP := limit.ParseAddr(p.Addr)
+	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil
 	if proxies.mayBeForged(ctx, p.Addr) {
-		addr = netip.IPv4Unspecified() // all such calls share the limits of one client
+		return clientAddress{
+			addr:         addr,
+			network:      limit.NetworkOf(netip.IPv4Unspecified()),
+			isPrivate:    isEncrypted,
+			isUnverified: true,
+		}
 	}
 
 	local, _ := limit.ParseAddr(p.LocalAddr)
 	isInternal := addr.IsLoopback() || addr.IsPrivate() || addr.IsLinkLocalUnicast()
-	isEncrypted := credentials.CheckSecurityLevel(p.AuthInfo, credentials.PrivacyAndIntegrity) == nil
 	return clientAddress{
 		addr:      addr,
 		network:   limit.NetworkOf(addr),
@@ -61,10 +71,33 @@ func (s *Service) clientAddressOf(ctx context.Context) clientAddress {
 
 // loggedAddress returns the IP address of the client for a log, or "".
 func (s *Service) loggedAddress(ctx context.Context) string {
-	if addr := s.clientAddressOf(ctx).addr; addr.IsValid() {
-		return addr.Unmap().String()
+	switch client := s.clientAddressOf(ctx); {
+	case !client.addr.IsValid():
+		return ""
+	case client.isUnverified:
+		return "unverified " + client.addr.String()
+	default:
+		return client.addr.Unmap().String()
 	}
-	return ""
+}
+
+// requireVerifiedAddress rejects a new account or guest if the address of the
+// client may be forged.
+func (s *Service) requireVerifiedAddress(ctx context.Context) error {
+	if !s.clientAddressOf(ctx).isUnverified {
+		return nil
+	}
+	s.logSecurity(ctx, registrationsLimited, "")
+	return rejectUnverified("registrations")
+}
+
+// rejectUnverified returns the error of a rate limit for an address that may be
+// forged. No budget can pay for such a call: that of the address may belong to
+// a victim, and any other budget would be a second one for the caller.
+func rejectUnverified(limitName string) error {
+	return fmt.Errorf("%w: X-Forwarded-For contradicts the address of the caller; "+
+		"remove the header, or add the proxy that sets it to the node's trusted proxies",
+		&chaterr.RateError{Limit: limitName, Scope: "address", Delay: time.Minute})
 }
 
 // requireSecureTransport returns ErrTLSRequired if somebody between the client

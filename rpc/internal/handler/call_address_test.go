@@ -1,13 +1,19 @@
 package handler
 
 import (
+	"context"
+	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/simnet"
+	"example.com/chat/internal/state"
 )
 
 // TestClientAddress: behind a proxy, each client has the rate limits of its own
@@ -49,4 +55,28 @@ func TestClientAddress(t *testing.T) {
 			t.Errorf("%s, header %q: got %s, want %s", tt.peer, tt.header, got, tt.want)
 		}
 	}
+}
+
+// A caller who names itself in a forged header gets no second budget, and the
+// log has its address.
+func TestClientAddress_Unverified(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, checks := newPasswordHost(t)
+		h.options.TrustedProxies = Proxies{netip.MustParsePrefix("10.0.0.0/8")}
+		header := metadata.Pairs("x-forwarded-for", "203.0.113.1:5, 198.51.100.7")
+		from := func(addr net.Addr) context.Context {
+			ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: addr})
+			return metadata.NewIncomingContext(ctx, header)
+		}
+
+		ctx := from(simnet.Addr("203.0.113.1:5"))
+		assert.IsError(t, h.verifyPassword(ctx, state.Account{Name: "user-0"}, "guess"), chaterr.ErrRateLimited)
+		assert.IsError(t, h.requireVerifiedAddress(ctx), chaterr.ErrRateLimited)
+		assert.Equal(t, 0, checks.Load())
+		assert.Equal(t, "unverified 203.0.113.1", h.loggedAddress(ctx))
+
+		ctx = from(&net.TCPAddr{IP: net.IPv4(203, 0, 113, 1), Port: 5})
+		assert.IsError(t, h.verifyPassword(ctx, state.Account{Name: "user-0"}, "guess"), chaterr.ErrBadCredentials)
+		assert.Equal(t, "203.0.113.1", h.loggedAddress(ctx))
+	})
 }

@@ -72,7 +72,8 @@ func (p Proxies) clientAddress(ctx context.Context) (netip.Addr, bool) {
 // client that has bypassed the proxies, so neither it nor the header is proof.
 func (p Proxies) mayBeForged(ctx context.Context, from net.Addr) bool {
 	addr, isIP := limit.ParseAddr(from)
-	if len(p) == 0 || !isIP {
+	_, isFromSocket := from.(*net.TCPAddr) // middleware can only set a text
+	if len(p) == 0 || !isIP || isFromSocket {
 		return false
 	}
 
