@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-LQSQKI7R.js";
-export * from "./ui/index-WQJOOOXU.js";
+import "./ui/chunk-25J4B35Y.js";
+export * from "./ui/index-ZRRRNRX7.js";

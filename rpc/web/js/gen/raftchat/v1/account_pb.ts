@@ -765,8 +765,8 @@ export type ListAccountsRequest = Message<"raftchat.v1.ListAccountsRequest"> & {
   /**
    * Words that must each occur anywhere in the name or in the display name. In
    * a word, * matches any characters. Case, accents and the like are ignored,
-   * as in SearchMessagesRequest.words. Empty for all names. Without a public
-   * directory, the whole name. At most 256 bytes.
+   * as in SearchMessagesRequest.words. Empty for all names. ListAccounts says
+   * when only the whole name matches. At most 256 bytes.
    *
    * @generated from field: string pattern = 1;
    */
@@ -1103,8 +1103,9 @@ export type UpdateSessionRequest = Message<"raftchat.v1.UpdateSessionRequest"> &
 
   /**
    * The address of the device for push notifications, in the form that the
-   * application expects. It is deleted when the session ends. At most 2,048
-   * bytes.
+   * application expects. It is deleted when the session ends, or when another
+   * session of any user stores the same token. So an app with several accounts
+   * must make their tokens distinct. At most 2,048 bytes.
    *
    * @generated from field: optional string push_token = 3;
    */
@@ -1685,13 +1686,14 @@ export const AccountService: GenService<{
     output: typeof ExportAccountResponseSchema;
   },
   /**
-   * ListAccounts lists the accounts whose names match a pattern, sorted by
-   * name.
+   * ListAccounts lists the accounts that match a pattern. With a public
+   * directory, which only the application can enable, it searches all accounts,
+   * sorted by name.
    *
-   * Such a search needs a public directory, which only the application can
-   * enable. Without a public directory, users find an account only by its exact
-   * name: the list has the account whose name equals the pattern, or is empty.
-   * Guests always find only exact names.
+   * Otherwise, and for guests, it returns the account whose name equals the
+   * pattern, as BatchGetAccounts does. If the application authenticates the
+   * users, the matching members of the caller's rooms follow, oldest account
+   * first. An archived room counts if it is among the caller's newest 1,000.
    *
    * Callers: users.
    *
@@ -1717,9 +1719,9 @@ export const AccountService: GenService<{
   /**
    * BatchGetAccounts returns accounts by their exact names, and omits names
    * that have no account. Other users receive no event when a profile changes,
-   * so clients should read the accounts again after some minutes. With
-   * GetSettingsResponse.host_starts_conversations, it also omits users who
-   * share no room with the caller.
+   * so clients should read the accounts again after some minutes. Without
+   * GetSettingsResponse.public_rooms, it also omits users who have never shared
+   * a room with the caller.
    *
    * Callers: users.
    *
@@ -1746,7 +1748,8 @@ export const AccountService: GenService<{
   /**
    * UpdateAccount changes the fields of the caller's account that are set in
    * the request. It fails with NOT_ALLOWED if it would change a field that the
-   * application supplies.
+   * application supplies, or the display name of an account with name_is_id
+   * that is no guest.
    *
    * Callers: users.
    *

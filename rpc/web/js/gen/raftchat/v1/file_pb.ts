@@ -292,6 +292,8 @@ export const FileService: GenService<{
    *     by default 100 MiB.
    *   - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED) if the files of the caller would
    *     exceed their quota.
+   *   - NO_SPACE (RESOURCE_EXHAUSTED) also if the disk of the bucket is almost
+   *     full. Messages still work then.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the caller has too many unused uploads,
    *     or has uploaded too much today; see Settings.file_quota_bytes.
    *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).

@@ -1956,7 +1956,8 @@ export const MessageService: GenService<{
    * deletes none.
    *
    * Callers: the sender of the messages, the user on whose behalf they were
-   * sent (see Message.requester), and moderators of the room.
+   * sent (see Message.requester), and moderators of the room. For a message
+   * with a type, only moderators and a sender who could edit it.
    *
    * Reasons:
    *
@@ -2082,6 +2083,9 @@ export const MessageService: GenService<{
    * application, with a copy of the message and of the messages around it; see
    * Report. The sender is not informed. The caller can also report a message
    * after hiding it, or after blocking its sender.
+   *
+   * The files of the message count for the caller's file quota while the report
+   * keeps them. If they exceed that quota, the report keeps only the text.
    *
    * Callers: members of the room.
    *

@@ -450,7 +450,9 @@ export type CreateRoomRequest = Message<"raftchat.v1.CreateRoomRequest"> & {
   name: string;
 
   /**
-   * PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC.
+   * PUBLIC or PRIVATE. UNSPECIFIED means PUBLIC. Without
+   * GetSettingsResponse.public_rooms, it means PRIVATE, and PUBLIC fails with
+   * NOT_ALLOWED.
    *
    * @generated from field: raftchat.v1.RoomKind kind = 3;
    */
@@ -1555,7 +1557,8 @@ export const RoomService: GenService<{
    * Room IDs are easy to guess. So without a public directory (see
    * AccountService.ListAccounts), the call accepts a room ID only if the caller
    * was invited to the room or has been a member. Join other public rooms by
-   * name.
+   * name. Without GetSettingsResponse.public_rooms, each room needs an
+   * invitation.
    *
    * Callers: users.
    *
@@ -1748,7 +1751,9 @@ export const RoomService: GenService<{
   /**
    * SearchRooms lists the public rooms whose names match a pattern, sorted by
    * name. Without a public directory (see AccountService.ListAccounts), the
-   * pattern must be the exact name of a room.
+   * pattern must be the exact name of a room. Without
+   * GetSettingsResponse.public_rooms, the caller must also be a member of the
+   * room, or be invited.
    *
    * Callers: users.
    *

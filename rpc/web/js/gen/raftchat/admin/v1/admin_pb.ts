@@ -1262,9 +1262,10 @@ export const AdminService: GenService<{
   },
   /**
    * DeleteAccount deletes an account, like
-   * raftchat.v1.AccountService.DeleteAccount. A user of the application gets a
-   * new account with the user's next call. To lock such a user out, disable the
-   * account instead.
+   * raftchat.v1.AccountService.DeleteAccount. A user of the application stays
+   * deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
+   * ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
+   * the user with NO_SUCH_USER.
    *
    * A deleted account has no name, so this method cannot erase it later. For
    * that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -1286,7 +1287,8 @@ export const AdminService: GenService<{
    * otherwise stay taken for 30 days. The new account receives what users send
    * to that name, so create it immediately if the name is for a certain user.
    * ReleaseName also frees the name of a deleted or renamed public room, and
-   * removes the hash by which imports recognize a deleted user.
+   * removes the hash by which imports recognize a deleted user. A deleted user
+   * of the application can then return.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND) if neither the name nor one that looks
    * like it is held.

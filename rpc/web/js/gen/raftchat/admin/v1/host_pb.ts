@@ -35,16 +35,17 @@ export type EnsureUserRequest = Message<"raftchat.admin.v1.EnsureUserRequest"> &
   user: string;
 
   /**
-   * At most 256 bytes. This field and avatar_uri replace the profile that the
-   * application has supplied, unless both are empty. The user cannot change a
-   * field that has a value. A token with a profile replaces both fields again.
+   * At most 256 bytes. Empty keeps the present name. A token with a name
+   * replaces it again.
    *
    * @generated from field: string display_name = 3;
    */
   displayName: string;
 
   /**
-   * At most 1,024 bytes, and not a file of the cluster.
+   * At most 1,024 bytes, and not a file of the cluster. The components load it,
+   * and the user cannot change it. A request with only a display_name removes
+   * the avatar that the application has supplied.
    *
    * @generated from field: string avatar_uri = 4;
    */
@@ -862,7 +863,7 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  *
  * Users: If the application authenticates the users itself, a user whom
  * EnsureRoom or Post names gets an account, unless the application says that it
- * has no such user.
+ * has no such user, or has deleted the account.
  *
  * @generated from service raftchat.admin.v1.HostService
  */
@@ -870,7 +871,8 @@ export const HostService: GenService<{
   /**
    * EnsureUser creates the account of a user of the application, or updates its
    * profile. So other users see the name of a user who has never opened the
-   * chat. A call that changes nothing causes no event.
+   * chat. A call that changes nothing causes no event. A deleted user gets a
+   * new account, but not from the retry of an earlier change.
    *
    * Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
    * with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
