@@ -349,6 +349,13 @@ func TestAccess_OtherUsers(t *testing.T) {
 	open := &OpenDirectRoom{Name: "bob"}
 	s.grants("met in a direct room", hasMet(s.carol, s.bob, false), does(s.carol, open))
 	s.allows("met a former member", hasMet(s.alice, s.bob, false), s.removeBob)
+	carolJoins := does(s.carol, &JoinRoom{Room: s.room})
+	carolLeaves := does(s.carol, &LeaveRoom{Room: s.room})
+	s.allows("met before leaving", hasMet(s.bob, s.carol, false), carolJoins, s.removeBob, carolLeaves, carolJoins)
+	s.check("met a successor", false, hasMet(s.bob, s.carol, false), s.removeBob, carolJoins)
+	s.check("met a successor through a ban", false, hasMet(s.bob, s.carol, false),
+		s.removeBob, carolJoins, s.withRole("bob", RoleBanned))
+	s.allows("met a predecessor", hasMet(s.carol, s.bob, false), s.removeBob, carolJoins)
 	s.check("met through a ban", false, hasMet(s.carol, s.bob, false), s.withRole("carol", RoleBanned))
 	s.grants("met a blocked user", hasMet(s.carol, s.bob, false), blocksUser(s.carol, "bob"))
 	s.allows("met oneself", hasMet(s.carol, s.carol, false))

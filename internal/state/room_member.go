@@ -69,6 +69,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		m.Inviter = former.Inviter
 		m.InviterOffset = former.InviterOffset
 		m.Payer = former.Payer
+		m.FirstIndex = former.FirstIndex
 		m.InvitationTimeMs = former.InvitationTimeMs
 		m.Settings = former.Settings
 		m.SettingsIndex = former.SettingsIndex
@@ -160,6 +161,7 @@ func (t *tx) updateMember(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb
 func (t *tx) putMemberRecord(k []byte, m *fsmpb.Member) {
 	if m.Payer == 0 && !t.has(k) {
 		m.Payer = t.payer()
+		m.FirstIndex = t.batch.meta.Index
 	}
 	t.put(k, m)
 }

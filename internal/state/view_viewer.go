@@ -105,17 +105,26 @@ func (w *Viewer) HasMet(account uint64) (bool, error) {
 		rooms = theirs
 	}
 
-	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool {
-		return v.member(account, room) != nil && w.wasAdmitted(room)
-	})
+	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool { return w.hasMetIn(room, account) })
 	return hasMet || w.sharesNamedRoom(account), v.err
 }
 
-// wasAdmitted reports whether the viewer is or was a member of a room, or is
-// invited to it. A ban creates a Member record too, but must reveal nobody.
-func (w *Viewer) wasAdmitted(room uint64) bool {
-	m := w.view.member(w.account, room)
-	return m.GetIndex() != 0 || m.GetRole() == RoleInvited
+// hasMetIn reports whether a room shows an account to the viewer, or has done so
+// before the viewer has left.
+func (w *Viewer) hasMetIn(room, account uint64) bool {
+	other := w.view.member(account, room)
+	if other == nil {
+		return false
+	}
+
+	switch own := w.view.member(w.account, room); {
+	case own == nil:
+		return false
+	case !own.Left, own.Role == RoleInvited:
+		return true
+	default: // Index is the departure, or 0 if the viewer was never a member
+		return other.FirstIndex < own.Index
+	}
 }
 
 // knownRooms returns up to maxExaminedMemberships rooms in which an account has

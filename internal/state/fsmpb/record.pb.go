@@ -1598,8 +1598,10 @@ type Member struct {
 	ByStranger bool `protobuf:"varint,29,opt,name=by_stranger,json=byStranger,proto3" json:"by_stranger,omitempty"`
 	// Time of the invitation, while inviter is set.
 	InvitationTimeMs int64 `protobuf:"varint,30,opt,name=invitation_time_ms,json=invitationTimeMs,proto3" json:"invitation_time_ms,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Log index at which the record was created.
+	FirstIndex    uint64 `protobuf:"varint,31,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -1838,6 +1840,13 @@ func (x *Member) GetByStranger() bool {
 func (x *Member) GetInvitationTimeMs() int64 {
 	if x != nil {
 		return x.InvitationTimeMs
+	}
+	return 0
+}
+
+func (x *Member) GetFirstIndex() uint64 {
+	if x != nil {
+		return x.FirstIndex
 	}
 	return 0
 }
@@ -4181,7 +4190,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	" \x01(\x04R\x05payer\x12+\n" +
 	"\x11announced_members\x18\v \x01(\x04R\x10announcedMembers\x12!\n" +
 	"\fimport_index\x18\f \x01(\x04R\vimportIndex\x12#\n" +
-	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xc0\b\n" +
+	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xe1\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4220,7 +4229,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0earchive_number\x18\x1c \x01(\rR\rarchiveNumber\x12\x1f\n" +
 	"\vby_stranger\x18\x1d \x01(\bR\n" +
 	"byStranger\x12,\n" +
-	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\"\x8d\t\n" +
+	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\x12\x1f\n" +
+	"\vfirst_index\x18\x1f \x01(\x04R\n" +
+	"firstIndex\"\x8d\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

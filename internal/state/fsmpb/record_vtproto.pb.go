@@ -578,6 +578,13 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FirstIndex != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FirstIndex))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.InvitationTimeMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.InvitationTimeMs))
 		i--
@@ -1806,6 +1813,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.InvitationTimeMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.InvitationTimeMs))
+	}
+	if m.FirstIndex != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.FirstIndex))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4208,6 +4218,25 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.InvitationTimeMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FirstIndex", wireType)
+			}
+			m.FirstIndex = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FirstIndex |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
