@@ -67,7 +67,8 @@ func (c companies) actAs(t *testing.T, user string) *client.Client {
 
 // reachProbes has, for each method, the fields of the requests with which a user
 // aims at another company. $USER, $ROOM, $KEY, $NAME and $FILE belong to that
-// company, and $OWN is a room that the user owns. $TARGET is each kind of Target.
+// company. The user owns the rooms $OWN and $PUBLIC. $TARGET is each kind of
+// Target.
 var reachProbes = map[protoreflect.Name][]string{
 	"Register":            {`"name": "$USER", "password": "a long password"`},
 	"Login":               {`"name": "$USER", "password": "a long password"`},
@@ -89,11 +90,16 @@ var reachProbes = map[protoreflect.Name][]string{
 	"OpenDirectRoom": {`"name": "$USER"`},
 	"CreateRoom":     {`"name": "$NAME"`, `"name": "$NAME", "kind": "ROOM_KIND_PUBLIC"`},
 	"GetRoom":        {`"roomId": "$ROOM"`, `"roomKey": "$KEY"`},
-	"UpdateRoom":     {`"roomId": "$ROOM", "topic": "x"`, `"roomId": "$OWN", "name": "$NAME"`},
-	"DeleteRoom":     {`"roomId": "$ROOM"`},
-	"JoinRoom":       {`"roomId": "$ROOM"`, `"name": "$NAME"`},
-	"LeaveRoom":      {`"roomId": "$ROOM"`},
-	"ArchiveRoom":    {`"roomId": "$ROOM"`},
+	"UpdateRoom": {
+		`"roomId": "$ROOM", "topic": "x"`,
+		`"roomId": "$ROOM", "name": "other"`,
+		`"roomId": "$OWN", "name": "$NAME"`,
+		`"roomId": "$PUBLIC", "name": "$NAME"`,
+	},
+	"DeleteRoom":  {`"roomId": "$ROOM"`},
+	"JoinRoom":    {`"roomId": "$ROOM"`, `"name": "$NAME"`},
+	"LeaveRoom":   {`"roomId": "$ROOM"`},
+	"ArchiveRoom": {`"roomId": "$ROOM"`},
 	"SetRole": {
 		`"roomId": "$OWN", "user": "$USER", "role": "MEMBER_ROLE_INVITED"`,
 		`"roomId": "$OWN", "user": "$USER", "role": "MEMBER_ROLE_BANNED"`,
@@ -176,6 +182,7 @@ func probeAllMethods(t *testing.T, usersStart bool) {
 
 	own := must.Get(c.actAs(t, "joe").CreatePrivateRoom(ctx, "own"))
 	must.Get(c.joe.Send(ctx, client.ToRoom(own.ID), client.Draft{Text: "hello"}))
+	ownPublic := must.Get(c.actAs(t, "joe").CreateRoom(ctx, "lobby"))
 	public := must.Get(c.actAs(t, "globex-bob").CreateRoom(ctx, "general"))
 	bob := c.Client("globex-bob")
 	file := must.Get(bob.Upload(ctx, strings.NewReader("globex"), client.UploadOptions{Name: "globex.txt"}))
@@ -196,7 +203,7 @@ func probeAllMethods(t *testing.T, usersStart bool) {
 		}
 
 		for _, probe := range probes {
-			probe = strings.ReplaceAll(probe, "$OWN", own.ID)
+			probe = strings.NewReplacer("$OWN", own.ID, "$PUBLIC", ownPublic.ID).Replace(probe)
 			want := missing.call(t, conn, method, probe)
 			assert.NotContains(t, want, "globex", "%s {%s}", method.Name(), probe)
 			if !strings.Contains(probe, "$") {

@@ -1557,7 +1557,8 @@ paths:
       summary: UpdateRoom changes the fields of a room that are set in the request.
       description: |-
         Callers: the owner, and members with the role in Rules.update, by default
-        moderators. Only the owner can change the rules.
+        moderators. Only the owner can change the rules. A new name for a public
+        room needs GetSettingsResponse.public_rooms.
 
         Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
@@ -2555,7 +2556,7 @@ paths:
         EnsureUser creates the account of a user of the application, or updates its
         profile. So other users see the name of a user who has never opened the
         chat. A call that changes nothing causes no event. A deleted user gets a
-        new account, but not from the retry of an earlier change.
+        new account, but not from the retry of an earlier call.
       description: |-
         Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
         with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it

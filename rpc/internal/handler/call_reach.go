@@ -38,6 +38,9 @@ var (
 	errNoPublicRooms = fmt.Errorf("%w: users cannot create public rooms; create a private room, "+
 		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNotAllowed)
 
+	errPublicName = fmt.Errorf("%w: users cannot rename public rooms; change the display name, "+
+		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNotAllowed)
+
 	// errUnknownUser is the error for both hidden and missing users.
 	errUnknownUser = fmt.Errorf("%w: users see only those who have shared a room with them; put both into a room, "+
 		"or set Options.PublicDirectory (--public-directory)", chaterr.ErrNoSuchUser)
@@ -117,6 +120,7 @@ func (s *Service) checkReach(ctx context.Context, req any) error {
 	}
 
 	creation, createsRoom := req.(*chatpb.CreateRoomRequest)
+	update, isUpdate := req.(*chatpb.UpdateRoomRequest)
 	roleChange, _ := req.(*chatpb.SetRoleRequest)
 	invites := roleChange.GetRole() == chatpb.MemberRole_MEMBER_ROLE_INVITED
 	name := s.targetName(req)
@@ -125,16 +129,20 @@ func (s *Service) checkReach(ctx context.Context, req any) error {
 		return errMayNotStart
 	case creation.GetKind() == chatpb.RoomKind_ROOM_KIND_PUBLIC:
 		return errNoPublicRooms
+	case isUpdate && update.Name != nil:
+		return s.checkInState(ctx, req, func(v *state.View) error { return checkRenaming(ctx, v, update) })
 	case name == "":
 		return nil
+	case reach == reachOwnRooms && namesDirectRoom(req.(proto.Message)):
+		return s.checkInState(ctx, req, func(v *state.View) error { return requireDirectRoom(ctx, v, name) })
+	default:
+		return s.checkInState(ctx, req, func(v *state.View) error { return s.requireSeesUser(ctx, v, name) })
 	}
+}
 
-	check := func(v *state.View) error {
-		if reach == reachOwnRooms && namesDirectRoom(req.(proto.Message)) {
-			return requireDirectRoom(ctx, v, name)
-		}
-		return s.requireSeesUser(ctx, v, name)
-	}
+// checkInState runs a check of a request. It returns the check's error only if
+// the newest state confirms it, and if the request is no retry.
+func (s *Service) checkInState(ctx context.Context, req any, check func(*state.View) error) error {
 	if s.withView(check) == nil {
 		return nil
 	}
@@ -150,6 +158,26 @@ func (s *Service) checkReach(ctx context.Context, req any) error {
 		}
 		return check(v)
 	})
+}
+
+// checkRenaming rejects a new name for a public room. These names are unique, so
+// ErrNameTaken would reveal a hidden room.
+func checkRenaming(ctx context.Context, v *state.View, r *chatpb.UpdateRoomRequest) error {
+	id, err := parseRoomID(r.RoomId)
+	if err != nil {
+		return err
+	}
+
+	switch room, err := v.VisibleRoom(callerFromContext(ctx).Account, id); {
+	case err != nil:
+		return err
+	case room.Role < state.RoleInvited:
+		return chaterr.ErrNoSuchRoom
+	case room.Kind == state.PublicRoom && room.Name != r.GetName():
+		return errPublicName
+	default:
+		return nil
+	}
 }
 
 // requireDirectRoom returns errMayNotStart unless the caller has a direct room

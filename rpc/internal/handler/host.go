@@ -62,12 +62,11 @@ func (s hostService) ensureUser(ctx context.Context, operationID string, user Id
 		}
 	}
 
+	// Even a call that changes nothing needs its command. Otherwise its retry
+	// would count as a new call, and could undo a deletion.
 	change := &state.SetHostProfile{Account: a.ID}
 	change.DisplayName, change.AvatarUri = user.profile()
 	change.ReplacesAvatar = change.DisplayName != ""
-	if !a.NeedsHostProfile(change) {
-		return nil
-	}
 	return s.proposeForUser(ctx, operationID, user, change)
 }
 

@@ -66,6 +66,7 @@ func TestHostUser_LateRetry(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	creation := newOperationID()
 	renaming := newOperationID()
+	noChange := newOperationID()
 	ensure := func(operationID, name string) (stored string) {
 		r := &adminpb.EnsureUserRequest{OperationId: operationID, User: "ann", DisplayName: name}
 		must.Get(hostService{Service: h.Service}.EnsureUser(t.Context(), r))
@@ -74,10 +75,12 @@ func TestHostUser_LateRetry(t *testing.T) {
 	assert.Equal(t, "Ann", ensure(creation, "Ann"))
 	assert.Equal(t, "Ann B.", ensure(renaming, "Ann B."))
 	assert.Equal(t, "Ann B.", ensure(creation, "Ann"))
+	assert.Equal(t, "Ann B.", ensure(noChange, "Ann B."))
 
 	h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "ann"})
 	assert.Equal(t, "", ensure(creation, "Ann"))
 	assert.Equal(t, "", ensure(renaming, "Ann B."))
+	assert.Equal(t, "", ensure(noChange, "Ann B."))
 }
 
 // TestHostUser_StreamExpires: an Authenticator may only read what a middleware

@@ -110,7 +110,8 @@ class Details extends ChatElement {
         session.client.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== room.topic && { topic }) });
       if (name === old) return update({});
       // The name of a room of the application is its key, which cannot change.
-      return room.key ? update({ displayName: name }) : withRoomName(name, update);
+      const keepsName = room.key || (room.kind === RoomKind.PUBLIC && !session.publicRooms);
+      return keepsName ? update({ displayName: name }) : withRoomName(name, update);
     });
   }
 
