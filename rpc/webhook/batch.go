@@ -16,14 +16,20 @@ type batch struct {
 	pending      []*element
 	pendingSince time.Time
 
-	probes         []*element
-	suspectedUsers map[string]bool
-	isFlaky        bool // the receiver has both rejected and accepted an element
+	probes []*element
+	floods map[flood]bool // those that have a suspect
 }
+
+// flood stands for the events of one user that fail in the same way. A broken
+// instance rarely responds with the same status as a firewall or a validation.
+type flood struct{ user, failure string }
+
+// floodOf returns the flood of an element that has failed.
+func floodOf(e *element) flood { return flood{e.User, e.err.Error()} }
 
 // sendAll sends a queue in as few requests as possible.
 func (s *sender) sendAll(ctx context.Context, queue []*element) (err error) {
-	b := &batch{sender: s, suspectedUsers: map[string]bool{}}
+	b := &batch{sender: s, floods: map[flood]bool{}}
 	for len(queue) > 0 && err == nil {
 		n := 1
 		size := len(bodyStart) + queue[0].size() + len(bodyEnd)
@@ -108,7 +114,7 @@ func (b *batch) recordSuccess(elements ...*element) {
 	for _, e := range elements {
 		e.err = nil
 		if e.failures > 0 {
-			b.isFlaky = true
+			b.lastContradiction = time.Now()
 		}
 	}
 }

@@ -19,8 +19,7 @@ import (
 // must not block the others. But after a wrong deployment, all events fail with
 // the same errors, and must wait. Only a probe tells the two cases apart: a
 // comparable event that the receiver accepts meanwhile. A ping would say
-// nothing about real events. None of this needs state that a failover would
-// lose.
+// nothing about real events.
 //
 // One user can send thousands of poison events, so all events of a batch share
 // the probes. An event that fails after a probe has succeeded is a suspect, and
@@ -33,9 +32,10 @@ const (
 	// may work.
 	confirmations = 12
 
-	// floodConfirmations replaces confirmations for the further suspects of the
-	// same user, as long as the receiver has not contradicted itself.
+	// floodConfirmations replaces confirmations for the further suspects of a
+	// flood, unless the receiver has contradicted itself within flakyPeriod.
 	floodConfirmations = 2
+	flakyPeriod        = 10 * time.Minute
 
 	// probesPerRound is how often in a row the receiver must accept a probe.
 	probesPerRound = 4
@@ -63,14 +63,14 @@ func (b *batch) sendOrSuspect(ctx context.Context, e *element, later []*element)
 		if !b.addProbe(ctx, e, later) {
 			return e.err
 		}
-	case b.suspectedUsers[e.User] && !b.isFlaky:
+	case b.floods[floodOf(e)] && !b.isFlaky():
 		attempts = floodConfirmations - e.failures
 	}
 	if !b.keepsFailing(ctx, e, attempts) {
 		return e.err
 	}
 
-	b.suspectedUsers[e.User] = true
+	b.floods[floodOf(e)] = true
 	return nil
 }
 
@@ -89,7 +89,7 @@ func (b *batch) skipSuspects(ctx context.Context) error {
 	}
 	for _, e := range suspects {
 		attempts := 1
-		if b.isFlaky {
+		if b.isFlaky() {
 			attempts = max(1, confirmations-e.failures)
 		}
 		if !b.keepsFailing(ctx, e, attempts) || !b.hasProbe(e) {
@@ -112,12 +112,18 @@ func (b *batch) skipSuspects(ctx context.Context) error {
 // sendProbes sends one round of probes, and returns the first error.
 func (b *batch) sendProbes(ctx context.Context) error {
 	for _, probe := range slices.Repeat(b.probes, probesPerRound) {
-		if err := b.post(ctx, probe); err != nil {
+		err := b.post(ctx, probe)
+		if b.mayBePoison(probe, err) {
+			b.lastContradiction = time.Now()
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func (s *sender) isFlaky() bool { return time.Since(s.lastContradiction) < flakyPeriod }
 
 func (s *sender) mayBePoison(e *element, err error) bool {
 	switch {

@@ -109,6 +109,10 @@ type sender struct {
 	// node passes these events again, but perhaps without the later events that
 	// have exposed a poison event. Calls never overlap.
 	progress map[string]progress
+
+	// lastContradiction is when the receiver has last both rejected and accepted
+	// an element, as it does if some of its instances are broken.
+	lastContradiction time.Time
 }
 
 // progress describes the delivery of one event.

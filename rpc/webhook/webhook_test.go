@@ -408,6 +408,36 @@ func TestDeliver_FaultDuringFlood(t *testing.T) {
 	}
 }
 
+// A good event follows poison of the same user, and meets a broken instance ten
+// times in a row, while each probe meets a working one.
+func TestDeliver_UnluckyEventAfterPoison(t *testing.T) {
+	check := func(name string, status int, earlier ...chat.Event) {
+		failures := map[string]int{"earlier": 1, "unlucky": 10}
+		p := newProxy(func(body string) int {
+			if strings.Contains(body, "poison") {
+				return http.StatusForbidden
+			}
+			for text, left := range failures {
+				if left > 0 && strings.Contains(body, text) {
+					failures[text]--
+					return status
+				}
+			}
+			return 0
+		})
+
+		s := p.sender()
+		must.Do(s.deliverAll(t.Context(), earlier))
+		must.Do(s.deliverAll(t.Context(), []chat.Event{newEvent("eve", "poison"), newEvent("ann", "hi"), newEvent("eve", "unlucky")}))
+		if !slices.Contains(p.texts(), "unlucky") {
+			t.Errorf("%s: the event is lost", name)
+		}
+	}
+
+	check("other status", http.StatusUnauthorized)
+	check("known fault", http.StatusForbidden, newEvent("ann", "earlier"))
+}
+
 // A receiver is too slow for a whole batch, and rejects a user's event and also
 // its stub. So each call fails, unless it knows the progress of earlier calls.
 func TestDeliver_PoisonBeforeBacklog(t *testing.T) {
