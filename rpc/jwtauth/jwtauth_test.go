@@ -249,6 +249,34 @@ func TestCluster(t *testing.T) {
 	})
 }
 
+// A rejected token gets 401 and its reason.
+func TestHandler_RejectedToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		key := newSigner("key")
+		options := (&fakeProvider{signers: []signer{key}}).options()
+		options.UserClaim = "email"
+		v := must.Get(New(t.Context(), options))
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.Authenticator = v.Authenticate }))
+		handler := c.Nodes[0].Handler("/chat/")
+		synctest.Wait()
+
+		for reason, claims := range map[string]jwt.MapClaims{
+			"email_verified must be true": {"email": "ann@mail.example"},
+			"not in milliseconds":         {"exp": time.Now().Add(-time.Hour).UnixMilli()},
+			"claim aud must name":         {"aud": "other"},
+		} {
+			r := httptest.NewRequest(http.MethodPost, "/chat/raftchat.v1.AccountService/GetOwnAccount", strings.NewReader("{}"))
+			r.Header.Set("Content-Type", "application/json")
+			r.Header.Set("Authorization", "Bearer "+key.sign(claims))
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, r)
+
+			assert.Equal(t, http.StatusUnauthorized, w.Code, reason)
+			assert.Contains(t, w.Body.String(), reason)
+		}
+	})
+}
+
 func TestNew_InvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"want Secrets or KeysURL":  {},
