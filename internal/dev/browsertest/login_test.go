@@ -205,10 +205,14 @@ func TestLogin_HostCookies(t *testing.T) {
 	tab.misses(".menu", "Log out")
 	tab.press("Escape")
 
-	tab.click("chat-rooms .icon", "Add rooms")
-	tab.sees(".menu", "Show archived rooms")
-	tab.misses(".menu", "Create room")
-	tab.misses(".menu", "Show all rooms")
+	tab.chooseInAccount("Profile and privacy")
+	tab.sees("dialog [name=hidePresence]", "")
+	tab.misses("dialog [name=rejectNewContacts]", "")
+	tab.press("Escape")
+
+	tab.misses("chat-rooms .icon", "Add rooms")
+	tab.click("chat-rooms .icon", "Show archived rooms")
+	tab.sees("chat-finder h2", "Archived")
 	tab.press("Escape")
 
 	tab.write("chat-rooms input", "u2")

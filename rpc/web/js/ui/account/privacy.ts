@@ -35,11 +35,12 @@ export async function editProfile(from: Element) {
     hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
   };
   const isHostName = account.displayNameFromHost || (account.nameIsId && account.kind !== AccountKind.GUEST);
+  const showsContacts = session.usersStartConversations || account.privacy?.rejectNewContacts;
   const fields: Field[] = [
     ...(isHostName ? [] : [nameField]),
     checkbox("hidePresence", "profilePresence", "profilePresenceHint"),
     checkbox("hideReadMarkers", "profileMarkers", "profileMarkersHint"),
-    checkbox("rejectNewContacts", "profileContacts", "profileContactsHint"),
+    ...(showsContacts ? [checkbox("rejectNewContacts", "profileContacts", "profileContactsHint")] : []),
   ];
 
   const mayChangeAvatar = !account.avatarFromHost && session.limits?.storesFiles;

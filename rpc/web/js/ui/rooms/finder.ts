@@ -115,7 +115,7 @@ export class Finder extends ChatElement {
         rooms: [...(old?.rooms ?? []), ...(r?.rooms ?? [])],
         accounts: [...(old?.accounts ?? []), ...(a?.accounts ?? [])],
         nextRooms: r?.nextPageToken ?? "",
-        nextAccounts: a?.nextPageToken ?? "",
+        nextAccounts: a && mayStart() ? a.nextPageToken : "", // others are offered no users
       };
 
       // A page can be empty although further results exist.

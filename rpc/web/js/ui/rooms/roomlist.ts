@@ -130,7 +130,11 @@ export class RoomList extends ChatElement {
         ${icon("search")}
         <input class="field" part="search" type="search" autocomplete="off" spellcheck="false" maxlength="200"
           placeholder=${t("find")} aria-label=${t("findLabel")} .value=${live(this.text ?? "")} @input=${this.#type} />
-        ${iconButton("plus", t("addRooms"), (button) => this.#openMenu(button))}
+        ${
+          mayStart()
+            ? iconButton("plus", t("addRooms"), (button) => this.#openMenu(button))
+            : iconButton("archive", t("showArchived"), () => this.#showListing("archived"))
+        }
       </div>
       <nav part="list" aria-label=${t("conversations")} @keydown=${this.#handleKey}>
         ${
@@ -193,18 +197,17 @@ export class RoomList extends ChatElement {
   }
 
   #openMenu(button: HTMLElement) {
-    const list = (listing: Finder["listing"]) => () => {
-      this.text = "";
-      this.#find(listing);
-      this.focus();
-    };
-    const create = () => onDemand(this, (m) => m.createRoom(this, ""));
-
     openMenu(button, [
-      mayStart() && { label: t("createRoomItem"), run: create },
-      mayStart() && { label: t("showDirectory"), run: list("all") },
-      { label: t("showArchived"), run: list("archived") },
+      { label: t("createRoomItem"), run: () => onDemand(this, (m) => m.createRoom(this, "")) },
+      { label: t("showDirectory"), run: () => this.#showListing("all") },
+      { label: t("showArchived"), run: () => this.#showListing("archived") },
     ]);
+  }
+
+  #showListing(listing: Finder["listing"]) {
+    this.text = "";
+    this.#find(listing);
+    this.focus();
   }
 
   #renderSections() {
