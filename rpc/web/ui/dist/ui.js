@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-25J4B35Y.js";
-export * from "./ui/index-ZRRRNRX7.js";
+import "./ui/chunk-H3F7DS7L.js";
+export * from "./ui/index-WTHXERZX.js";

@@ -1510,7 +1510,8 @@ export const RoomService: GenService<{
    * UpdateRoom changes the fields of a room that are set in the request.
    *
    * Callers: the owner, and members with the role in Rules.update, by default
-   * moderators. Only the owner can change the rules.
+   * moderators. Only the owner can change the rules. A new name for a public
+   * room needs GetSettingsResponse.public_rooms.
    *
    * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),

@@ -872,7 +872,7 @@ export const HostService: GenService<{
    * EnsureUser creates the account of a user of the application, or updates its
    * profile. So other users see the name of a user who has never opened the
    * chat. A call that changes nothing causes no event. A deleted user gets a
-   * new account, but not from the retry of an earlier change.
+   * new account, but not from the retry of an earlier call.
    *
    * Reasons: NAME_TAKEN (ALREADY_EXISTS) if somebody has registered the name
    * with a password, NO_SUCH_USER (NOT_FOUND) if the application says that it
