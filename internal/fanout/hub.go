@@ -4,6 +4,9 @@
 // If the queue of a subscription is full, the subscription ends with
 // [ErrLagged], and its subscriber reads the missed events from the state.
 //
+// In a room with many subscribers, events wait for up to half a second, so that
+// several of them share a write to each client; see [MinCrowd].
+//
 // The hub also distributes signals and changes of presence. These are not
 // stored, so a slow subscriber loses its oldest signals.
 package fanout
@@ -12,6 +15,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"example.com/chat/internal/base/wait"
@@ -39,7 +43,8 @@ var ErrClosed = errors.New("closed")
 // Hub holds the subscriptions and watches of a node. It is safe for concurrent
 // use.
 type Hub struct {
-	resumed RunQueue // see [Subscription.Park]
+	resumed       RunQueue      // see [Subscription.Park]
+	endedSessions atomic.Uint64 // so far; see [Batch.Convert]
 
 	// mu guards the fields below. It also guards the fields from rooms to
 	// watched of every Subscription.
@@ -47,6 +52,7 @@ type Hub struct {
 	accounts map[uint64]map[*Subscription]struct{}
 	rooms    map[uint64]map[*Subscription]struct{}
 	watches  map[state.Actor]map[*Watch]struct{}
+	pauses   map[uint64]*pause // by room
 	closed   bool
 	toWake   []*Subscription // to be woken at the end of the current call
 
@@ -59,6 +65,7 @@ func NewHub() *Hub {
 		accounts:         map[uint64]map[*Subscription]struct{}{},
 		rooms:            map[uint64]map[*Subscription]struct{}{},
 		watches:          map[state.Actor]map[*Watch]struct{}{},
+		pauses:           map[uint64]*pause{},
 		presenceWatchers: map[uint64]map[*Subscription]struct{}{},
 	}
 }
@@ -147,6 +154,7 @@ func (s *Subscription) addRoomLocked(room uint64) {
 func (s *Subscription) removeRoomLocked(room uint64) {
 	delete(s.rooms, room)
 	removeFromSet(s.hub.rooms, room, s)
+	s.hub.scheduleWakeLocked(s) // the end of a pause would no longer wake it
 }
 
 func addToSet[K, L comparable](m map[K]map[L]struct{}, key K, member L) {
@@ -214,6 +222,7 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 	first := &events[0]
 	switch {
 	case first.Kind == state.SessionEnded:
+		h.endedSessions.Add(1)
 		for s := range h.accounts[first.Account] {
 			if s.actor.Session == first.Session {
 				s.end(ErrEnded)
@@ -232,7 +241,7 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 		h.deliverFollowLocked(events, !isArchived)
 		return
 	case first.Kind.Private():
-		h.deliverLocked(h.accounts[first.Account], events)
+		h.deliverLocked(h.accounts[first.Account], events, false)
 		h.deriveSignalsLocked(first)
 		return
 	case first.Kind == state.MemberChanged:
@@ -240,7 +249,7 @@ func (h *Hub) publishBatchLocked(events []state.Event) {
 		return
 	}
 
-	h.deliverLocked(h.rooms[first.Room], events)
+	h.deliverToRoomLocked(events)
 	// After the deletion of a room, each member receives only the event that
 	// ends its own role.
 	if r, ok := first.Object.(state.Room); ok && r.DeleteTimeMS != 0 {
@@ -269,11 +278,11 @@ func (h *Hub) deliverMemberChangeLocked(events []state.Event) {
 	}
 
 	if first.AccountOnly {
-		h.deliverLocked(own, events)
+		h.deliverLocked(own, events, false)
 		// A shared room reveals the presence, and its watchers get no event.
 		h.queuePresenceLocked(first.Account)
 	} else {
-		h.deliverLocked(h.rooms[first.Room], events)
+		h.deliverToRoomLocked(events)
 	}
 
 	if member.Role < state.RoleReader {
@@ -295,18 +304,24 @@ func (h *Hub) deliverFollowLocked(events []state.Event, follows bool) {
 			s.removeRoomLocked(first.Room)
 		}
 	}
-	h.deliverLocked(h.accounts[first.Account], events)
+	h.deliverLocked(h.accounts[first.Account], events, false)
+}
+
+func (h *Hub) deliverToRoomLocked(events []state.Event) {
+	room := events[0].Room
+	isPaused := h.paceLocked(room)
+	h.deliverLocked(h.rooms[room], events, isPaused)
 }
 
 // deliverLocked queues events as one batch. The batch has a copy of the events,
 // so that a subscriber that keeps the batch does not keep all events of the
 // Publish call in memory.
-func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []state.Event) {
+func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []state.Event, isPaused bool) {
 	if len(subscriptions) == 0 {
 		return
 	}
 
-	batch := &Batch{Events: slices.Clone(events)}
+	batch := &Batch{Events: slices.Clone(events), IsCrowded: len(subscriptions) >= MinCrowd, hub: h}
 	for i := range events {
 		batch.textBytes += events[i].Bytes()
 	}
@@ -320,8 +335,11 @@ func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []s
 				continue
 			}
 		}
-		s.push(batch)
-		h.scheduleWakeLocked(s)
+
+		isUrgent := s.push(batch)
+		if isUrgent || !isPaused {
+			h.scheduleWakeLocked(s)
+		}
 	}
 }
 
@@ -362,21 +380,24 @@ func (h *Hub) Close() {
 	}
 }
 
-func (s *Subscription) push(b *Batch) {
+// push queues a batch, and reports whether the subscriber must be woken even
+// during a pause, because the queue might overflow.
+func (s *Subscription) push(b *Batch) (isUrgent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.endErr != nil {
-		return
+		return true
 	}
 	if s.queuedEvents+len(b.Events) > maxQueuedEvents || s.queuedBytes+b.textBytes > maxQueuedBytes {
 		s.queue = nil
 		s.endErr = ErrLagged
-		return
+		return true
 	}
 
 	s.queue = append(s.queue, b)
 	s.queuedEvents += len(b.Events)
 	s.queuedBytes += b.textBytes
+	return s.queuedEvents >= maxQueuedEvents/8 || s.queuedBytes >= maxQueuedBytes/8
 }
 
 func (s *Subscription) end(err error) {

@@ -454,11 +454,11 @@ func TestHub_Batches(t *testing.T) {
 	published[0].Text = "changed by the publisher"
 	calls := 0
 	for range 3 {
-		firstText := func(e []state.Event) any {
+		firstText := func(e []state.Event) (any, error) {
 			calls++
-			return e[0].Text
+			return e[0].Text, nil
 		}
-		if got := aliceBatches[0].Once(firstText); got != "a" || calls != 1 {
+		if got, _ := aliceBatches[0].Convert(firstText); got != "a" || calls != 1 {
 			t.Errorf("got %v after %d calls of convert", got, calls)
 		}
 	}

@@ -13,8 +13,7 @@ import (
 
 const (
 	// maxEventPageBytes is the size of the content at which a page of events
-	// ends. Even as JSON, the page is so small that a node with too many unread
-	// responses still sends it.
+	// ends.
 	maxEventPageBytes = 128 << 10
 	// maxKeptMessageBytes is the size up to which a source keeps its next
 	// message. It reads a larger one again, because an account can have

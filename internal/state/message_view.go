@@ -35,6 +35,11 @@ type Message struct {
 	StreamState      StreamState
 	Choices          []string
 
+	// These are the accounts of Sender and Mentions. SenderID stays after the
+	// deletion of its account.
+	SenderID   uint64
+	MentionIDs []uint64
+
 	Thread            uint64 // 0 if the message has no thread
 	ThreadReplies     uint64 // without deleted ones
 	ThreadReplyTimeMS int64
@@ -74,6 +79,7 @@ func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Me
 		Room:              room,
 		Seq:               seq,
 		Sender:            name(m.Sender),
+		SenderID:          m.Sender,
 		System:            m.Sender == 0,
 		Type:              m.Type,
 		Text:              m.Text,
@@ -101,6 +107,7 @@ func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Me
 	for _, account := range m.Mentions {
 		if mentioned := name(account); mentioned != "" {
 			out.Mentions = append(out.Mentions, mentioned)
+			out.MentionIDs = append(out.MentionIDs, account)
 		}
 	}
 	return out

@@ -2230,7 +2230,7 @@ var File_raftchat_admin_v1_admin_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x1draftchat/admin/v1/admin.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\x98\x02\n" +
+	"\x1draftchat/admin/v1/admin.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\x98\x02\n" +
 	"\x0eManagedAccount\x12.\n" +
 	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12!\n" +

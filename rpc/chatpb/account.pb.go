@@ -22,64 +22,6 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// AccountKind says who is behind an account.
-type AccountKind int32
-
-const (
-	// The kind of a user of the application who has no account yet. Treat it as
-	// PERSON.
-	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
-	// A person who has registered, or a user of the application.
-	AccountKind_ACCOUNT_KIND_PERSON AccountKind = 1
-	// A person who has not registered, see CreateGuest.
-	AccountKind_ACCOUNT_KIND_GUEST AccountKind = 2
-	// A program. Only operators create such accounts.
-	AccountKind_ACCOUNT_KIND_BOT AccountKind = 3
-)
-
-// Enum value maps for AccountKind.
-var (
-	AccountKind_name = map[int32]string{
-		0: "ACCOUNT_KIND_UNSPECIFIED",
-		1: "ACCOUNT_KIND_PERSON",
-		2: "ACCOUNT_KIND_GUEST",
-		3: "ACCOUNT_KIND_BOT",
-	}
-	AccountKind_value = map[string]int32{
-		"ACCOUNT_KIND_UNSPECIFIED": 0,
-		"ACCOUNT_KIND_PERSON":      1,
-		"ACCOUNT_KIND_GUEST":       2,
-		"ACCOUNT_KIND_BOT":         3,
-	}
-)
-
-func (x AccountKind) Enum() *AccountKind {
-	p := new(AccountKind)
-	*p = x
-	return p
-}
-
-func (x AccountKind) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (AccountKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_v1_account_proto_enumTypes[0].Descriptor()
-}
-
-func (AccountKind) Type() protoreflect.EnumType {
-	return &file_raftchat_v1_account_proto_enumTypes[0]
-}
-
-func (x AccountKind) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use AccountKind.Descriptor instead.
-func (AccountKind) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{0}
-}
-
 // PresenceState says whether a user is connected.
 type PresenceState int32
 
@@ -124,11 +66,11 @@ func (x PresenceState) String() string {
 }
 
 func (PresenceState) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_v1_account_proto_enumTypes[1].Descriptor()
+	return file_raftchat_v1_account_proto_enumTypes[0].Descriptor()
 }
 
 func (PresenceState) Type() protoreflect.EnumType {
-	return &file_raftchat_v1_account_proto_enumTypes[1]
+	return &file_raftchat_v1_account_proto_enumTypes[0]
 }
 
 func (x PresenceState) Number() protoreflect.EnumNumber {
@@ -137,7 +79,7 @@ func (x PresenceState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PresenceState.Descriptor instead.
 func (PresenceState) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{0}
 }
 
 // Account is the information about a user that the caller may see.
@@ -2530,7 +2472,7 @@ var File_raftchat_v1_account_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
+	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2687,12 +2629,7 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\bPresence\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x120\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1a.raftchat.v1.PresenceStateR\x05state\x12H\n" +
-	"\x12last_activity_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastActivityTime*r\n" +
-	"\vAccountKind\x12\x1c\n" +
-	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
-	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
-	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\x7f\n" +
+	"\x12last_activity_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastActivityTime*\x7f\n" +
 	"\rPresenceState\x12\x1e\n" +
 	"\x1aPRESENCE_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PRESENCE_STATE_OFFLINE\x10\x01\x12\x17\n" +
@@ -2729,118 +2666,118 @@ func file_raftchat_v1_account_proto_rawDescGZIP() []byte {
 	return file_raftchat_v1_account_proto_rawDescData
 }
 
-var file_raftchat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_raftchat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_raftchat_v1_account_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_raftchat_v1_account_proto_goTypes = []any{
-	(AccountKind)(0),                    // 0: raftchat.v1.AccountKind
-	(PresenceState)(0),                  // 1: raftchat.v1.PresenceState
-	(*Account)(nil),                     // 2: raftchat.v1.Account
-	(*Privacy)(nil),                     // 3: raftchat.v1.Privacy
-	(*Session)(nil),                     // 4: raftchat.v1.Session
-	(*RegisterRequest)(nil),             // 5: raftchat.v1.RegisterRequest
-	(*RegisterResponse)(nil),            // 6: raftchat.v1.RegisterResponse
-	(*LoginRequest)(nil),                // 7: raftchat.v1.LoginRequest
-	(*LoginResponse)(nil),               // 8: raftchat.v1.LoginResponse
-	(*CreateGuestRequest)(nil),          // 9: raftchat.v1.CreateGuestRequest
-	(*CreateGuestResponse)(nil),         // 10: raftchat.v1.CreateGuestResponse
-	(*LogoutRequest)(nil),               // 11: raftchat.v1.LogoutRequest
-	(*LogoutResponse)(nil),              // 12: raftchat.v1.LogoutResponse
-	(*ChangePasswordRequest)(nil),       // 13: raftchat.v1.ChangePasswordRequest
-	(*ChangePasswordResponse)(nil),      // 14: raftchat.v1.ChangePasswordResponse
-	(*DeleteAccountRequest)(nil),        // 15: raftchat.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),       // 16: raftchat.v1.DeleteAccountResponse
-	(*ExportAccountRequest)(nil),        // 17: raftchat.v1.ExportAccountRequest
-	(*ExportAccountResponse)(nil),       // 18: raftchat.v1.ExportAccountResponse
-	(*ExportRecord)(nil),                // 19: raftchat.v1.ExportRecord
-	(*ExportedReactions)(nil),           // 20: raftchat.v1.ExportedReactions
-	(*ExportedReport)(nil),              // 21: raftchat.v1.ExportedReport
-	(*ListAccountsRequest)(nil),         // 22: raftchat.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),        // 23: raftchat.v1.ListAccountsResponse
-	(*GetOwnAccountRequest)(nil),        // 24: raftchat.v1.GetOwnAccountRequest
-	(*GetOwnAccountResponse)(nil),       // 25: raftchat.v1.GetOwnAccountResponse
-	(*BatchGetAccountsRequest)(nil),     // 26: raftchat.v1.BatchGetAccountsRequest
-	(*BatchGetAccountsResponse)(nil),    // 27: raftchat.v1.BatchGetAccountsResponse
-	(*UpdateAccountRequest)(nil),        // 28: raftchat.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),       // 29: raftchat.v1.UpdateAccountResponse
-	(*BlockAccountRequest)(nil),         // 30: raftchat.v1.BlockAccountRequest
-	(*BlockAccountResponse)(nil),        // 31: raftchat.v1.BlockAccountResponse
-	(*ListBlockedAccountsRequest)(nil),  // 32: raftchat.v1.ListBlockedAccountsRequest
-	(*ListBlockedAccountsResponse)(nil), // 33: raftchat.v1.ListBlockedAccountsResponse
-	(*ListSessionsRequest)(nil),         // 34: raftchat.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),        // 35: raftchat.v1.ListSessionsResponse
-	(*UpdateSessionRequest)(nil),        // 36: raftchat.v1.UpdateSessionRequest
-	(*UpdateSessionResponse)(nil),       // 37: raftchat.v1.UpdateSessionResponse
-	(*BatchGetPresencesRequest)(nil),    // 38: raftchat.v1.BatchGetPresencesRequest
-	(*BatchGetPresencesResponse)(nil),   // 39: raftchat.v1.BatchGetPresencesResponse
-	(*Presence)(nil),                    // 40: raftchat.v1.Presence
-	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
+	(PresenceState)(0),                  // 0: raftchat.v1.PresenceState
+	(*Account)(nil),                     // 1: raftchat.v1.Account
+	(*Privacy)(nil),                     // 2: raftchat.v1.Privacy
+	(*Session)(nil),                     // 3: raftchat.v1.Session
+	(*RegisterRequest)(nil),             // 4: raftchat.v1.RegisterRequest
+	(*RegisterResponse)(nil),            // 5: raftchat.v1.RegisterResponse
+	(*LoginRequest)(nil),                // 6: raftchat.v1.LoginRequest
+	(*LoginResponse)(nil),               // 7: raftchat.v1.LoginResponse
+	(*CreateGuestRequest)(nil),          // 8: raftchat.v1.CreateGuestRequest
+	(*CreateGuestResponse)(nil),         // 9: raftchat.v1.CreateGuestResponse
+	(*LogoutRequest)(nil),               // 10: raftchat.v1.LogoutRequest
+	(*LogoutResponse)(nil),              // 11: raftchat.v1.LogoutResponse
+	(*ChangePasswordRequest)(nil),       // 12: raftchat.v1.ChangePasswordRequest
+	(*ChangePasswordResponse)(nil),      // 13: raftchat.v1.ChangePasswordResponse
+	(*DeleteAccountRequest)(nil),        // 14: raftchat.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 15: raftchat.v1.DeleteAccountResponse
+	(*ExportAccountRequest)(nil),        // 16: raftchat.v1.ExportAccountRequest
+	(*ExportAccountResponse)(nil),       // 17: raftchat.v1.ExportAccountResponse
+	(*ExportRecord)(nil),                // 18: raftchat.v1.ExportRecord
+	(*ExportedReactions)(nil),           // 19: raftchat.v1.ExportedReactions
+	(*ExportedReport)(nil),              // 20: raftchat.v1.ExportedReport
+	(*ListAccountsRequest)(nil),         // 21: raftchat.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),        // 22: raftchat.v1.ListAccountsResponse
+	(*GetOwnAccountRequest)(nil),        // 23: raftchat.v1.GetOwnAccountRequest
+	(*GetOwnAccountResponse)(nil),       // 24: raftchat.v1.GetOwnAccountResponse
+	(*BatchGetAccountsRequest)(nil),     // 25: raftchat.v1.BatchGetAccountsRequest
+	(*BatchGetAccountsResponse)(nil),    // 26: raftchat.v1.BatchGetAccountsResponse
+	(*UpdateAccountRequest)(nil),        // 27: raftchat.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 28: raftchat.v1.UpdateAccountResponse
+	(*BlockAccountRequest)(nil),         // 29: raftchat.v1.BlockAccountRequest
+	(*BlockAccountResponse)(nil),        // 30: raftchat.v1.BlockAccountResponse
+	(*ListBlockedAccountsRequest)(nil),  // 31: raftchat.v1.ListBlockedAccountsRequest
+	(*ListBlockedAccountsResponse)(nil), // 32: raftchat.v1.ListBlockedAccountsResponse
+	(*ListSessionsRequest)(nil),         // 33: raftchat.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),        // 34: raftchat.v1.ListSessionsResponse
+	(*UpdateSessionRequest)(nil),        // 35: raftchat.v1.UpdateSessionRequest
+	(*UpdateSessionResponse)(nil),       // 36: raftchat.v1.UpdateSessionResponse
+	(*BatchGetPresencesRequest)(nil),    // 37: raftchat.v1.BatchGetPresencesRequest
+	(*BatchGetPresencesResponse)(nil),   // 38: raftchat.v1.BatchGetPresencesResponse
+	(*Presence)(nil),                    // 39: raftchat.v1.Presence
+	(*timestamppb.Timestamp)(nil),       // 40: google.protobuf.Timestamp
+	(AccountKind)(0),                    // 41: raftchat.v1.AccountKind
 	(*Room)(nil),                        // 42: raftchat.v1.Room
 	(*Message)(nil),                     // 43: raftchat.v1.Message
 	(*MessageId)(nil),                   // 44: raftchat.v1.MessageId
 }
 var file_raftchat_v1_account_proto_depIdxs = []int32{
-	41, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
-	41, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
-	3,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
-	0,  // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
-	41, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
-	2,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
-	41, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
-	2,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
-	41, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
-	19, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
-	2,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
-	4,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
+	40, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
+	40, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
+	2,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
+	41, // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
+	40, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
+	1,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
+	1,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
+	40, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
+	1,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
+	40, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
+	18, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
+	1,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
+	3,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
 	42, // 13: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
 	43, // 14: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
-	20, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
+	19, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
 	44, // 16: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
 	44, // 17: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
-	21, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
+	20, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
 	44, // 19: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
 	44, // 20: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
-	41, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	2,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
-	2,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	2,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
-	4,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
-	40, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
-	1,  // 28: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
-	41, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
-	5,  // 30: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
-	7,  // 31: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
-	9,  // 32: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
-	11, // 33: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
-	13, // 34: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
-	15, // 35: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
-	17, // 36: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
-	22, // 37: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
-	24, // 38: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
-	26, // 39: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
-	38, // 40: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
-	28, // 41: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
-	30, // 42: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
-	32, // 43: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
-	34, // 44: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
-	36, // 45: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
-	6,  // 46: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
-	8,  // 47: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
-	10, // 48: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
-	12, // 49: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
-	14, // 50: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
-	16, // 51: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
-	18, // 52: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
-	23, // 53: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
-	25, // 54: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
-	27, // 55: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
-	39, // 56: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
-	29, // 57: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
-	31, // 58: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
-	33, // 59: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
-	35, // 60: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
-	37, // 61: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
+	40, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
+	1,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	1,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
+	1,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	1,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
+	3,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
+	39, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
+	0,  // 28: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
+	40, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
+	4,  // 30: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
+	6,  // 31: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
+	8,  // 32: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
+	10, // 33: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
+	12, // 34: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
+	14, // 35: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
+	16, // 36: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
+	21, // 37: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
+	23, // 38: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
+	25, // 39: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
+	37, // 40: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
+	27, // 41: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
+	29, // 42: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
+	31, // 43: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
+	33, // 44: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
+	35, // 45: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
+	5,  // 46: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
+	7,  // 47: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
+	9,  // 48: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
+	11, // 49: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
+	13, // 50: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
+	15, // 51: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
+	17, // 52: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
+	22, // 53: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
+	24, // 54: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
+	26, // 55: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
+	38, // 56: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
+	28, // 57: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
+	30, // 58: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
+	32, // 59: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
+	34, // 60: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
+	36, // 61: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
 	46, // [46:62] is the sub-list for method output_type
 	30, // [30:46] is the sub-list for method input_type
 	30, // [30:30] is the sub-list for extension type_name
@@ -2854,6 +2791,7 @@ func file_raftchat_v1_account_proto_init() {
 		return
 	}
 	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_profile_proto_init()
 	file_raftchat_v1_room_proto_init()
 	file_raftchat_v1_account_proto_msgTypes[9].OneofWrappers = []any{}
 	file_raftchat_v1_account_proto_msgTypes[17].OneofWrappers = []any{
@@ -2874,7 +2812,7 @@ func file_raftchat_v1_account_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_account_proto_rawDesc), len(file_raftchat_v1_account_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      1,
 			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,

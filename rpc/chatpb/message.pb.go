@@ -255,9 +255,15 @@ type Message struct {
 	// erased with that user. The field is only set in a reply to that user, and
 	// in that user's direct room with the sender. The user cannot delete a
 	// message with a type or without a sender.
-	Requester     string `protobuf:"bytes,49,opt,name=requester,proto3" json:"requester,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Requester string `protobuf:"bytes,49,opt,name=requester,proto3" json:"requester,omitempty"`
+	// The current profile of the sender. Not set for a deleted account or a system
+	// message, nor in exports, reports and the events of sinks.
+	SenderProfile *Profile `protobuf:"bytes,21,opt,name=sender_profile,json=senderProfile,proto3" json:"sender_profile,omitempty"`
+	// The current profiles of the first 8 mentioned users, without pictures. Not
+	// set in exports, reports and the events of sinks.
+	MentionProfiles []*Profile `protobuf:"bytes,22,rep,name=mention_profiles,json=mentionProfiles,proto3" json:"mention_profiles,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -463,6 +469,20 @@ func (x *Message) GetRequester() string {
 		return x.Requester
 	}
 	return ""
+}
+
+func (x *Message) GetSenderProfile() *Profile {
+	if x != nil {
+		return x.SenderProfile
+	}
+	return nil
+}
+
+func (x *Message) GetMentionProfiles() []*Profile {
+	if x != nil {
+		return x.MentionProfiles
+	}
+	return nil
 }
 
 // MessageId identifies a message.
@@ -3193,7 +3213,7 @@ var File_raftchat_v1_message_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\a\n" +
+	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/profile.proto\"\xba\b\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3223,7 +3243,9 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\x06system\x18. \x01(\bR\x06system\x12;\n" +
 	"\fstream_state\x18/ \x01(\x0e2\x18.raftchat.v1.StreamStateR\vstreamState\x12\x18\n" +
 	"\achoices\x180 \x03(\tR\achoices\x12\x1c\n" +
-	"\trequester\x181 \x01(\tR\trequester\"6\n" +
+	"\trequester\x181 \x01(\tR\trequester\x12;\n" +
+	"\x0esender_profile\x18\x15 \x01(\v2\x14.raftchat.v1.ProfileR\rsenderProfile\x12?\n" +
+	"\x10mention_profiles\x18\x16 \x03(\v2\x14.raftchat.v1.ProfileR\x0fmentionProfiles\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xef\x01\n" +
@@ -3502,6 +3524,7 @@ var file_raftchat_v1_message_proto_goTypes = []any{
 	(*MarkReadRequest)(nil),           // 43: raftchat.v1.MarkReadRequest
 	(*MarkReadResponse)(nil),          // 44: raftchat.v1.MarkReadResponse
 	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
+	(*Profile)(nil),                   // 46: raftchat.v1.Profile
 }
 var file_raftchat_v1_message_proto_depIdxs = []int32{
 	45, // 0: raftchat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
@@ -3512,67 +3535,69 @@ var file_raftchat_v1_message_proto_depIdxs = []int32{
 	45, // 5: raftchat.v1.Message.pin_time:type_name -> google.protobuf.Timestamp
 	45, // 6: raftchat.v1.Message.thread_reply_time:type_name -> google.protobuf.Timestamp
 	0,  // 7: raftchat.v1.Message.stream_state:type_name -> raftchat.v1.StreamState
-	4,  // 8: raftchat.v1.Target.thread_root:type_name -> raftchat.v1.MessageId
-	8,  // 9: raftchat.v1.SendRequest.target:type_name -> raftchat.v1.Target
-	5,  // 10: raftchat.v1.SendRequest.attachments:type_name -> raftchat.v1.Attachment
-	15, // 11: raftchat.v1.SendResponse.receipt:type_name -> raftchat.v1.Receipt
-	45, // 12: raftchat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
-	8,  // 13: raftchat.v1.ListMessagesRequest.target:type_name -> raftchat.v1.Target
-	2,  // 14: raftchat.v1.ListMessagesRequest.order:type_name -> raftchat.v1.Order
-	1,  // 15: raftchat.v1.ListMessagesRequest.filter:type_name -> raftchat.v1.MessageFilter
-	3,  // 16: raftchat.v1.ListMessagesResponse.messages:type_name -> raftchat.v1.Message
-	3,  // 17: raftchat.v1.ListMessagesResponse.quoted_messages:type_name -> raftchat.v1.Message
-	3,  // 18: raftchat.v1.BatchGetMessagesResponse.messages:type_name -> raftchat.v1.Message
-	8,  // 19: raftchat.v1.SearchMessagesRequest.target:type_name -> raftchat.v1.Target
-	45, // 20: raftchat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
-	45, // 21: raftchat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
-	3,  // 22: raftchat.v1.SearchMessagesResponse.messages:type_name -> raftchat.v1.Message
-	22, // 23: raftchat.v1.SearchMessagesResponse.highlights:type_name -> raftchat.v1.Highlights
-	23, // 24: raftchat.v1.Highlights.ranges:type_name -> raftchat.v1.TextRange
-	5,  // 25: raftchat.v1.UpdateMessageRequest.attachments:type_name -> raftchat.v1.Attachment
-	3,  // 26: raftchat.v1.UpdateMessageResponse.message:type_name -> raftchat.v1.Message
-	3,  // 27: raftchat.v1.ReactResponse.message:type_name -> raftchat.v1.Message
-	7,  // 28: raftchat.v1.ListReactionsResponse.users:type_name -> raftchat.v1.UserReactions
-	3,  // 29: raftchat.v1.Report.message:type_name -> raftchat.v1.Message
-	3,  // 30: raftchat.v1.Report.context:type_name -> raftchat.v1.Message
-	3,  // 31: raftchat.v1.ListSavedMessagesResponse.messages:type_name -> raftchat.v1.Message
-	9,  // 32: raftchat.v1.MessageService.Send:input_type -> raftchat.v1.SendRequest
-	11, // 33: raftchat.v1.MessageService.AppendMessage:input_type -> raftchat.v1.AppendMessageRequest
-	13, // 34: raftchat.v1.MessageService.StopMessage:input_type -> raftchat.v1.StopMessageRequest
-	16, // 35: raftchat.v1.MessageService.ListMessages:input_type -> raftchat.v1.ListMessagesRequest
-	18, // 36: raftchat.v1.MessageService.BatchGetMessages:input_type -> raftchat.v1.BatchGetMessagesRequest
-	20, // 37: raftchat.v1.MessageService.SearchMessages:input_type -> raftchat.v1.SearchMessagesRequest
-	24, // 38: raftchat.v1.MessageService.UpdateMessage:input_type -> raftchat.v1.UpdateMessageRequest
-	26, // 39: raftchat.v1.MessageService.DeleteMessages:input_type -> raftchat.v1.DeleteMessagesRequest
-	28, // 40: raftchat.v1.MessageService.React:input_type -> raftchat.v1.ReactRequest
-	30, // 41: raftchat.v1.MessageService.ListReactions:input_type -> raftchat.v1.ListReactionsRequest
-	32, // 42: raftchat.v1.MessageService.PinMessage:input_type -> raftchat.v1.PinMessageRequest
-	34, // 43: raftchat.v1.MessageService.SaveMessage:input_type -> raftchat.v1.SaveMessageRequest
-	39, // 44: raftchat.v1.MessageService.ListSavedMessages:input_type -> raftchat.v1.ListSavedMessagesRequest
-	36, // 45: raftchat.v1.MessageService.ReportMessage:input_type -> raftchat.v1.ReportMessageRequest
-	41, // 46: raftchat.v1.MessageService.HideMessages:input_type -> raftchat.v1.HideMessagesRequest
-	43, // 47: raftchat.v1.MessageService.MarkRead:input_type -> raftchat.v1.MarkReadRequest
-	10, // 48: raftchat.v1.MessageService.Send:output_type -> raftchat.v1.SendResponse
-	12, // 49: raftchat.v1.MessageService.AppendMessage:output_type -> raftchat.v1.AppendMessageResponse
-	14, // 50: raftchat.v1.MessageService.StopMessage:output_type -> raftchat.v1.StopMessageResponse
-	17, // 51: raftchat.v1.MessageService.ListMessages:output_type -> raftchat.v1.ListMessagesResponse
-	19, // 52: raftchat.v1.MessageService.BatchGetMessages:output_type -> raftchat.v1.BatchGetMessagesResponse
-	21, // 53: raftchat.v1.MessageService.SearchMessages:output_type -> raftchat.v1.SearchMessagesResponse
-	25, // 54: raftchat.v1.MessageService.UpdateMessage:output_type -> raftchat.v1.UpdateMessageResponse
-	27, // 55: raftchat.v1.MessageService.DeleteMessages:output_type -> raftchat.v1.DeleteMessagesResponse
-	29, // 56: raftchat.v1.MessageService.React:output_type -> raftchat.v1.ReactResponse
-	31, // 57: raftchat.v1.MessageService.ListReactions:output_type -> raftchat.v1.ListReactionsResponse
-	33, // 58: raftchat.v1.MessageService.PinMessage:output_type -> raftchat.v1.PinMessageResponse
-	35, // 59: raftchat.v1.MessageService.SaveMessage:output_type -> raftchat.v1.SaveMessageResponse
-	40, // 60: raftchat.v1.MessageService.ListSavedMessages:output_type -> raftchat.v1.ListSavedMessagesResponse
-	37, // 61: raftchat.v1.MessageService.ReportMessage:output_type -> raftchat.v1.ReportMessageResponse
-	42, // 62: raftchat.v1.MessageService.HideMessages:output_type -> raftchat.v1.HideMessagesResponse
-	44, // 63: raftchat.v1.MessageService.MarkRead:output_type -> raftchat.v1.MarkReadResponse
-	48, // [48:64] is the sub-list for method output_type
-	32, // [32:48] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	46, // 8: raftchat.v1.Message.sender_profile:type_name -> raftchat.v1.Profile
+	46, // 9: raftchat.v1.Message.mention_profiles:type_name -> raftchat.v1.Profile
+	4,  // 10: raftchat.v1.Target.thread_root:type_name -> raftchat.v1.MessageId
+	8,  // 11: raftchat.v1.SendRequest.target:type_name -> raftchat.v1.Target
+	5,  // 12: raftchat.v1.SendRequest.attachments:type_name -> raftchat.v1.Attachment
+	15, // 13: raftchat.v1.SendResponse.receipt:type_name -> raftchat.v1.Receipt
+	45, // 14: raftchat.v1.Receipt.create_time:type_name -> google.protobuf.Timestamp
+	8,  // 15: raftchat.v1.ListMessagesRequest.target:type_name -> raftchat.v1.Target
+	2,  // 16: raftchat.v1.ListMessagesRequest.order:type_name -> raftchat.v1.Order
+	1,  // 17: raftchat.v1.ListMessagesRequest.filter:type_name -> raftchat.v1.MessageFilter
+	3,  // 18: raftchat.v1.ListMessagesResponse.messages:type_name -> raftchat.v1.Message
+	3,  // 19: raftchat.v1.ListMessagesResponse.quoted_messages:type_name -> raftchat.v1.Message
+	3,  // 20: raftchat.v1.BatchGetMessagesResponse.messages:type_name -> raftchat.v1.Message
+	8,  // 21: raftchat.v1.SearchMessagesRequest.target:type_name -> raftchat.v1.Target
+	45, // 22: raftchat.v1.SearchMessagesRequest.start_time:type_name -> google.protobuf.Timestamp
+	45, // 23: raftchat.v1.SearchMessagesRequest.end_time:type_name -> google.protobuf.Timestamp
+	3,  // 24: raftchat.v1.SearchMessagesResponse.messages:type_name -> raftchat.v1.Message
+	22, // 25: raftchat.v1.SearchMessagesResponse.highlights:type_name -> raftchat.v1.Highlights
+	23, // 26: raftchat.v1.Highlights.ranges:type_name -> raftchat.v1.TextRange
+	5,  // 27: raftchat.v1.UpdateMessageRequest.attachments:type_name -> raftchat.v1.Attachment
+	3,  // 28: raftchat.v1.UpdateMessageResponse.message:type_name -> raftchat.v1.Message
+	3,  // 29: raftchat.v1.ReactResponse.message:type_name -> raftchat.v1.Message
+	7,  // 30: raftchat.v1.ListReactionsResponse.users:type_name -> raftchat.v1.UserReactions
+	3,  // 31: raftchat.v1.Report.message:type_name -> raftchat.v1.Message
+	3,  // 32: raftchat.v1.Report.context:type_name -> raftchat.v1.Message
+	3,  // 33: raftchat.v1.ListSavedMessagesResponse.messages:type_name -> raftchat.v1.Message
+	9,  // 34: raftchat.v1.MessageService.Send:input_type -> raftchat.v1.SendRequest
+	11, // 35: raftchat.v1.MessageService.AppendMessage:input_type -> raftchat.v1.AppendMessageRequest
+	13, // 36: raftchat.v1.MessageService.StopMessage:input_type -> raftchat.v1.StopMessageRequest
+	16, // 37: raftchat.v1.MessageService.ListMessages:input_type -> raftchat.v1.ListMessagesRequest
+	18, // 38: raftchat.v1.MessageService.BatchGetMessages:input_type -> raftchat.v1.BatchGetMessagesRequest
+	20, // 39: raftchat.v1.MessageService.SearchMessages:input_type -> raftchat.v1.SearchMessagesRequest
+	24, // 40: raftchat.v1.MessageService.UpdateMessage:input_type -> raftchat.v1.UpdateMessageRequest
+	26, // 41: raftchat.v1.MessageService.DeleteMessages:input_type -> raftchat.v1.DeleteMessagesRequest
+	28, // 42: raftchat.v1.MessageService.React:input_type -> raftchat.v1.ReactRequest
+	30, // 43: raftchat.v1.MessageService.ListReactions:input_type -> raftchat.v1.ListReactionsRequest
+	32, // 44: raftchat.v1.MessageService.PinMessage:input_type -> raftchat.v1.PinMessageRequest
+	34, // 45: raftchat.v1.MessageService.SaveMessage:input_type -> raftchat.v1.SaveMessageRequest
+	39, // 46: raftchat.v1.MessageService.ListSavedMessages:input_type -> raftchat.v1.ListSavedMessagesRequest
+	36, // 47: raftchat.v1.MessageService.ReportMessage:input_type -> raftchat.v1.ReportMessageRequest
+	41, // 48: raftchat.v1.MessageService.HideMessages:input_type -> raftchat.v1.HideMessagesRequest
+	43, // 49: raftchat.v1.MessageService.MarkRead:input_type -> raftchat.v1.MarkReadRequest
+	10, // 50: raftchat.v1.MessageService.Send:output_type -> raftchat.v1.SendResponse
+	12, // 51: raftchat.v1.MessageService.AppendMessage:output_type -> raftchat.v1.AppendMessageResponse
+	14, // 52: raftchat.v1.MessageService.StopMessage:output_type -> raftchat.v1.StopMessageResponse
+	17, // 53: raftchat.v1.MessageService.ListMessages:output_type -> raftchat.v1.ListMessagesResponse
+	19, // 54: raftchat.v1.MessageService.BatchGetMessages:output_type -> raftchat.v1.BatchGetMessagesResponse
+	21, // 55: raftchat.v1.MessageService.SearchMessages:output_type -> raftchat.v1.SearchMessagesResponse
+	25, // 56: raftchat.v1.MessageService.UpdateMessage:output_type -> raftchat.v1.UpdateMessageResponse
+	27, // 57: raftchat.v1.MessageService.DeleteMessages:output_type -> raftchat.v1.DeleteMessagesResponse
+	29, // 58: raftchat.v1.MessageService.React:output_type -> raftchat.v1.ReactResponse
+	31, // 59: raftchat.v1.MessageService.ListReactions:output_type -> raftchat.v1.ListReactionsResponse
+	33, // 60: raftchat.v1.MessageService.PinMessage:output_type -> raftchat.v1.PinMessageResponse
+	35, // 61: raftchat.v1.MessageService.SaveMessage:output_type -> raftchat.v1.SaveMessageResponse
+	40, // 62: raftchat.v1.MessageService.ListSavedMessages:output_type -> raftchat.v1.ListSavedMessagesResponse
+	37, // 63: raftchat.v1.MessageService.ReportMessage:output_type -> raftchat.v1.ReportMessageResponse
+	42, // 64: raftchat.v1.MessageService.HideMessages:output_type -> raftchat.v1.HideMessagesResponse
+	44, // 65: raftchat.v1.MessageService.MarkRead:output_type -> raftchat.v1.MarkReadResponse
+	50, // [50:66] is the sub-list for method output_type
+	34, // [34:50] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_message_proto_init() }
@@ -3580,6 +3605,7 @@ func file_raftchat_v1_message_proto_init() {
 	if File_raftchat_v1_message_proto != nil {
 		return
 	}
+	file_raftchat_v1_profile_proto_init()
 	file_raftchat_v1_message_proto_msgTypes[5].OneofWrappers = []any{
 		(*Target_RoomId)(nil),
 		(*Target_User)(nil),

@@ -561,6 +561,7 @@ func (r *mirroredRoom) find(seq uint64) (i int, ok bool) {
 // addMessage adds a new message. If the room was read after the message was
 // sent, the unread counts include the message already and stay as they are.
 func (r *mirroredRoom) addMessage(m Message, user string) {
+	m.Quoted = nil // no event would update this copy
 	if i, ok := r.find(m.Seq); !ok {
 		r.messages = slices.Insert(r.messages, i, m)
 		r.messages = slices.Delete(r.messages, 0, max(0, len(r.messages)-r.limit))

@@ -4361,6 +4361,18 @@ definitions:
           erased with that user. The field is only set in a reply to that user, and
           in that user's direct room with the sender. The user cannot delete a
           message with a type or without a sender.
+      senderProfile:
+        $ref: '#/definitions/Profile'
+        description: |-
+          The current profile of the sender. Not set for a deleted account or a system
+          message, nor in exports, reports and the events of sinks.
+      mentionProfiles:
+        type: array
+        items:
+          $ref: '#/definitions/Profile'
+        description: |-
+          The current profiles of the first 8 mentioned users, without pictures. Not
+          set in exports, reports and the events of sinks.
     description: Message is a message in a room.
   MessageFilter:
     type: string
@@ -4554,6 +4566,35 @@ definitions:
           Only users who already have a direct room with this user can send direct
           messages or invitations to this user.
     description: Privacy contains the privacy settings of an account.
+  Profile:
+    type: object
+    properties:
+      name:
+        type: string
+        description: Identifies the user.
+      displayName:
+        type: string
+        description: The name for display, such as "Alice Smith", or empty.
+      avatarUri:
+        type: string
+        description: The address of a picture, or empty.
+      kind:
+        $ref: '#/definitions/AccountKind'
+        description: Whether the user is a person, a guest or a bot.
+      nameIsId:
+        type: boolean
+        description: Whether name is an ID from the application, which clients do
+          not show.
+      avatarFromHost:
+        type: boolean
+        description: Whether the application supplies avatar_uri.
+    description: |-
+      Profile has what a client needs to show a user beside a message. Its fields
+      are those of Account with the same names.
+
+      A profile is not stored with the message: the node reads it for the response
+      or the event. Whoever may read the message gets it, even if the application
+      denies that reader the account.
   ReactRequest:
     type: object
     properties:

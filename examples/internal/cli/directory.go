@@ -48,13 +48,25 @@ func (d *directory) displayName(id string) string {
 	return d.names[id]
 }
 
-// load reads the display names that the directory lacks.
-func (d *directory) load(ids ...string) {
+// remember keeps the display name that has come with a message.
+func (d *directory) remember(p client.Profile) {
 	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.expireLocked()
+	d.names[p.Name] = p.DisplayName
+}
+
+func (d *directory) expireLocked() {
 	if time.Now().After(d.expires) {
 		d.names = map[string]string{}
 		d.expires = time.Now().Add(directoryTime)
 	}
+}
+
+// load reads the display names that the directory lacks.
+func (d *directory) load(ids ...string) {
+	d.mu.Lock()
+	d.expireLocked()
 	missing := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
 		_, ok := d.names[id]
 		return ok || id == ""

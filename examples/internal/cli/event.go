@@ -157,20 +157,41 @@ type listener struct {
 	markers sync.Map // the last message of each room for which markRead runs
 }
 
+// In a room of more than maxSignalMembers, nobody watches the read markers of
+// others, so a listener sends its own only once in largeRoomMarkerTime.
+const (
+	maxSignalMembers    = 100
+	largeRoomMarkerTime = 30 * time.Second
+)
+
 // markRead moves a read marker in the background, with one call at a time.
-func (l *listener) markRead(ctx context.Context, room string, seq uint64) {
-	if _, isRunning := l.markers.Swap(room, seq); isRunning {
+func (l *listener) markRead(ctx context.Context, r client.Room, seq uint64) {
+	if _, isRunning := l.markers.Swap(r.ID, seq); isRunning {
 		return
 	}
+
 	l.listener.Go(func() {
+		callCtx := ctx
 		for done := false; !done; {
-			last, _ := l.markers.Load(room)
-			ctx, cancel := context.WithTimeout(ctx, responseTimeout)
-			_ = l.client.MarkRead(ctx, room, last.(uint64)) // marking the next message also marks this one
-			cancel()
-			done = l.markers.CompareAndDelete(room, last)
+			last, _ := l.markers.Load(r.ID)
+			l.sendMarker(callCtx, r.ID, last.(uint64))
+
+			if r.Members > maxSignalMembers {
+				select {
+				case <-time.After(largeRoomMarkerTime):
+				case <-ctx.Done():
+					callCtx = context.WithoutCancel(ctx) // for the marker that has waited
+				}
+			}
+			done = l.markers.CompareAndDelete(r.ID, last)
 		}
 	})
+}
+
+func (l *listener) sendMarker(ctx context.Context, room string, seq uint64) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
+	defer cancel()
+	_ = l.client.MarkRead(ctx, room, seq) // marking the next message also marks this one
 }
 
 // show prints an event, and marks a new message in the open conversation as
@@ -211,7 +232,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 			return
 		}
 
-		if m := &e.Message; m.ReplyTo > 0 {
+		if m := &e.Message; m.ReplyTo > 0 && m.Quoted == nil {
 			if quoted, err := l.client.Messages(ctx, e.RoomID, m.ReplyTo); err == nil && len(quoted) > 0 {
 				m.Quoted = &quoted[0]
 			}
@@ -220,7 +241,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 
 		if isOpen && e.User != l.user {
 			l.prompt.hideTyping(l.out.userName(e.User))
-			l.markRead(ctx, r.ID, e.Message.Seq)
+			l.markRead(ctx, r, e.Message.Seq)
 		}
 	case isInvitation && !l.out.json:
 		l.out.printInvitation(r)

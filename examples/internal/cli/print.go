@@ -194,6 +194,9 @@ func (p printer) senderName(m client.Message) string {
 	if m.System {
 		return "(system)"
 	}
+	if p.directory != nil {
+		p.directory.remember(m.SenderProfile)
+	}
 	return cmp.Or(p.userName(m.Sender), "(deleted user)")
 }
 

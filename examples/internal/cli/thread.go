@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"iter"
-	"strings"
 
 	"example.com/chat/rpc/client"
 )
@@ -91,7 +90,7 @@ func listThreads(ctx context.Context, s *session, in arguments) error {
 		name := s.nameThread(ctx, r).Name
 		last := ""
 		if m := r.LastMessage; m != nil {
-			last = strings.TrimPrefix(s.out.userName(m.Sender)+": ", ": ") + shorten(s.out.messageText(*m), 40)
+			last = s.out.senderName(*m) + ": " + shorten(s.out.messageText(*m), 40)
 		}
 		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread},
 			"%-12s %s unread  %s", name, formatUnread(r.Unread), last)

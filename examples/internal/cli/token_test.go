@@ -3,9 +3,11 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -14,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -74,6 +77,50 @@ func TestCommands_HostUsers(t *testing.T) {
 			}
 		}
 		me.enter("members #K", "Abe <id|Ab>")
+	})
+}
+
+// TestListen_LargeRoom: messages cause no calls, except for a few read markers.
+func TestListen_LargeRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		var calls atomic.Int32
+		countCalls := func(i int, o *chat.Options) {
+			withHostUsers(i, o)
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if !strings.HasSuffix(a.Method, "Subscribe") {
+					calls.Add(1)
+				}
+				return nil
+			}
+		}
+		c := chattest.New(t, 1, chattest.WithOptions(countCalls), chattest.WithLogin(client.WithToken))
+		me := newTestUser(t, c)
+		me.client = c.Client("id|me")
+		must.Do(me.useToken(ctx))
+
+		app := c.Nodes[0].Admin()
+		room := must.Get(app.EnsureRoom(ctx, admin.Room{Key: "stage", Members: []string{"id|me"}})).ID
+		for i := range maxSignalMembers {
+			id := fmt.Sprint("id|", i)
+			must.Do(app.EnsureUser(ctx, admin.User{ID: id, DisplayName: fmt.Sprint("Fan ", i)}))
+			must.Get(app.EnsureRoom(ctx, admin.Room{Key: "stage", Members: []string{id}}))
+		}
+		must.Do(me.startListening(ctx))
+		me.enter("join #stage", "each line is sent")
+
+		for i := range uint64(10) {
+			draft := client.Draft{Text: "hi", ReplyTo: i}
+			must.Get(app.PostAs(ctx, fmt.Sprint("id|", i), client.ToRoom(room), draft))
+			me.enter("", fmt.Sprintf("Fan %d: ", i))
+			if i == 0 {
+				calls.Store(0)
+			}
+		}
+		assert.Equal(t, 0, calls.Load())
+
+		me.stopListening()
+		assert.Equal(t, 10, must.Get(me.client.Room(ctx, room)).ReadSeq)
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
@@ -19,6 +20,11 @@ import (
 // BenchmarkFrame measures the conversion of events to a frame, which happens
 // once, and the encoding and decoding, which happen for each stream.
 func BenchmarkFrame(b *testing.B) {
+	h := newTestHost(b, zap.NewNop())
+	alice := h.newUser("alice")
+	v := must.Get(h.View())
+	defer func() { must.Do(v.Close()) }()
+
 	for _, n := range []int{1, 16} {
 		var events []state.Event
 		for i := range n {
@@ -28,20 +34,21 @@ func BenchmarkFrame(b *testing.B) {
 				TimeMS:   1 << 40,
 				Room:     1 << 30,
 				Seq:      uint64(i),
+				Account:  alice.Account,
 				Name:     "alice",
 				Text:     strings.Repeat("x", 200),
 			})
 		}
-		s := &eventStream{clusterID: "01JZZZZZZZZZZZZZZZZZZZZZZZ"}
+		s := &eventStream{Service: h.Service, clusterID: "01JZZZZZZZZZZZZZZZZZZZZZZZ"}
 
 		b.Run(fmt.Sprintf("make/%d", n), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				s.toFrame(events)
+				newFrame(s.convertEvents(v, events))
 			}
 		})
 
-		frame := s.toFrame(events)
+		frame := newFrame(s.convertEvents(v, events))
 		buffer := []byte(nil)
 		b.Run(fmt.Sprintf("encode/%d", n), func(b *testing.B) {
 			b.ReportAllocs()

@@ -78,6 +78,9 @@ func newFilledEvent(t *testing.T, kind state.Kind) state.Event {
 	return e
 }
 
+// fieldsFromView are added after the conversion; see TestProfiles.
+var fieldsFromView = []protoreflect.Name{"sender_profile", "mention_profiles", "quoted_message"}
+
 // unsetFields lists the fields of a message, and of the messages in it, that
 // are not set. In a oneof, one set field is enough.
 func unsetFields(m protoreflect.Message) (fields []string) {
@@ -86,6 +89,7 @@ func unsetFields(m protoreflect.Message) (fields []string) {
 		f := d.Get(i)
 		switch {
 		case f.ContainingOneof() != nil && m.WhichOneof(f.ContainingOneof()) != nil && !m.Has(f):
+		case slices.Contains(fieldsFromView, f.Name()):
 		case !m.Has(f):
 			fields = append(fields, string(f.FullName()))
 		case f.IsList() && f.Message() != nil:
@@ -138,7 +142,7 @@ func TestConversions_Complete(t *testing.T) {
 		[]string{"ID", "PasswordHash", "PasswordVersion", "Disabled", "HostBot", "HostSession"},
 		"raftchat.v1.Account.name_is_id") // see markID
 	checkConversion(t, newFilled[state.Message](t), func(m state.Message) proto.Message { return toMessage(m) },
-		[]string{"Position"})
+		[]string{"Position", "SenderID", "MentionIDs"})
 	room := newFilled[state.Room](t)
 	room.LastSeq = 3 // so that Unread is not zero
 	checkConversion(t, room, func(r state.Room) proto.Message { return toRoom(r) }, nil)

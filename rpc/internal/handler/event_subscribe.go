@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -18,7 +19,6 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
-	"example.com/chat/rpc/internal/httpcall"
 	"example.com/chat/rpc/internal/presence"
 )
 
@@ -51,9 +51,6 @@ const (
 	// maxAccountStreams is the number of Subscribe streams that an account may
 	// have. The same limit applies separately to its Connect streams.
 	maxAccountStreams = 64
-
-	// maxFrameEvents is the largest number of events in one frame.
-	maxFrameEvents = 256
 
 	// maxSubscribeBytes limits the request of Subscribe, because the stream
 	// keeps its request in memory. The limit leaves room for maxPresenceUsers
@@ -373,44 +370,50 @@ func (s *eventStream) sendStored(ctx context.Context) error {
 			return err
 		}
 
-		var events []state.Event
+		var page []*frameEvent
 		if err := s.withReplayView(ctx, func(v *state.View) (err error) {
-			if err := requireSession(v, s.caller); err != nil { // also for host users
-				return err
-			}
-			if s.blocks, err = v.Blocks(s.caller.Account); err != nil {
-				return err
-			}
-
-			events, s.position, more, err = v.EventsSince(s.caller.Account, s.position, maxFrameEvents, &backlog)
-			if err != nil {
-				return err
-			}
-			events = slices.DeleteFunc(events, func(e state.Event) bool {
-				// After an error, HasHiddenMessages below returns the same
-				// error.
-				hidden, _ := v.ChangesHiddenMessage(s.caller.Account, &e)
-				return hidden
-			})
-			s.hasHidden, err = v.HasHiddenMessages(s.caller.Account)
+			page, more, err = s.readStored(v, &backlog)
 			return err
 		}); err != nil {
 			return err
 		}
 
-		events = slices.DeleteFunc(events, func(e state.Event) bool { return s.blocks.Hides(&e) })
-		events = omitHiddenRooms(ctx, s.visibility, events, func(e state.Event) uint64 {
-			return s.visibility.roomOfEvent(&e)
+		page = omitHiddenRooms(ctx, s.visibility, page, func(e *frameEvent) uint64 {
+			return s.visibility.roomOfEvent(e.source)
 		})
 		if err := s.visibility.Err(); err != nil {
 			return err
 		}
 
-		if err := s.sendEvents(ctx, events); err != nil {
+		if err := s.sendEvents(ctx, page); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// readStored returns the next page of stored events, and advances s.position to
+// the end of that page.
+func (s *eventStream) readStored(v *state.View, backlog *state.Backlog) (page []*frameEvent, more bool, err error) {
+	if err := requireSession(v, s.caller); err != nil { // also for host users
+		return nil, false, err
+	}
+
+	// The view keeps its first error.
+	s.blocks, _ = v.Blocks(s.caller.Account)
+	s.hasHidden, _ = v.HasHiddenMessages(s.caller.Account)
+	events, end, more, err := v.EventsSince(s.caller.Account, s.position, maxFrameEvents, backlog)
+	if err != nil {
+		return nil, false, err
+	}
+	s.position = end
+
+	for _, e := range s.convertEvents(v, events) {
+		if isHidden, _ := v.ChangesHiddenMessage(s.caller.Account, e.source); !isHidden {
+			page = s.appendVisible(page, e)
+		}
+	}
+	return page, more, v.Err()
 }
 
 // requireSession returns ErrUnauthenticated if the session of the caller has
@@ -543,47 +546,38 @@ func (s *Service) heartbeatAfter(sent time.Time) time.Time {
 	return sent.Add(heartbeatInterval - sent.Sub(s.createTime)%heartbeatSlot)
 }
 
-// sendBatches sends the events of batches that the caller may see. In the usual
-// case, there is one batch that fits into a frame and needs no filtering. The
-// stream then sends the frame that all streams share for this batch.
+// sendBatches sends the events of batches that the caller may see.
 func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) error {
 	batches, err := s.omitUnreadable(ctx, batches)
 	if err != nil {
 		return err
 	}
 
-	canShareFrame := len(batches) == 1 && len(s.blocks) == 0 &&
-		len(batches[0].Events) <= maxFrameEvents && batches[0].Events[0].After(s.position)
-	if canShareFrame {
-		b := batches[0]
-		return s.sendUpTo(ctx, s.sharedFrame(b), b.Events[len(b.Events)-1].Position)
-	}
-
-	frame := &chatpb.SubscribeResponse{}
+	selected := make([]*frameEvent, 0, 16) // on the stack
+	areCrowded := true
 	for _, b := range batches {
-		shared := s.sharedFrame(b)
-		for i := range b.Events {
-			// sendStored has already sent the events up to s.position.
-			if !b.Events[i].After(s.position) || s.blocks.Hides(&b.Events[i]) {
-				continue
-			}
-			if len(frame.Events) == maxFrameEvents {
-				if err := s.sendUpTo(ctx, frame, s.position); err != nil {
-					return err
-				}
-				frame = &chatpb.SubscribeResponse{}
-			}
+		events, err := s.convertBatch(b)
+		if err != nil {
+			return err
+		}
 
-			frame.Events = append(frame.Events, shared.Events[i])
-			s.position = b.Events[i].Position
-			frame.Cursor = shared.Events[i].Cursor
+		areCrowded = areCrowded && b.IsCrowded
+		for _, e := range events {
+			if e.source.After(s.position) { // otherwise sendStored has sent it
+				selected = s.appendVisible(selected, e)
+			}
 		}
 	}
-
-	if len(frame.Events) == 0 {
+	if len(selected) == 0 {
 		return s.sendEvents(ctx, nil)
 	}
-	return s.sendUpTo(ctx, frame, s.position)
+	s.position = selected[len(selected)-1].source.Position
+
+	// Few streams have the same combination of batches from small rooms.
+	if len(batches) == 1 || areCrowded {
+		return s.sendShared(ctx, selected)
+	}
+	return s.sendEvents(ctx, selected)
 }
 
 // omitUnreadable removes the batches that the rules of their room or the
@@ -630,48 +624,48 @@ func (s *eventStream) omitUnreadable(
 	return readable, cmp.Or(err, s.visibility.Err())
 }
 
-// sharedFrame returns the frame of a batch, which all streams share. Do not
-// modify it.
-func (s *eventStream) sharedFrame(b *fanout.Batch) *chatpb.SubscribeResponse {
-	shared := b.Once(func(events []state.Event) any { return httpcall.Share(s.toFrame(events)) })
-	return shared.(*httpcall.SharedFrame).Frame.(*chatpb.SubscribeResponse)
+// sendShared sends events in frames that other streams may send too.
+func (s *eventStream) sendShared(ctx context.Context, events []*frameEvent) error {
+	for len(events) > 0 {
+		first, rest := cutFrame(events)
+		shared := s.frames.share(first)
+		if err := s.sendFrame(ctx, shared.Frame.(*chatpb.SubscribeResponse)); err != nil {
+			return err
+		}
+
+		runtime.KeepAlive(shared) // the transport finds the encodings by a weak pointer
+		events = rest
+	}
+	return nil
 }
 
-// sendUpTo sends a frame, and advances s.position to position, up to which the
-// frame is complete.
-func (s *eventStream) sendUpTo(ctx context.Context, frame *chatpb.SubscribeResponse, position state.Position) error {
+// sendEvents sends the events up to s.position, and s.signals, in frames that no
+// other stream shares. A frame without events serves as a heartbeat, and has the
+// time of the node.
+func (s *eventStream) sendEvents(ctx context.Context, events []*frameEvent) error {
+	events, rest := cutFrame(events)
+	for len(rest) > 0 {
+		if err := s.sendFrame(ctx, newFrame(events)); err != nil {
+			return err
+		}
+		events, rest = cutFrame(rest)
+	}
+
+	last := newFrame(events)
+	last.Cursor = s.cursorAt(s.position)
+	last.Signals = s.signals
+	s.signals = nil
+	if len(events) == 0 {
+		last.ServerTime = toTimestamp(s.nowMS())
+	}
+	return s.sendFrame(ctx, last)
+}
+
+func (s *eventStream) sendFrame(ctx context.Context, frame *chatpb.SubscribeResponse) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	s.position = position
 	return s.stream.Send(frame)
-}
-
-// sendEvents sends events and s.signals in a frame that no other stream shares.
-// A frame without events serves as a heartbeat, and has the time of the node.
-func (s *eventStream) sendEvents(ctx context.Context, events []state.Event) error {
-	frame := s.toFrame(events)
-	frame.Cursor = s.cursorAt(s.position)
-	frame.Signals = s.signals
-	s.signals = nil
-	if len(events) == 0 {
-		frame.ServerTime = toTimestamp(s.nowMS())
-	}
-	return s.sendUpTo(ctx, frame, s.position)
-}
-
-// toFrame converts events to a frame with the cursor of the last one.
-func (s *eventStream) toFrame(events []state.Event) *chatpb.SubscribeResponse {
-	frame := &chatpb.SubscribeResponse{}
-	for i := range events {
-		frame.Cursor = s.cursorAt(events[i].Position)
-		e := toEvent(&events[i], frame.Cursor)
-		if a := e.GetAccountChanged(); a != nil {
-			s.markID(a)
-		}
-		frame.Events = append(frame.Events, e)
-	}
-	return frame
 }
 
 func (s *eventStream) cursorAt(p state.Position) string {

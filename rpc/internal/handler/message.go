@@ -6,6 +6,8 @@ import (
 	"errors"
 	"math"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
@@ -176,14 +178,19 @@ func (s messageService) ListMessages(
 			first = max(first, firstOfPage)
 		}
 
+		profiles := s.newProfileReader(v)
 		pageBytes := 0
 		add := func(m state.Message) bool {
-			isTooLarge := pageBytes > 0 && pageBytes+m.Bytes() > maxPageBytes
-			if len(resp.Messages) == p.size || isTooLarge {
+			if len(resp.Messages) == p.size {
 				return false
 			}
-			pageBytes += m.Bytes()
-			resp.Messages = append(resp.Messages, toMessage(m))
+
+			out := profiles.toMessage(m)
+			pageBytes += proto.Size(out)
+			if pageBytes > maxPageBytes { // never for the first message
+				return false
+			}
+			resp.Messages = append(resp.Messages, out)
 			return true
 		}
 
@@ -192,7 +199,7 @@ func (s messageService) ListMessages(
 			return err
 		}
 		resp.NextPageToken = encodeNumberToken(next)
-		resp.QuotedMessages, err = readMessages(ctx, v, id, quotedSeqs(resp.Messages), maxPageBytes)
+		resp.QuotedMessages, err = s.readMessages(ctx, v, id, quotedSeqs(resp.Messages), maxPageBytes)
 		return err
 	})
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
@@ -231,16 +238,18 @@ func quotedSeqs(page []*chatpb.Message) (quoted []uint64) {
 // readMessages returns the messages of a room with these sequence numbers. It
 // omits the messages that the caller has hidden or may not read, and all
 // further messages once their total size exceeds maxBytes.
-func readMessages(
+func (s *Service) readMessages(
 	ctx context.Context, v *state.View, room uint64, seqs []uint64, maxBytes int,
 ) (messages []*chatpb.Message, err error) {
 	account := readerOf(ctx)
+	profiles := s.newProfileReader(v)
 	bytes := 0
 	for _, seq := range seqs {
 		if _, err := v.Messages(account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
-			bytes += m.Bytes()
+			out := profiles.toMessage(m)
+			bytes += proto.Size(out)
 			if bytes <= maxBytes {
-				messages = append(messages, toMessage(m))
+				messages = append(messages, out)
 			}
 			return true
 		}); err != nil {
@@ -263,7 +272,7 @@ func (s messageService) BatchGetMessages(
 
 	resp := &chatpb.BatchGetMessagesResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		resp.Messages, err = readMessages(ctx, v, id, r.Seqs, math.MaxInt)
+		resp.Messages, err = s.readMessages(ctx, v, id, r.Seqs, math.MaxInt)
 		return err
 	})
 	return resp, err
@@ -271,7 +280,7 @@ func (s messageService) BatchGetMessages(
 
 // maxBatch is the largest number of messages in a response of BatchGetMessages
 // or ListSavedMessages. So many messages fit into a response even if each has
-// the largest size, 60 KB.
+// the largest size, 66 KB.
 const maxBatch = 50
 
 func checkSeqs(seqs []uint64, most int) error {
@@ -333,7 +342,7 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 
 	var messages []*chatpb.Message
 	err := s.readAfterChange(ctx, func(v *state.View) (err error) {
-		messages, err = readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
+		messages, err = s.readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
 		return err
 	})
 	// The caller may have left the room since the change.
@@ -397,7 +406,7 @@ func (s messageService) ListReactions(
 
 	resp := &chatpb.ListReactionsResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		messages, err := readMessages(ctx, v, id, []uint64{r.Seq}, math.MaxInt)
+		messages, err := s.readMessages(ctx, v, id, []uint64{r.Seq}, math.MaxInt)
 		if err == nil && (len(messages) == 0 || messages[0].DeleteTime != nil) {
 			err = chaterr.ErrNoSuchMessage
 		}
@@ -472,7 +481,7 @@ func (s messageService) ListSavedMessages(
 		}
 
 		for _, m := range saved {
-			messages, err := readMessages(ctx, v, m.Room, []uint64{m.Seq}, math.MaxInt)
+			messages, err := s.readMessages(ctx, v, m.Room, []uint64{m.Seq}, math.MaxInt)
 			if err != nil && !errors.Is(err, chaterr.ErrNoSuchRoom) && !errors.Is(err, chaterr.ErrNotMember) {
 				return err
 			}

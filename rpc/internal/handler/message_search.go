@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/internal/base/grpcerr"
@@ -62,10 +63,12 @@ func (s messageService) SearchMessages(
 		start := time.Now()
 		q.MayContinue = func() bool { return time.Since(start) < maxSearchTime && !s.scans.IsWanted(queueKey(ctx)) }
 
+		profiles := s.newProfileReader(v)
 		pageBytes := 0
 		next, err := search.ReadPage(v, q, from, func(m state.Message) bool {
-			pageBytes += m.Bytes()
-			resp.Messages = append(resp.Messages, toMessage(m))
+			out := profiles.toMessage(m)
+			pageBytes += proto.Size(out)
+			resp.Messages = append(resp.Messages, out)
 			resp.Highlights = append(resp.Highlights, findHighlights(m.Text, q.Terms))
 			return len(resp.Messages) < p.size && pageBytes < maxPageBytes
 		})

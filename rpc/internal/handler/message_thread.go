@@ -27,7 +27,7 @@ func (s roomService) ListThreads(
 		if r.OnlyFollowed {
 			list = v.FollowedThreads
 		}
-		next, err := list(callerFromContext(ctx).Account, room, above, maxExaminedRecords, addRooms(&resp.Threads, p))
+		next, err := list(callerFromContext(ctx).Account, room, above, maxExaminedRecords, s.addRooms(v, &resp.Threads, p))
 		resp.NextPageToken = encodeNumberToken(next)
 		return err
 	})

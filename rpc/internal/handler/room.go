@@ -107,7 +107,7 @@ func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*ch
 		if err == nil && room.Role < state.RoleInvited {
 			err = chaterr.ErrNotMember
 		}
-		resp.Room = toRoom(room)
+		resp.Room = s.newProfileReader(v).toRoom(room)
 		return err
 	})
 	return resp, err
@@ -273,10 +273,11 @@ func (s roomService) LeaveRoom(ctx context.Context, r *chatpb.LeaveRoomRequest) 
 
 // addRooms returns a function that adds rooms to a page, and returns false when
 // the page is full.
-func addRooms(page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
+func (s *Service) addRooms(v *state.View, page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
+	profiles := s.newProfileReader(v)
 	bytes := 0
 	return func(r state.Room) bool {
-		room := toRoom(r)
+		room := profiles.toRoom(r)
 		*page = append(*page, room)
 		bytes += proto.Size(room)
 		return len(*page) < p.size && bytes < maxPageBytes
@@ -300,6 +301,7 @@ func (s roomService) SearchRooms(
 	account := callerFromContext(ctx).Account
 	hasDirectory := s.hasDirectory(ctx)
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
+		profiles := s.newProfileReader(v)
 		if !hasDirectory {
 			name, _ := canonicalName("pattern", r.Pattern) // no room has an empty name
 			id, err := v.RoomByName(name)
@@ -311,12 +313,12 @@ func (s roomService) SearchRooms(
 			}
 
 			room, err := v.VisibleRoom(account, id)
-			page.add(toRoom(room), "")
+			page.add(profiles.toRoom(room), "")
 			return err
 		}
 
 		next, err = v.PublicRooms(account, p.after, maxExaminedRecords, pattern.Matches, func(room state.Room) bool {
-			return page.add(toRoom(room), encodePageToken(room.Name))
+			return page.add(profiles.toRoom(room), encodePageToken(room.Name))
 		})
 		return err
 	})
@@ -409,7 +411,7 @@ func (s *Service) readChangedRoom(ctx context.Context, id uint64) (room *chatpb.
 			r = state.Room{ID: id}
 			err = nil
 		}
-		room = toRoom(r)
+		room = s.newProfileReader(v).toRoom(r)
 		return err
 	})
 	return room, err

@@ -40,7 +40,7 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 		if r.PageToken == "" {
 			ids, _ = v.RoomOrder(account) // Rooms returns the error
 		}
-		ids, err = v.Rooms(account, ids, maxExaminedRecords, addRooms(&resp.Rooms, p))
+		ids, err = v.Rooms(account, ids, maxExaminedRecords, s.addRooms(v, &resp.Rooms, p))
 		return err
 	})
 	resp.NextPageToken = encodeRoomsToken(ids)
@@ -58,7 +58,7 @@ func (s roomService) listArchivedRooms(
 	account := callerFromContext(ctx).Account
 	resp := &chatpb.ListRoomsResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		next, err := v.ArchivedRooms(account, belowID, maxExaminedRecords, addRooms(&resp.Rooms, p))
+		next, err := v.ArchivedRooms(account, belowID, maxExaminedRecords, s.addRooms(v, &resp.Rooms, p))
 		resp.NextPageToken = encodeNumberToken(next)
 		return err
 	})

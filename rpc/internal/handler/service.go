@@ -206,6 +206,7 @@ type Service struct {
 	stalled      atomic.Bool   // see updateStall
 	closes       *rate.Limiter // see closeConnIfStalled
 	eventStreams atomic.Int64  // number of Subscribe streams
+	frames       frameCache    // of the Subscribe streams
 	passwords    *passwords
 	lastLogins   lastLogins
 	securityLog  *securityLog

@@ -1,0 +1,77 @@
+package fanout
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/state"
+)
+
+// subscribeCrowd subscribes the accounts 1 to n, and returns the subscription of
+// the last one. The others never read.
+func subscribeCrowd(t *testing.T, h *Hub, n uint64, rooms ...uint64) (last *Subscription) {
+	t.Helper()
+	for i := range n {
+		last = subscribe(t, h, state.Actor{Account: i + 1}, rooms...)
+	}
+	return last
+}
+
+// delayOf publishes events one by one, and returns how long a subscription waits
+// until it receives them all together.
+func delayOf(t *testing.T, s *Subscription, events ...state.Event) time.Duration {
+	t.Helper()
+	start := time.Now()
+	for _, e := range events {
+		s.hub.Publish([]state.Event{e})
+	}
+
+	got, err := joinEvents(s.Next())
+	assert.NoError(t, err)
+	assert.Equal(t, events, got)
+	return time.Since(start)
+}
+
+func TestPause_Length(t *testing.T) {
+	for crowd, want := range map[uint64]time.Duration{
+		199:    0,
+		200:    10 * time.Millisecond,
+		5000:   250 * time.Millisecond,
+		15_000: 500 * time.Millisecond,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &testLog{}
+			s := subscribeCrowd(t, NewHub(), crowd, 7)
+
+			assert.Equal(t, 0, delayOf(t, s, l.messageSent(7, "first")))
+			assert.Equal(t, want, delayOf(t, s, l.messageSent(7, "a"), l.messageSent(7, "b")))
+			assert.Equal(t, want, delayOf(t, s, l.messageSent(7, "c")))
+
+			time.Sleep(time.Second)
+			assert.Equal(t, 0, delayOf(t, s, l.messageSent(7, "after a silence")))
+		})
+	}
+}
+
+// TestPause_Exceptions: these events do not wait, and take the waiting ones
+// along.
+func TestPause_Exceptions(t *testing.T) {
+	for name, e := range map[string]state.Event{
+		"other room":    {Kind: state.MessageSent, Room: 8},
+		"private event": {Kind: state.MarkerMoved, Room: 7, Account: MinCrowd},
+		"removal":       {Kind: state.MemberChanged, Room: 7, Account: MinCrowd, Object: state.Member{}},
+		"deleted room":  {Kind: state.RoomChanged, Room: 7, Object: state.Room{DeleteTimeMS: 1}},
+		"filling queue": {Kind: state.MessageSent, Room: 7, Text: string(make([]byte, maxQueuedBytes/2))},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &testLog{}
+			s := subscribeCrowd(t, NewHub(), MinCrowd, 7, 8)
+			delayOf(t, s, l.messageSent(7, "starts the pause"))
+
+			assert.Equal(t, 0, delayOf(t, s, l.messageSent(7, "waits"), l.withPosition(e)), name)
+		})
+	}
+}
