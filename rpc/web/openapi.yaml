@@ -6045,6 +6045,13 @@ definitions:
         description: |-
           See ListAccountsResponse: a page may be short or empty although more pages
           follow.
+      cursor:
+        type: string
+        description: |-
+          The position of this list among the events. A stream that starts at this
+          SubscribeRequest.cursor has all later changes, so a client can show its
+          rooms before the stream is open. Only set in the first page of the active
+          rooms.
   raftchat.v1.SetRoleRequest:
     type: object
     properties:

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 
+	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
@@ -38,6 +39,7 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 	resp := &chatpb.ListRoomsResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
 		if r.PageToken == "" {
+			resp.Cursor = cursor.Cursor{Cluster: v.ClusterID(), Position: cursor.EndOf(v.Applied())}.String()
 			ids, _ = v.RoomOrder(account) // Rooms returns the error
 		}
 		ids, err = v.Rooms(account, ids, maxExaminedRecords, s.addRooms(v, &resp.Rooms, p))

@@ -36,7 +36,6 @@ export type { MessageWriter, StreamDraft } from "./client/api/writer.ts";
 
 export { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 export {
-  AccountKind,
   PresenceState,
   type Account,
   type Presence,
@@ -57,5 +56,6 @@ export type { ReadMarker, SettingsChanged, Signal, UserSignal } from "./gen/raft
 export { MessageFilter, Order, StreamState } from "./gen/raftchat/v1/message_pb.ts";
 export type { Highlights, TextRange } from "./gen/raftchat/v1/message_pb.ts";
 export type { Attachment, Message, Reaction, Receipt, Target, UserReactions } from "./gen/raftchat/v1/message_pb.ts";
+export { AccountKind } from "./gen/raftchat/v1/profile_pb.ts";
 export { MemberRole, NotificationLevel, RoomKind } from "./gen/raftchat/v1/room_pb.ts";
 export type { Member, NotificationSettings, Room, Rules } from "./gen/raftchat/v1/room_pb.ts";

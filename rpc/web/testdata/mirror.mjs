@@ -196,9 +196,36 @@ async function testSharedStorage() {
   for (const tab of tabs) tab.close();
 }
 
+// The rooms appear before the stream is open, and no change in between is lost.
+async function testLateStream() {
+  const key = await createRoom("early");
+  await say(key, 1);
+
+  let isOpen = false;
+  const fetchSlowly = async (url, init) => {
+    if (url.endsWith("/Subscribe") && !isOpen) throw new TypeError("no stream");
+    // The cursor of the rooms is after this change, so no event reports it.
+    if (url.endsWith("/ListRooms")) await ada.accounts.updateAccount({ hidePresence: true });
+    return fetch(url, init);
+  };
+  const mirror = new Mirror(connect("ada", { fetch: fetchSlowly }), { user: "ada" });
+  const texts = () => mirror.get(key).messages.map((m) => m.text);
+  await until(() => assert.deepEqual([mirror.state, texts()], ["lost", ["hello"]]));
+  assert.equal(mirror.account.privacy.hidePresence, true);
+
+  await ben.messages.updateMessage({ roomId: key, seq: 1n, text: "edited" });
+  await say(key, 1);
+  const added = await createRoom("added");
+  isOpen = true;
+  await until(() => assert.ok(mirror.get(added)));
+  assert.deepEqual([mirror.state, texts(), mirror.get(key).room.unread], ["live", ["edited", "hello"], 2n]);
+  mirror.close();
+}
+
 await testLatePage(await testWindow());
 await testLateEvents();
 await testMassHiding();
 await testBadge();
 await testSharedStorage();
+await testLateStream();
 process.exit(); // the closed tabs would retry their calls for 30 seconds

@@ -85,9 +85,10 @@ export interface EventOptions {
   /**
    * The Event.cursor of the last event that the program has processed. The
    * subscription begins after that event. Without a cursor, the subscription
-   * has only new events.
+   * has only new events. With a promise, such as that of the cursor from
+   * rooms.listRooms, the subscription waits for its result.
    */
-  cursor?: string;
+  cursor?: string | Promise<string>;
 
   /** Aborting this signal ends the subscription without an error. */
   signal?: AbortSignal;
@@ -95,7 +96,8 @@ export interface EventOptions {
   /**
    * onLive is called with true when a node has accepted the subscription, and
    * with false when the connection is lost. No events arrive while the
-   * connection is lost. They follow after the next call with true.
+   * connection is lost. They follow after the next call with true. With a
+   * cursor, a first attempt that fails also counts as a lost connection.
    */
   onLive?: (live: boolean) => void;
 
@@ -361,10 +363,11 @@ export class Client {
     loggedOut: AbortSignal,
     request: SignalRequest,
   ): AsyncGenerator<Event, void, undefined> {
+    const start = await o.cursor;
     const updateAway = () => request.update({ away: !!globalThis.document?.hidden }); // Node.js has no document
     updateAway();
 
-    let live = false;
+    let live = start ? undefined : false;
     const setLive = (now: boolean) => {
       if (now !== live) o.onLive?.(now);
       live = now;
@@ -381,7 +384,6 @@ export class Client {
         },
       });
     const options = {
-      cursor: o.cursor,
       signal: o.signal ? anySignal(o.signal, loggedOut) : loggedOut,
       request,
       onLost: () => setLive(false),
@@ -389,7 +391,7 @@ export class Client {
 
     globalThis.document?.addEventListener("visibilitychange", updateAway);
     try {
-      for (let cursor = o.cursor ?? ""; ; ) {
+      for (let cursor = start ?? ""; ; ) {
         try {
           for await (const frame of this.#readFrames(token, { ...options, cursor }, open)) {
             wasAccepted = true;

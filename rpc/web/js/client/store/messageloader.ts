@@ -55,8 +55,14 @@ export class MessageLoader {
   loadAround(key: string, seq: bigint): Promise<void> {
     return this.#move(key, async (r) => {
       if (contains(r, seq)) return;
-      const { messages, isAll } = await listMessages(this.#client, r.key, this.#recent, { beforeSeq: seq || 1n });
-      return this.#readAfter(r.key, { messages, complete: isAll, current: false }, seq && seq - 1n);
+      return this.#read(r.key, async () => {
+        const [before, after] = await Promise.all([
+          listMessages(this.#client, r.key, this.#recent, { beforeSeq: seq || 1n }),
+          listMessages(this.#client, r.key, this.#recent, { afterSeq: seq && seq - 1n }),
+        ]);
+        const window = { messages: before.messages, complete: before.isAll, current: after.isAll };
+        return withMessages(window, after.messages);
+      });
     });
   }
 

@@ -5,6 +5,7 @@ import type { Event, Signal } from "../../gen/raftchat/v1/event_pb.ts";
 import { NotificationSettingsSchema, type NotificationSettings } from "../../gen/raftchat/v1/room_pb.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 import { Badge } from "./badge.ts";
+import { listThreads } from "./calls.ts";
 import { MemberMarkers } from "./membermarkers.ts";
 import { MessageLoader } from "./messageloader.ts";
 import { maxSignalMembers, parseThreadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
@@ -12,7 +13,7 @@ import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { OwnMarkers } from "./ownmarkers.ts";
 import { ProfileCache } from "./profiles.ts";
 import { RoomEvents } from "./roomevents.ts";
-import { RoomLoader } from "./roomloader.ts";
+import { RoomLoader, type FirstPage } from "./roomloader.ts";
 import { RoomStore } from "./roomstore.ts";
 import { TaskQueue } from "./tasks.ts";
 import { TypingTracker } from "./typing.ts";
@@ -85,8 +86,8 @@ export class Mirror {
 
   /**
    * The reason why the mirror has ended, such as the end of the session. While
-   * the mirror is loading or lost, it is the last error of the subscription, if
-   * there is one; see {@link EventOptions.onError}.
+   * the mirror is loading or lost, it is the error of the last attempt, if there
+   * is one; see {@link EventOptions.onError}.
    */
   error?: unknown;
 
@@ -98,7 +99,7 @@ export class Mirror {
   #events: Subscription;
   #account?: Account; // of the mirror's own user
   #presences = new Map<string, Presence | undefined>();
-  #loading?: Promise<void>; // the first call of #loadAll
+  #isLost = false; // the connection of the subscription
 
   #tasks: TaskQueue;
   #outbox: Outbox;
@@ -113,8 +114,8 @@ export class Mirror {
   #roomEvents: RoomEvents;
 
   /**
-   * The constructor subscribes to the events of the client's session, and
-   * starts to load the rooms. Call {@link close} to end the subscription.
+   * The constructor starts to load the rooms, and subscribes to the events of
+   * the client's session. Call {@link close} to end the subscription.
    */
   constructor(client: Client, o: MirrorOptions) {
     const { signal } = this.#closed;
@@ -154,7 +155,13 @@ export class Mirror {
       typing: this.#typing,
     });
 
+    // A stream needs up to four round trips to open, so the rooms do not wait
+    // for it. No change is missing, because the stream starts at the cursor of
+    // the first page, and everything else is read after that page.
+    const page = this.#readFirstPage();
+    this.#tasks.run(async () => this.#loadAll(await page)).catch((err) => this.#end(err));
     this.#events = client.events({
+      cursor: page.then(({ cursor }) => cursor),
       signal,
       onLive: (live) => this.#setLive(live),
       onError: (err) => this.#setError(err),
@@ -472,7 +479,7 @@ export class Mirror {
         // New privacy settings may hide or show the read markers.
         return this.#memberMarkers.reload(this.#store.watched);
       case "blocksChanged":
-        return this.#loadAll();
+        return this.#readFirstPage().then((page) => this.#loadAll(page));
       default:
         return this.#roomEvents.apply(event);
     }
@@ -493,38 +500,45 @@ export class Mirror {
 
   #setLive(live: boolean) {
     if (live && this.state !== "ended") this.error = undefined;
-
-    // The rooms are read after the subscription has started, so that no change
-    // is missing.
-    if (live) this.#loading ??= this.#tasks.run(() => this.#loadAll()).catch((err) => this.#end(err));
+    this.#isLost = !live;
     if (this.state === "loading") return;
 
     this.#setState(live ? "live" : "lost");
     if (live) this.#outbox.restore(); // a tab may have closed without a connection
   }
 
+  #readFirstPage(): Promise<FirstPage> {
+    return this.#tasks.retry(() =>
+      this.#rooms.readFirstPage(this.#closed.signal).catch((err) => {
+        if (this.state === "loading") this.#setError(err);
+        throw err;
+      }),
+    );
+  }
+
   /**
-   * #loadAll reads the first page of rooms and everything else that the mirror
-   * holds. The mirror needs that at the start, and after a change of the
+   * #loadAll stores the first page of rooms, and reads everything else that the
+   * mirror holds. The mirror needs that at the start, and after a change of the
    * blocked users, which affects all rooms.
    */
-  async #loadAll() {
+  async #loadAll(page: FirstPage) {
     const { accounts } = this.#client;
-    const [page, own, blocked] = await Promise.all([
-      this.#rooms.readFirstPage(),
+    const [threads = [], own, blocked] = await Promise.all([
+      this.#tasks.retryOptional(() => listThreads(this.#client, "")),
       this.#tasks.retryOptional(() => accounts.getOwnAccount({})),
       this.#tasks.retryOptional(() => accounts.listBlockedAccounts({})),
     ]);
 
     this.#account = own?.account;
     this.blocked = blocked?.users ?? [];
-    this.#rooms.setFirstPage(page);
+    this.#rooms.setFirstPage(page, threads);
 
     if (this.state === "loading") {
-      this.#setState("live");
+      if (!this.#isLost) this.error = undefined;
+      this.#setState(this.#isLost ? "lost" : "live");
       this.#outbox.restore();
     }
-    this.#rooms.loadRootsLater(page.threads);
+    this.#rooms.loadRootsLater(threads);
   }
 
   #setError(err: unknown) {

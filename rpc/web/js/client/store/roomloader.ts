@@ -26,11 +26,11 @@ interface RoomLoaderOptions {
   onFailure: (err: unknown) => void;
 }
 
-/** FirstPage has the newest rooms, and all threads that the user follows. */
-interface FirstPage {
+/** FirstPage has the newest rooms. */
+export interface FirstPage {
   rooms: Room[];
-  threads: Room[];
   nextPageToken: string;
+  cursor: string;
 
   /** The keys of the loaded rooms that the page does not include. */
   omitted: Set<string>;
@@ -70,21 +70,21 @@ export class RoomLoader {
    * readFirstPage changes nothing, so that the caller can wait for other data,
    * too. Pass the result to setFirstPage in the same task.
    */
-  async readFirstPage(): Promise<FirstPage> {
+  async readFirstPage(signal: AbortSignal): Promise<FirstPage> {
     const loaded = this.#store.rooms.map((r) => r.key);
     const pageSize = Math.max(this.#pageSize, loaded.length);
-    const [{ rooms, nextPageToken }, threads = []] = await Promise.all([
-      this.#tasks.retry(() => this.#client.rooms.listRooms({ pageSize })),
-      this.#tasks.retryOptional(() => listThreads(this.#client, "")),
-    ]);
+    const { rooms, nextPageToken, cursor } = await this.#client.rooms.listRooms({ pageSize }, { signal });
 
     const omitted = new Set(loaded);
     for (const { id } of rooms) omitted.delete(id);
-    return { rooms, threads, nextPageToken, omitted };
+    return { rooms, nextPageToken, cursor, omitted };
   }
 
-  /** setFirstPage stores a page, and reloads the omitted and watched rooms. */
-  setFirstPage({ rooms, threads, nextPageToken, omitted }: FirstPage) {
+  /**
+   * setFirstPage stores a page and the followed threads, and reloads the
+   * omitted and watched rooms.
+   */
+  setFirstPage({ rooms, nextPageToken, omitted }: FirstPage, threads: Room[]) {
     for (const room of [...rooms, ...threads]) this.setRoom(room, true);
     this.#nextPage = nextPageToken;
     for (const key of [...omitted, ...this.#store.watched]) this.reload(key, true);

@@ -118,6 +118,7 @@ export class SharedStream {
   /** The cursor of the last frame. */
   #received: string;
   #queue: Post[] = [];
+  #hasPosts = false; // whether any post has arrived
 
   /** The reason why the cluster has rejected the connection. */
   #error?: unknown;
@@ -163,7 +164,7 @@ export class SharedStream {
    * ping gets no response, this tab takes the lock.
    */
   async next(): Promise<Post | undefined> {
-    let pinged = !this.#received; // #start has sent a ping
+    let pinged = !this.#hasPosts; // #start has sent a ping
     while (!this.#signal.aborted) {
       const post = this.#queue.shift();
       if (post) return post;
@@ -286,6 +287,7 @@ export class SharedStream {
   }
 
   #add(post: Post) {
+    this.#hasPosts = true;
     if (post.frame && isAfter(post.frame.cursor, this.#received)) this.#received = post.frame.cursor;
     if (this.#queue.length < maxQueueLength) this.#queue.push(post);
     this.#notify();
