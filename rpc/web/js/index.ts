@@ -28,6 +28,7 @@ export {
 } from "./client/store/mirroredroom.ts";
 export { countNotifying, isMuted, muteTimeLeft, notificationLevel } from "./client/base/notifications.ts";
 export type { Draft, DraftMentions } from "./client/store/outbox.ts";
+export type { Profile } from "./client/store/profiles.ts";
 export type { TokenFunction } from "./client/transport/renewal.ts";
 export { toKey, toRoom, toThread, toUser } from "./client/base/target.ts";
 export { cleanText } from "./client/base/text.ts";

@@ -106,6 +106,11 @@ export class Files {
     return this.#urls.get(uri);
   }
 
+  /** hasURL reports whether url and show need no further call for a file. */
+  hasURL(uri: string): boolean {
+    return this.#urls.has(uri);
+  }
+
   /**
    * show sets the src of an <img>, <audio> or <video>. If the URL expires or
    * its node fails, show sets a new URL, and a video continues at its position.

@@ -51,6 +51,11 @@ export class URLCache {
     }
   }
 
+  has(uri: string): boolean {
+    const cached = this.#batches.get(uri);
+    return !!cached && this.#isValid(cached);
+  }
+
   #isValid({ time, token }: Batch): boolean {
     return Math.abs(Date.now() - time) < maxAge && token === this.#transport.session.token;
   }

@@ -2,10 +2,15 @@ import type { Client } from "../api/client.ts";
 import { maxUnread } from "./mirroredroom.ts";
 import { countNotifying, muteTimeLeft } from "../base/notifications.ts";
 import { retry } from "../base/retry.ts";
+import type { OwnMarkers } from "./ownmarkers.ts";
+import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
 
 /** The milliseconds for which changes are collected before one call. */
 const countDelay = 1000;
+
+/** After this many calls without a stable result, further calls are paced. */
+const maxQuickRepeats = 3;
 
 /** A timer cannot wait for more than 24 days. */
 const maxDelay = 24 * 3600_000;
@@ -22,7 +27,8 @@ export class Badge {
   #client: Client;
   #store: RoomStore;
   #signal: AbortSignal;
-  #onChange: () => void;
+  #ownMarkers: OwnMarkers;
+  #pacer: Pacer;
 
   /** The unread messages in the rooms that are not loaded. */
   #rest = 0n;
@@ -30,14 +36,16 @@ export class Badge {
   /** The state of the mirror for which #rest was requested. */
   #requested = "";
   #isOutdated = false; // the response to the running call
+  #repeats = 0; // since the last stable result
   #countTimer?: ReturnType<typeof setTimeout>;
   #muteTimer?: ReturnType<typeof setTimeout>;
 
-  constructor(client: Client, store: RoomStore, signal: AbortSignal, onChange: () => void) {
+  constructor(client: Client, store: RoomStore, signal: AbortSignal, o: { ownMarkers: OwnMarkers; pacer: Pacer }) {
     this.#client = client;
     this.#store = store;
     this.#signal = signal;
-    this.#onChange = onChange;
+    this.#ownMarkers = o.ownMarkers;
+    this.#pacer = o.pacer;
     signal.addEventListener("abort", () => [this.#countTimer, this.#muteTimer].forEach(clearTimeout));
   }
 
@@ -69,20 +77,21 @@ export class Badge {
   #watchMutes() {
     const next = this.#store.rooms.reduce((ms, { room }) => Math.min(ms, muteTimeLeft(room) || ms), Infinity);
     clearTimeout(this.#muteTimer);
-    if (next < Infinity) this.#muteTimer = setTimeout(this.#onChange, Math.min(next, maxDelay));
+    if (next < Infinity) this.#muteTimer = setTimeout(() => this.#store.notify(), Math.min(next, maxDelay));
   }
 
   #planCount(delay: number) {
     this.#isOutdated = true;
     this.#countTimer ??= setTimeout(async () => {
-      this.#isOutdated = this.#store.markers.size > 0;
+      await this.#ownMarkers.sendForBadge();
+      this.#isOutdated = this.#ownMarkers.affectsBadge;
       const before = this.#countLoaded();
       const response = await retry(this.#signal, () => this.#client.rooms.getUnreadCount({})).catch(() => undefined);
       this.#countTimer = undefined;
       if (!response || this.#signal.aborted) return; // the loaded rooms still count
 
       // The node may have counted another state than the mirror has.
-      if (this.#isOutdated || before !== this.#countLoaded()) return this.#planCount(countDelay);
+      if (this.#isOutdated || before !== this.#countLoaded()) return this.#repeat();
 
       // A response at the limit is only a lower bound. It stays in effect, and
       // is asked again after the user has read something.
@@ -92,14 +101,27 @@ export class Badge {
 
       // The events of messages that the node has counted may be on their way.
       // So a new share is asked again until two responses agree.
-      if (rest !== this.#rest) this.#planCount(countDelay);
+      if (rest !== this.#rest) this.#repeat();
+      else this.#repeats = 0;
       this.#rest = rest;
-      this.#onChange();
+      this.#store.notify();
     }, delay);
   }
 
-  /** markerMoved tells the badge that the user has read messages. */
-  markerMoved() {
-    if (this.#rest) this.#planCount(countDelay);
+  /** #repeat counts again. A lively room may never allow a stable result. */
+  #repeat() {
+    this.#repeats++;
+    const large = this.#store.rooms.find(({ key }) => this.#store.isLarge(key));
+    if (large && this.#repeats > maxQuickRepeats) this.#planPaced(large.key);
+    else this.#planCount(countDelay);
+  }
+
+  #planPaced(roomId: string) {
+    this.#pacer.run(roomId, "badge", () => this.#planCount(countDelay));
+  }
+
+  /** markerMoved tells the badge that the user has read messages in a room. */
+  markerMoved(roomId: string) {
+    if (this.#rest) this.#planPaced(roomId);
   }
 }

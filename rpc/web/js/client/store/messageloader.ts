@@ -3,6 +3,7 @@ import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { getMessages, listMessages } from "./calls.ts";
 import { awaitsMessages, hasEvents, quotedSeqs, type MirroredRoom } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
+import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
 import type { TaskQueue } from "./tasks.ts";
 import { contains, keepNewest, keepOldest, maxWindowSize, windowSize, withMessages } from "./window.ts";
@@ -17,16 +18,21 @@ export class MessageLoader {
   #store: RoomStore;
   #tasks: TaskQueue;
   #outbox: Outbox;
+  #pacer: Pacer;
   #recent: number; // MirrorOptions.recent
 
   /** The running calls of loadEarlier and loadLater, by direction and key. */
   #moves = new Map<string, Promise<void>>();
 
-  constructor(client: Client, store: RoomStore, tasks: TaskQueue, o: { outbox: Outbox; recent: number }) {
+  /** The IDs of the rooms for which reloadPaced has not finished. */
+  #reloading = new Set<string>();
+
+  constructor(client: Client, store: RoomStore, tasks: TaskQueue, o: { outbox: Outbox; pacer: Pacer; recent: number }) {
     this.#client = client;
     this.#store = store;
     this.#tasks = tasks;
     this.#outbox = o.outbox;
+    this.#pacer = o.pacer;
     this.#recent = o.recent;
   }
 
@@ -91,7 +97,7 @@ export class MessageLoader {
       if (!window) return;
 
       this.#store.update(r.key, window);
-      await this.loadQuoted(r.key).finally(() => this.#store.notify());
+      await this.#loadQuoted(r.key).finally(() => this.#store.notify());
     });
   }
 
@@ -138,31 +144,50 @@ export class MessageLoader {
       outgoing: this.#outbox.get(key),
     });
 
-    await this.loadQuoted(key);
+    await this.#loadQuoted(key);
   }
 
   /** reloadOpen reads the growing messages of a room that has no events. */
-  async reloadOpen(key: string) {
+  reloadOpen(key: string) {
     const r = this.#store.get(key);
-    if (!r || hasEvents(r.room)) return;
-    const seqs = r.messages.filter((m) => m.streamState === StreamState.OPEN).map((m) => m.seq);
-    if (!seqs.length) return;
+    if (!r || hasEvents(r.room) || this.#reloading.has(r.room.id)) return;
 
-    await this.#tasks.run(() => this.reloadSome(r.room.id, seqs));
-    this.#store.notify();
+    const seqs = r.messages.filter((m) => m.streamState === StreamState.OPEN).map((m) => m.seq);
+    if (seqs.length) this.reloadPaced(r.room.id, seqs);
   }
 
-  /** reloadSome reads some messages of a room again. Call it in a task. */
-  async reloadSome(roomId: string, seqs: bigint[]) {
-    const found = await this.#tasks.retryOptional(() => getMessages(this.#client, roomId, seqs));
-    for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
+  /** reloadPaced reads some growing messages of a room again. */
+  reloadPaced(roomId: string, seqs: bigint[]) {
+    const reload = async () => {
+      const found = await this.#tasks.retryOptional(() => getMessages(this.#client, roomId, seqs));
+      this.#reloading.delete(roomId);
+      for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
+      this.#store.notify();
+    };
+
+    this.#reloading.add(roomId);
+    this.#pacer.run(roomId, "texts", () => this.#tasks.run(reload));
   }
 
   /**
-   * loadQuoted reads the older messages to which the loaded messages of a room
+   * addQuoted provides the message to which a new message replies. quoted is
+   * that message, if the event has it.
+   */
+  addQuoted({ roomId, replyTo }: Message, quoted?: Message) {
+    const r = this.#store.get(roomId);
+    const isMissing = r && !r.quoted.has(replyTo) && quotedSeqs(r.messages).has(replyTo);
+    if (!isMissing) return;
+    if (quoted) return this.#store.update(roomId, { quoted: new Map(r.quoted).set(replyTo, quoted) });
+
+    // If the call fails, the reply is shown without the quoted text.
+    this.#pacer.run(roomId, "quotes", () => this.#tasks.run(() => this.#loadQuoted(roomId)).catch(() => {}));
+  }
+
+  /**
+   * #loadQuoted reads the older messages to which the loaded messages of a room
    * reply. Call it in a task.
    */
-  async loadQuoted(key: string) {
+  async #loadQuoted(key: string) {
     const r = this.#store.get(key);
     if (!r) return;
     const seqs = [...quotedSeqs(r.messages)].filter((seq) => !r.quoted.has(seq));

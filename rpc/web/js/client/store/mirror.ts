@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { Client, Subscription } from "../api/client.ts";
 import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
 import type { Event, Signal } from "../../gen/raftchat/v1/event_pb.ts";
+import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { NotificationSettingsSchema, type NotificationSettings } from "../../gen/raftchat/v1/room_pb.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 import { Badge } from "./badge.ts";
@@ -11,7 +12,8 @@ import { MessageLoader } from "./messageloader.ts";
 import { maxSignalMembers, parseThreadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
 import { OwnMarkers } from "./ownmarkers.ts";
-import { ProfileCache } from "./profiles.ts";
+import { Pacer } from "./pacer.ts";
+import { ProfileCache, type Profile } from "./profiles.ts";
 import { RoomEvents } from "./roomevents.ts";
 import { RoomLoader, type FirstPage } from "./roomloader.ts";
 import { RoomStore } from "./roomstore.ts";
@@ -91,19 +93,22 @@ export class Mirror {
    */
   error?: unknown;
 
+  /** The current account of the user, including the privacy settings. */
+  account?: Account;
+
   /** The names of the users whom this user blocks, sorted. */
   blocked: readonly string[] = [];
 
   #client: Client;
   #closed = new AbortController();
   #events: Subscription;
-  #account?: Account; // of the mirror's own user
   #presences = new Map<string, Presence | undefined>();
   #isLost = false; // the connection of the subscription
 
   #tasks: TaskQueue;
   #outbox: Outbox;
   #store: RoomStore;
+  #pacer: Pacer;
   #badge: Badge;
   #typing: TypingTracker;
   #profiles: ProfileCache;
@@ -128,25 +133,32 @@ export class Mirror {
       signal,
       onChange: (key, sent) => this.#roomEvents.updateOutgoing(key, sent),
     });
-    this.#store = new RoomStore(o.user, this.#outbox);
+    this.#store = new RoomStore(o.user, this.#outbox, (messages) => this.addProfiles(messages));
+    this.#pacer = new Pacer((key) => this.isLarge(key), signal);
 
-    this.#badge = new Badge(client, this.#store, signal, () => this.#store.notify());
+    this.#ownMarkers = new OwnMarkers(client, this.#store, this.#pacer, signal);
+    this.#badge = new Badge(client, this.#store, signal, { ownMarkers: this.#ownMarkers, pacer: this.#pacer });
     this.#typing = new TypingTracker(client, (roomId, typing) => this.#store.publish(roomId, { typing }));
-    this.#profiles = new ProfileCache(client, () => this.#store.notify());
-    this.#ownMarkers = new OwnMarkers(client, this.#store, signal);
+    this.#profiles = new ProfileCache(client, this.#pacer, {
+      listMessages: () => this.#store.listMessages(),
+      onChange: () => this.#store.notify(),
+    });
     this.#memberMarkers = new MemberMarkers(client, this.#store, this.#tasks, (user) => this.blocked.includes(user));
 
     this.#messages = new MessageLoader(client, this.#store, this.#tasks, {
       outbox: this.#outbox,
+      pacer: this.#pacer,
       recent: Math.min(o.recent || 50, windowSize / 2),
     });
     this.#rooms = new RoomLoader(client, this.#store, this.#tasks, {
       messages: this.#messages,
       memberMarkers: this.#memberMarkers,
+      ownMarkers: this.#ownMarkers,
+      pacer: this.#pacer,
       pageSize: o.rooms || 50,
       onFailure: (err) => this.#end(err),
     });
-    this.#roomEvents = new RoomEvents(this.#store, this.#tasks, {
+    this.#roomEvents = new RoomEvents(this.#store, {
       rooms: this.#rooms,
       messages: this.#messages,
       memberMarkers: this.#memberMarkers,
@@ -249,19 +261,45 @@ export class Mirror {
   }
 
   /**
-   * profile returns the account of a user, or undefined until the account is
-   * loaded.
+   * profile returns the profile of a user, or undefined until it is loaded.
    *
-   * There are no events for the profiles of other users. So call profile
-   * whenever the program draws a user: the mirror then reads the accounts that
-   * are missing or older than five minutes. The account of the mirror's own
-   * user is always current, and includes the privacy settings.
+   * Messages carry the profiles of their users, but no event reports a change.
+   * So call profile whenever the program draws a user: the mirror then reads
+   * the profiles that are missing or older than five minutes. A mention carries
+   * no picture, so pass picture: false to show only a name without a call.
    *
    * Users choose displayName and avatarUri freely. Always show the unique name,
    * too, and load no pictures from foreign servers without avatarFromHost.
    */
-  profile(user: string): Account | undefined {
-    return user === this.user ? this.#account : this.#profiles.get(user);
+  profile(user: string, { picture = true } = {}): Profile | undefined {
+    return user === this.user ? this.account : this.#profiles.get(user, picture);
+  }
+
+  /**
+   * addProfiles gives {@link profile} the profiles in messages that the program
+   * has just read with the client, such as the results of a search.
+   */
+  addProfiles(messages: readonly Message[]) {
+    this.#profiles.add(messages);
+  }
+
+  /**
+   * isLarge reports whether a room, or the room of a thread, has more than 100
+   * members.
+   */
+  isLarge(key: string): boolean {
+    return this.#store.isLarge(key);
+  }
+
+  /**
+   * pace runs a task that makes a call because of an event in a room. All
+   * members receive that event, and their calls could overload the node. So in
+   * a large room, only the first task of a topic runs immediately. After that,
+   * the newest task of the topic runs about twice a minute. A topic is any
+   * object or symbol. In other rooms, each task runs immediately.
+   */
+  pace(key: string, topic: object | symbol, task: () => unknown) {
+    this.#pacer.run(key, topic, task);
   }
 
   /**
@@ -297,6 +335,7 @@ export class Mirror {
    * its root has expired or is hidden, the mirror reads it every 5 seconds. An
    * archived room has no events either, until a new message makes it active.
    * In both, the mirror reads a message that is being streamed once a second.
+   * In a large room, all these reads follow {@link pace}.
    */
   watch(key: string): () => void {
     key = this.#store.toKey(key);
@@ -311,14 +350,14 @@ export class Mirror {
     let isWatching = true;
     const poll = () => {
       if (!isWatching || this.#closed.signal.aborted) return;
-      if (!this.get(key)?.root) this.refresh(key);
+      if (!this.get(key)?.root) this.#rooms.refreshPaced(key);
       setTimeout(poll, pollInterval);
     };
     if (roomId !== key) setTimeout(poll, pollInterval);
 
-    const pollOpen = async () => {
+    const pollOpen = () => {
       if (!isWatching || this.#closed.signal.aborted) return;
-      await this.#messages.reloadOpen(key);
+      this.#messages.reloadOpen(key);
       setTimeout(pollOpen, openPollInterval);
     };
     setTimeout(pollOpen, openPollInterval);
@@ -326,6 +365,7 @@ export class Mirror {
     return () => {
       if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
       isWatching = false;
+      void this.#ownMarkers.send(this.get(key)?.room.id ?? "");
       if (!this.#store.watched.includes(key)) this.#messages.closeWindow(key);
       this.#store.removeIfUnused(key);
     };
@@ -385,7 +425,9 @@ export class Mirror {
   /**
    * markRead moves the read marker of the user forward to a message, by default
    * to the last one. The copy changes immediately, and the cluster receives the
-   * marker about a second later.
+   * marker about a second later. In a large room, further markers follow
+   * {@link pace}. A waiting marker is sent when the program stops watching the
+   * room, when the page is hidden, and when the mirror is closed.
    *
    * A window drops old messages only when it knows where the reader is: more
    * than 200 messages before a new marker. Without markers, it stops being
@@ -475,7 +517,7 @@ export class Mirror {
     const { kind } = event;
     switch (kind.case) {
       case "accountChanged":
-        this.#account = kind.value;
+        this.account = kind.value;
         // New privacy settings may hide or show the read markers.
         return this.#memberMarkers.reload(this.#store.watched);
       case "blocksChanged":
@@ -529,7 +571,7 @@ export class Mirror {
       this.#tasks.retryOptional(() => accounts.listBlockedAccounts({})),
     ]);
 
-    this.#account = own?.account;
+    this.account = own?.account;
     this.blocked = blocked?.users ?? [];
     this.#rooms.setFirstPage(page, threads);
 

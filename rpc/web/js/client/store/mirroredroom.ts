@@ -8,7 +8,7 @@ import { byteLength, cutAfter } from "../base/text.ts";
 /** The number at which a node stops the counts of a room. */
 export const maxUnread = 100n;
 
-/** Rooms with more members than this have no signals. */
+/** Rooms with more members than this are large, and have no signals. */
 export const maxSignalMembers = 100;
 
 /**
@@ -224,7 +224,8 @@ export function mayChangeCounts(room: Room, m: Message, user: string, reactor?: 
   if (!m.revision && !m.deleteTime) return false;
   // An event with the user's own reactions may stand for several changes.
   if (reactor && reactor !== user) return false;
-  return m.seq > room.readSeq || room.unreadMentions > 0n || isMentioned(m, user);
+  const deletesUnread = !!m.deleteTime && m.seq > room.readSeq;
+  return deletesUnread || room.unreadMentions > 0n || isMentioned(m, user);
 }
 
 /**
@@ -245,14 +246,17 @@ export function withPendingMarker(room: Room, seq: bigint): Room {
  */
 export const awaitsMessages = ({ room, last }: MirroredRoom) => (room.lastMessage?.seq ?? 0n) > (last?.seq ?? 0n);
 
+/** hasAllAfter reports whether the window has all messages after a number. */
+export const hasAllAfter = (r: MirroredRoom, seq: bigint) =>
+  r.current && !awaitsMessages(r) && r.messages[0]?.seq <= seq;
+
 /**
  * withPartlyRead returns the room of r after the user has read up to a message
  * that is not the last one.
  */
 export function withPartlyRead(r: MirroredRoom, seq: bigint, user: string): Room {
   const room = withPendingMarker(r.room, seq);
-  const hasAllUnread = r.current && !awaitsMessages(r) && r.messages[0]?.seq <= seq;
-  if (!hasAllUnread) return room;
+  if (!hasAllAfter(r, seq)) return room;
 
   const unread = r.messages.filter((m) => m.seq > seq && m.sender !== user && !m.silent && !m.deleteTime);
   const count = ({ length }: Message[]) => BigInt(Math.min(length, Number(maxUnread)));
@@ -267,6 +271,10 @@ export function withAppended(m: Message, { offset, text }: MessageAppended): Mes
   const known = byteLength(m.text) - offset;
   return known < 0 ? undefined : { ...m, text: m.text + cutAfter(text, known)[1] };
 }
+
+/** heldMessages returns the messages in all fields of a room. */
+export const heldMessages = (r: MirroredRoom): Message[] =>
+  [r.root, ...r.quoted.values(), ...r.messages, r.last].filter((m) => !!m);
 
 /** quotedSeqs returns the numbers of the quoted messages that a list lacks. */
 export function quotedSeqs(messages: readonly Message[]): Set<bigint> {

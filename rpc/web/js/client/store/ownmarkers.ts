@@ -1,5 +1,7 @@
 import type { Client } from "../api/client.ts";
+import { countNotifying } from "../base/notifications.ts";
 import { awaitsMessages, withMarker, withPartlyRead } from "./mirroredroom.ts";
+import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
 import { keepNewest, windowSize } from "./window.ts";
 
@@ -16,17 +18,32 @@ const markerDelay = 1000;
 export class OwnMarkers {
   #client: Client;
   #store: RoomStore;
+  #pacer: Pacer;
 
-  constructor(client: Client, store: RoomStore, signal: AbortSignal) {
+  // These fields are by Room.id.
+  #planned = new Set<string>(); // markerDelay is running
+  #calls = new Map<string, { seq: bigint; done: Promise<void> }>();
+  #badgeMarkers = new Map<string, bigint>(); // pending, and have lowered the badge
+
+  constructor(client: Client, store: RoomStore, pacer: Pacer, signal: AbortSignal) {
     this.#client = client;
     this.#store = store;
+    this.#pacer = pacer;
 
     // A page that is closed or reloaded would lose the markers that still wait.
     const sendAll = () => {
-      if (!document.hidden) return;
-      for (const roomId of [...store.markers.keys()]) void this.send(roomId);
+      for (const roomId of store.markers.keys()) void this.send(roomId);
     };
-    globalThis.document?.addEventListener("visibilitychange", sendAll, { signal });
+    const sendIfHidden = () => {
+      if (document.hidden) sendAll();
+    };
+    globalThis.document?.addEventListener("visibilitychange", sendIfHidden, { signal });
+    signal.addEventListener("abort", sendAll);
+  }
+
+  /** Whether the cluster may still count messages that have left the badge. */
+  get affectsBadge(): boolean {
+    return this.#badgeMarkers.size > 0;
   }
 
   /** markRead implements Mirror.markRead. */
@@ -41,13 +58,30 @@ export class OwnMarkers {
     const clearsUnread = isAll && room.unread > 0n;
     if (marker <= room.readSeq && !clearsUnread) return;
 
-    if (!this.#store.markers.has(room.id)) setTimeout(() => this.send(room.id), markerDelay);
+    const read = isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.#store.user);
+    if (countNotifying(read) !== countNotifying(room)) this.#badgeMarkers.set(room.id, marker);
+    if (!this.#store.markers.has(room.id)) this.#plan(room.id);
     this.#store.markers.set(room.id, marker);
 
     this.#store.publish(key, {
       ...keepNewest(r, windowSize + r.messages.filter((m) => m.seq > marker).length),
-      room: isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.#store.user),
+      room: read,
     });
+  }
+
+  #plan(roomId: string) {
+    if (this.#planned.has(roomId)) return;
+
+    this.#planned.add(roomId);
+    setTimeout(() => {
+      this.#planned.delete(roomId);
+      this.#pacer.run(roomId, "marker", () => this.send(roomId));
+    }, markerDelay);
+  }
+
+  /** sendForBadge sends the pending markers that have lowered the badge. */
+  async sendForBadge() {
+    await Promise.all([...this.#badgeMarkers.keys()].map((roomId) => this.send(roomId)));
   }
 
   /** send sends the pending marker of a room now, if there is one. */
@@ -55,9 +89,17 @@ export class OwnMarkers {
     const seq = this.#store.markers.get(roomId);
     if (!seq) return;
 
+    if (this.#calls.get(roomId)?.seq !== seq) this.#calls.set(roomId, { seq, done: this.#call(roomId, seq) });
+    await this.#calls.get(roomId)!.done;
+  }
+
+  async #call(roomId: string, seq: bigint) {
     // After a failure, the marker for the next message makes up for this one.
     await this.#client.messages.markRead({ roomId, seq }).catch(() => {});
+
+    if (this.#calls.get(roomId)?.seq === seq) this.#calls.delete(roomId);
+    if ((this.#badgeMarkers.get(roomId) ?? 0n) <= seq) this.#badgeMarkers.delete(roomId);
     if (this.#store.markers.get(roomId) === seq) this.#store.markers.delete(roomId);
-    else setTimeout(() => this.send(roomId), markerDelay);
+    else this.#plan(roomId);
   }
 }

@@ -1,47 +1,134 @@
 import type { Client } from "../api/client.ts";
 import { retryable } from "../base/errors.ts";
-import type { Account } from "../../gen/raftchat/v1/account_pb.ts";
+import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
+import type { Profile as MessageProfile } from "../../gen/raftchat/v1/profile_pb.ts";
+import type { Pacer } from "./pacer.ts";
 
 /**
- * The milliseconds after which an account is read again. There are no events
- * for the profiles of other users.
+ * The milliseconds after which a profile is read again. There are no events for
+ * the profiles of other users.
  */
 const maxAge = 300_000;
 const batchSize = 100; // limit of BatchGetAccounts
 
+/** The cache drops its unused entries whenever it has grown by this many. */
+const maxGrowth = 1000;
+
+const fields = ["name", "displayName", "avatarUri", "kind", "nameIsId", "avatarFromHost"] as const;
+
+/** Profile has the fields of an Account that are needed to show its user. */
+export type Profile = Pick<MessageProfile, (typeof fields)[number]>;
+
+interface Entry {
+  profile?: Profile;
+
+  /** The time at which the profile was received or requested, or 0. */
+  time: number;
+
+  /** The same time for the picture, which the profile of a mention lacks. */
+  pictureTime: number;
+
+  /** The room of the last message that has named the user, or "". */
+  roomId: string;
+
+  /** Whether the program has asked for the profile since the last eviction. */
+  isUsed?: boolean;
+
+  /** Whether a read waits for the turn of the room. */
+  isWaiting?: boolean;
+}
+
+interface ProfileCacheOptions {
+  /** listMessages returns all messages that the program may be showing. */
+  listMessages: () => Message[];
+  onChange: () => void;
+}
+
 /**
- * ProfileCache holds the accounts that a program has asked for. It calls the
- * cluster only after the program has asked for an account.
+ * ProfileCache holds the profiles that messages carry. It calls the cluster
+ * only if the program asks for a profile that is missing or old.
  */
 export class ProfileCache {
   #client: Client;
-  #onChange: () => void;
-  #entries = new Map<string, { account?: Account; requestTime: number }>();
+  #pacer: Pacer;
+  #options: ProfileCacheOptions;
+  #entries = new Map<string, Entry>();
+  #maxEntries = maxGrowth;
   #wanted: string[] = []; // names for the next call
+  #asking = new Set<string>(); // rooms whose waiting entries are being collected
 
-  constructor(client: Client, onChange: () => void) {
+  /**
+   * The messages whose profiles were added. The copies of a message share its
+   * list of mentions, so that list stands for the message.
+   */
+  #added = new WeakSet<object>();
+
+  constructor(client: Client, pacer: Pacer, o: ProfileCacheOptions) {
     this.#client = client;
-    this.#onChange = onChange;
+    this.#pacer = pacer;
+    this.#options = o;
+  }
+
+  /** add takes the profiles of the messages that it has not seen before. */
+  add(messages: readonly Message[]) {
+    for (const m of messages) {
+      if (this.#added.has(m.mentions)) continue;
+      this.#added.add(m.mentions);
+
+      for (const name of [m.sender, ...m.mentions]) this.#ensureEntry(name).roomId = m.roomId;
+      for (const profile of m.mentionProfiles) this.#setWithoutPicture(profile);
+      if (m.senderProfile) this.#set(m.sender, m.senderProfile);
+    }
+    this.#evict();
   }
 
   /**
-   * get returns an account from the cache. If the account is missing or old,
-   * the cache reads it in the background, and then calls onChange.
+   * get returns a profile from the cache. If the profile is missing or old, the
+   * cache reads it in the background, and then calls onChange.
    */
-  get(name: string): Account | undefined {
-    const entry = this.#entries.get(name);
-    const needsRead = !entry || Date.now() - entry.requestTime > maxAge;
-    if (name && needsRead) {
-      this.#entries.set(name, { ...entry, requestTime: Date.now() });
-      this.#wanted.push(name);
-      if (this.#wanted.length === 1) queueMicrotask(() => this.#loadWanted());
-    }
-    return entry?.account;
+  get(name: string, needsPicture: boolean): Profile | undefined {
+    if (!name) return undefined;
+    const entry = this.#ensureEntry(name);
+    entry.isUsed = true;
+
+    const time = needsPicture ? entry.pictureTime : entry.time;
+    if (Date.now() - time <= maxAge) return entry.profile;
+
+    // A sender comes with a picture, so no message is the cause of this read.
+    const lacksPicture = needsPicture && !time;
+    if (lacksPicture || !entry.roomId) this.#request(name);
+    else this.#requestPaced(entry);
+    return entry.profile;
+  }
+
+  /** #requestPaced reads the newest waiting profiles of a room in one call. */
+  #requestPaced(entry: Entry) {
+    const { roomId } = entry;
+    entry.isWaiting = true;
+    if (this.#asking.has(roomId)) return;
+
+    const requestWaiting = () => {
+      const waiting = [...this.#entries].filter(([, e]) => e.isWaiting && e.roomId === roomId);
+      for (const [, e] of waiting) e.isWaiting = false;
+      // The program asks for the others again if it still shows them.
+      for (const [name] of waiting.slice(-batchSize)) this.#request(name);
+    };
+
+    this.#asking.add(roomId);
+    queueMicrotask(() => {
+      this.#asking.delete(roomId);
+      this.#pacer.run(roomId, "profiles", requestWaiting);
+    });
+  }
+
+  #request(name: string) {
+    this.#setTime(name, Date.now());
+    this.#wanted.push(name);
+    if (this.#wanted.length === 1) queueMicrotask(() => this.#loadWanted());
   }
 
   async #loadWanted() {
-    for (const [name, { requestTime }] of this.#entries)
-      if (Date.now() - requestTime > 2 * maxAge) this.#entries.delete(name);
+    this.#evict();
 
     const wanted = this.#wanted.splice(0);
     while (wanted.length) {
@@ -49,18 +136,51 @@ export class ProfileCache {
       const response = await this.#client.accounts.batchGetAccounts({ names }).catch((err) => {
         // After a rejection, the accounts are read again after maxAge. After
         // an outage or a failure of the token function, the next get does so.
-        if (retryable(err)) for (const name of [...names, ...wanted]) this.#expire(name);
+        if (retryable(err)) for (const name of [...names, ...wanted]) this.#setTime(name, 0);
       });
       if (!response) return;
 
-      const requestTime = Date.now();
-      for (const name of names)
-        this.#entries.set(name, { account: response.accounts.find((a) => a.name === name), requestTime });
-      this.#onChange();
+      const accounts = new Map(response.accounts.map((a) => [a.name, a]));
+      for (const name of names) this.#set(name, accounts.get(name));
+      this.#options.onChange();
     }
   }
 
-  #expire(name: string) {
-    this.#entries.set(name, { ...this.#entries.get(name), requestTime: Date.now() - maxAge - 1 });
+  /** #evict keeps the profiles that the program uses, and those of messages. */
+  #evict() {
+    if (this.#entries.size <= this.#maxEntries) return;
+
+    const named = new Set(this.#options.listMessages().flatMap((m) => [m.sender, ...m.mentions]));
+    for (const [name, entry] of this.#entries) {
+      if (!entry.isUsed && !named.has(name)) this.#entries.delete(name);
+      entry.isUsed = false;
+    }
+    this.#maxEntries = this.#entries.size + maxGrowth;
   }
+
+  #set(name: string, profile?: Profile) {
+    replaceProfile(this.#ensureEntry(name), profile);
+    this.#setTime(name, Date.now());
+  }
+
+  #setWithoutPicture(profile: Profile) {
+    const entry = this.#ensureEntry(profile.name);
+    const { avatarUri, avatarFromHost } = entry.profile ?? profile;
+    replaceProfile(entry, { ...profile, avatarUri, avatarFromHost });
+    entry.time = Date.now();
+  }
+
+  #setTime(name: string, time: number) {
+    Object.assign(this.#ensureEntry(name), { time, pictureTime: time, isWaiting: false });
+  }
+
+  #ensureEntry(name: string): Entry {
+    if (!this.#entries.has(name)) this.#entries.set(name, { time: 0, pictureTime: 0, roomId: "" });
+    return this.#entries.get(name)!;
+  }
+}
+
+/** replaceProfile keeps an equal object, so that nothing is drawn again. */
+function replaceProfile(entry: Entry, profile?: Profile) {
+  if (fields.some((field) => entry.profile?.[field] !== profile?.[field])) entry.profile = profile;
 }

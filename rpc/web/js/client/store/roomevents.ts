@@ -11,11 +11,18 @@ import { MemberRole, type Room } from "../../gen/raftchat/v1/room_pb.ts";
 import type { Badge } from "./badge.ts";
 import type { MemberMarkers } from "./membermarkers.ts";
 import type { MessageLoader } from "./messageloader.ts";
-import { mayChangeCounts, threadKey, withAppended, withMarker, withMessage } from "./mirroredroom.ts";
+import {
+  hasAllAfter,
+  mayChangeCounts,
+  threadKey,
+  withAppended,
+  withMarker,
+  withMessage,
+  withPartlyRead,
+} from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
 import type { RoomLoader } from "./roomloader.ts";
 import type { RoomStore } from "./roomstore.ts";
-import type { TaskQueue } from "./tasks.ts";
 import type { TypingTracker } from "./typing.ts";
 
 interface RoomEventsOptions {
@@ -30,11 +37,11 @@ interface RoomEventsOptions {
 /**
  * RoomEvents applies the events of rooms and messages to the store of a Mirror.
  * It makes no calls itself. If an event does not contain enough data, it asks a
- * loader to read the room or the message again.
+ * loader to read the room or the message again. That read must be paced if all
+ * members receive the event; see Pacer.
  */
 export class RoomEvents {
   #store: RoomStore;
-  #tasks: TaskQueue;
   #rooms: RoomLoader;
   #messages: MessageLoader;
   #memberMarkers: MemberMarkers;
@@ -42,9 +49,8 @@ export class RoomEvents {
   #badge: Badge;
   #typing: TypingTracker;
 
-  constructor(store: RoomStore, tasks: TaskQueue, o: RoomEventsOptions) {
+  constructor(store: RoomStore, o: RoomEventsOptions) {
     this.#store = store;
-    this.#tasks = tasks;
     this.#rooms = o.rooms;
     this.#messages = o.messages;
     this.#memberMarkers = o.memberMarkers;
@@ -54,10 +60,10 @@ export class RoomEvents {
   }
 
   /** apply changes the store according to an event. Call it in a task. */
-  apply({ kind }: Event) {
+  apply({ kind, quotedMessage }: Event) {
     switch (kind.case) {
       case "message":
-        return this.#addMessage(kind.value);
+        return this.#addMessage(kind.value, quotedMessage);
       case "messageChanged":
         return this.#replaceMessage(kind.value.message!, kind.value.userReactions);
       case "messageAppended":
@@ -93,7 +99,7 @@ export class RoomEvents {
     this.#store.publish(key, { outgoing: this.#outbox.get(key) });
   }
 
-  #addMessage(m: Message) {
+  #addMessage(m: Message, quoted?: Message) {
     const r = this.#store.get(m.roomId);
     if (!r) return this.#rooms.reload(m.roomId, true);
 
@@ -108,8 +114,7 @@ export class RoomEvents {
 
     this.#typing.removeUser(m.roomId, m.sender);
     this.#memberMarkers.move(key, m.sender, m.seq);
-    // If the call fails, the reply is shown without the quoted text.
-    if (m.replyTo) void this.#tasks.run(() => this.#messages.loadQuoted(key)).catch(() => {});
+    if (m.replyTo) this.#messages.addQuoted(m, quoted);
   }
 
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
@@ -128,9 +133,9 @@ export class RoomEvents {
 
     if (thread && m.threadId) {
       this.#store.setThreadId(thread.key, m.threadId);
-      this.#rooms.refresh(thread.key);
+      this.#rooms.refreshPaced(thread.key);
     }
-    if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#rooms.reload(r.key);
+    if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#rooms.reloadPaced(m.roomId);
   }
 
   /**
@@ -145,35 +150,43 @@ export class RoomEvents {
       return longer ?? m;
     });
 
-    if (hasGap) return this.#messages.reloadSome(appended.roomId, [appended.seq]);
+    if (hasGap) this.#messages.reloadPaced(appended.roomId, [appended.seq]);
   }
 
   #hideMessages({ roomId, seqs }: MessagesHidden) {
-    const r = this.#store.get(roomId);
-    const isShown = (m?: Message) => !!m && !seqs.includes(m.seq);
-    this.#store.update(roomId, { messages: r?.messages.filter(isShown), last: [r?.last].find(isShown) });
-    this.#store.forgetQuoted(roomId, (seq) => seqs.includes(seq));
-    for (const seq of seqs) this.#store.update(threadKey({ roomId, seq }), { root: undefined });
-
+    this.#dropMessages(roomId, (seq) => seqs.includes(seq));
     this.#rooms.reload(roomId);
   }
 
-  #moveMarker({ roomId, seq }: MarkerMoved) {
-    this.#badge.markerMoved();
+  /** #dropMessages removes the messages that the user can no longer read. */
+  #dropMessages(roomId: string, isGone: (seq: bigint) => boolean) {
+    const r = this.#store.get(roomId);
+    const isShown = (m?: Message) => !!m && !isGone(m.seq);
+    this.#store.update(roomId, { messages: r?.messages.filter(isShown), last: [r?.last].find(isShown) });
+    this.#store.forgetQuoted(roomId, isGone);
 
-    const room = this.#store.get(roomId)?.room;
-    if (!room) {
+    for (const { key, root } of this.#store.selectThreads(roomId))
+      if (root && isGone(root.seq)) this.#store.update(key, { root: undefined });
+  }
+
+  #moveMarker({ roomId, seq }: MarkerMoved) {
+    this.#badge.markerMoved(roomId);
+
+    const r = this.#store.get(roomId);
+    if (!r) {
       if (this.#rooms.hasNextPage) this.#rooms.reload(roomId);
       return;
     }
 
+    const { room } = r;
     const hasMoved = seq > room.readSeq;
-    if (hasMoved && seq >= room.lastSeq) {
-      this.#store.update(roomId, { room: withMarker(room, seq) });
-    } else if (hasMoved || room.unread) {
-      // Even a marker that stays clears the mentions that edits have added.
-      this.#rooms.reload(roomId);
-    }
+    if (hasMoved && seq >= room.lastSeq) return this.#store.update(roomId, { room: withMarker(room, seq) });
+    if (!hasMoved && !room.unread) return;
+
+    const marker = hasMoved ? seq : room.readSeq;
+    this.#store.update(roomId, { room: withPartlyRead(r, marker, this.#store.user) });
+    // Only the node knows which of the mentions that edits have added remain.
+    if (room.unreadMentions || !hasAllAfter(r, marker)) this.#rooms.reloadPaced(roomId);
   }
 
   /**
@@ -184,9 +197,11 @@ export class RoomEvents {
     const room = this.#store.get(changed.id)?.room;
     // Events were omitted for the messages that become readable.
     const togglesHistory = !room?.rules?.hideHistory !== !changed.rules?.hideHistory;
-    if (!room || imported || togglesHistory) return this.#rooms.reload(changed.id, true);
-    // Only the node knows the counts after messages have expired.
-    if (room.firstSeq !== changed.firstSeq || changed.deleteTime) return this.#rooms.reload(changed.id);
+    if (!room || togglesHistory) return this.#rooms.reload(changed.id, true);
+    if (changed.deleteTime) return this.#rooms.reload(changed.id);
+
+    if (imported) this.#rooms.reloadPaced(room.id, true);
+    if (room.firstSeq !== changed.firstSeq) this.#expireMessages(changed);
 
     const { name, displayName, topic, avatarUri, data, rules, members } = changed;
     this.#store.update(room.id, { room: { ...room, name, displayName, topic, avatarUri, data, rules, members } });
@@ -195,17 +210,24 @@ export class RoomEvents {
     this.#memberMarkers.reload([room.id]);
   }
 
+  #expireMessages({ id, firstSeq }: Room) {
+    this.#dropMessages(id, (seq) => seq < firstSeq);
+    // Only the node knows the counts, and the threads that have remained.
+    this.#rooms.reloadPaced(id);
+  }
+
   #changeMember({ roomId, member }: MemberChanged) {
+    // The event lacks the old role, so only the node knows the member count.
+    if (member!.name !== this.#store.user) return this.#rooms.reloadPaced(roomId);
+
     // The user may have left the room and joined it again. The events
     // between never arrive, so the old messages may be stale. A user who
     // joins has the role MEMBER. With another role that case is rare, so
     // the old messages remain until the new messages are read.
-    const isOwn = member!.name === this.#store.user;
-    if (isOwn && member!.role === MemberRole.MEMBER)
+    if (member!.role === MemberRole.MEMBER)
       this.#store.update(roomId, { messages: [], complete: false, current: true });
 
-    // The number of members may have changed, too.
-    this.#rooms.reload(roomId, isOwn);
+    this.#rooms.reload(roomId, true);
   }
 
   #changeSettings({ roomId, notificationSettings }: SettingsChanged) {

@@ -14,12 +14,16 @@ import {
   threadKey,
   type MirroredRoom,
 } from "./mirroredroom.ts";
+import type { OwnMarkers } from "./ownmarkers.ts";
+import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
 import { reloadDelay, type TaskQueue } from "./tasks.ts";
 
 interface RoomLoaderOptions {
   messages: MessageLoader;
   memberMarkers: MemberMarkers;
+  ownMarkers: OwnMarkers;
+  pacer: Pacer;
   pageSize: number; // MirrorOptions.rooms
 
   /** onFailure is called if a stale room can be neither read nor dropped. */
@@ -46,6 +50,8 @@ export class RoomLoader {
   #tasks: TaskQueue;
   #messages: MessageLoader;
   #memberMarkers: MemberMarkers;
+  #ownMarkers: OwnMarkers;
+  #pacer: Pacer;
   #pageSize: number;
   #onFailure: (err: unknown) => void;
   #nextPage = ""; // token of the rooms that are not loaded
@@ -62,6 +68,8 @@ export class RoomLoader {
     this.#tasks = tasks;
     this.#messages = o.messages;
     this.#memberMarkers = o.memberMarkers;
+    this.#ownMarkers = o.ownMarkers;
+    this.#pacer = o.pacer;
     this.#pageSize = o.pageSize;
     this.#onFailure = o.onFailure;
   }
@@ -138,6 +146,23 @@ export class RoomLoader {
   refresh(key: string) {
     const r = this.#store.get(key);
     if (r && !hasEvents(r.room)) this.reload(r.key, true);
+  }
+
+  /** refreshPaced is refresh for a cause that all members have in common. */
+  refreshPaced(key: string) {
+    const roomId = this.#store.get(key)?.room.id || key;
+    this.#pacer.run(roomId, "refresh", () => this.refresh(key));
+  }
+
+  /** reloadPaced is reload for a cause that all members have in common. */
+  reloadPaced(roomId: string, withMessages = false) {
+    if (!this.#store.isLarge(roomId)) return this.reload(roomId, withMessages);
+
+    this.#pacer.run(roomId, withMessages ? "messages" : "room", async () => {
+      // The node would otherwise count mentions that the user has read long ago.
+      await this.#ownMarkers.send(roomId);
+      this.reload(roomId, withMessages);
+    });
   }
 
   /** reload schedules a new read of a room after reloadDelay. */

@@ -7,8 +7,10 @@ import {
   createThread,
   hasEvents,
   hasSameAccess,
+  heldMessages,
   initialMessages,
   keepQuoted,
+  maxSignalMembers,
   parseThreadKey,
   roomKey,
   threadKey,
@@ -46,10 +48,13 @@ export class RoomStore {
   #sorted: { rooms?: readonly MirroredRoom[]; threads?: readonly MirroredRoom[] } = {};
   #outbox: Outbox;
   #listeners = new Set<(event?: Event) => void>();
+  #onMessages: (messages: Message[]) => void;
 
-  constructor(user: string, outbox: Outbox) {
+  /** onMessages receives the messages of a room after each of its changes. */
+  constructor(user: string, outbox: Outbox, onMessages: (messages: Message[]) => void) {
     this.user = user;
     this.#outbox = outbox;
+    this.#onMessages = onMessages;
   }
 
   subscribe(listener: (event?: Event) => void): () => void {
@@ -79,6 +84,17 @@ export class RoomStore {
 
   get(keyOrId: string): MirroredRoom | undefined {
     return this.#rooms.get(this.toKey(keyOrId));
+  }
+
+  /** isLarge implements Mirror.isLarge. */
+  isLarge(key: string): boolean {
+    const room = this.get(key)?.room;
+    if (room?.threadRoot) return this.isLarge(room.threadRoot.roomId);
+    return !!room && room.members > maxSignalMembers;
+  }
+
+  listMessages(): Message[] {
+    return [...this.#rooms.values()].flatMap(heldMessages);
   }
 
   /** require is like get, but throws an error if the room is missing. */
@@ -138,8 +154,13 @@ export class RoomStore {
 
   #add(r: MirroredRoom) {
     this.#lost.delete(r.key);
-    this.#rooms.set(r.key, { ...r, outgoing: this.#outbox.get(r.key) });
+    this.#set({ ...r, outgoing: this.#outbox.get(r.key) });
+  }
+
+  #set(r: MirroredRoom) {
+    this.#rooms.set(r.key, r);
     this.#sorted = {};
+    this.#onMessages(heldMessages(r));
   }
 
   /** update changes a room if the mirror has it. */
@@ -154,8 +175,7 @@ export class RoomStore {
     if (change.messages && !change.quoted) next.quoted = keepQuoted(r, next.messages);
     if (next.current) next.last = next.messages.at(-1);
 
-    this.#rooms.set(r.key, next);
-    this.#sorted = {};
+    this.#set(next);
   }
 
   /**

@@ -311,7 +311,10 @@ function post<I extends DescMessage, O extends DescMessage>(
   request: MessageShape<I>,
   { headers, signal, watchdog }: Attempt,
 ): Promise<UnaryResponse<I, O>> {
-  const transport = createConnectTransport({ baseUrl, useBinaryFormat: true, fetch: watchdog.fetch });
+  // A page sends its last read marker while it is being closed.
+  const keepalive = method.name === "MarkRead";
+  const fetch: typeof watchdog.fetch = (url, init) => watchdog.fetch(url, { ...init, keepalive });
+  const transport = createConnectTransport({ baseUrl, useBinaryFormat: true, fetch });
   return transport.unary(method, signal, undefined, headers, request);
 }
 

@@ -19,7 +19,7 @@ const downloadLifeMs = 60_000;
 export async function editProfile(from: Element) {
   const root = from.getRootNode();
   const { accounts } = session.client;
-  const account = session.mirror.profile(session.user) ?? (await accounts.getOwnAccount({})).account!;
+  const account = session.mirror.account ?? (await accounts.getOwnAccount({})).account!;
 
   const checkbox = (name: keyof Privacy, key: keyof Strings, hint: keyof Strings) => ({
     name,
@@ -99,7 +99,7 @@ class OwnAvatar extends ChatElement {
       <input type="file" accept="image/*" hidden @change=${this.#choose} />
       <button type="button" class="button" @click=${pick}>${t("profilePicture")}</button>
       ${
-        session.mirror.profile(session.user)?.avatarUri
+        session.mirror.account?.avatarUri
           ? html`<button type="button" class="button" @click=${remove}>${t("profileNoPicture")}</button>`
           : nothing
       }

@@ -16,6 +16,7 @@ import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
 import { isDirect, maySend, renderSign, title } from "../core/room.ts";
 import { lateTime, listRows } from "../message/rows.ts";
+import { PictureQueue } from "./pictures.ts";
 import { Scroller } from "./scroller.ts";
 import { session } from "../core/session.ts";
 import { Sight } from "./sight.ts";
@@ -85,6 +86,7 @@ export class Timeline extends ChatElement {
   #scroller!: Scroller;
   #sight = new Sight(this);
   #backlog = new Backlog();
+  #pictures = new PictureQueue(this, () => this.#scroller);
 
   /** The sequence number at which the line for new messages is, or 0. */
   #firstUnread = 0n;
@@ -117,6 +119,9 @@ export class Timeline extends ChatElement {
   constructor() {
     super();
     for (const type of ["pointerover", "focusin"]) this.addEventListener(type, () => leaders.set(this.key, this));
+    this.addEventListener("source", (e) => {
+      if (session.mirror.isLarge(this.key)) this.#pictures.add(e as CustomEvent);
+    });
   }
 
   get #room() {
@@ -223,6 +228,7 @@ export class Timeline extends ChatElement {
     this.#announceNews(r);
 
     const { unread, readSeq, lastSeq } = r.room;
+    if (before && lastSeq > before.lastSeq) this.#pictures.noteNews();
     if (before && (lastSeq === before.lastSeq || !unread)) return;
 
     // A reader who is at the end and watches it needs no line.
@@ -321,6 +327,7 @@ export class Timeline extends ChatElement {
     if (distance !== this.#distance) session.notify();
     this.#distance = distance;
     this.#markRead(r);
+    this.#pictures.check();
 
     const isFull = r.messages.length > fullWindow;
     const needsEarlier = !r.complete && view.scrollTop < loadDistance;

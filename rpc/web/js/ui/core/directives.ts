@@ -22,6 +22,9 @@ export const style = directive(
 /**
  * storedSource shows a file of the cluster in an img, audio or video element:
  * `<img ${storedSource(uri, onError)}>`.
+ *
+ * If that needs a call, the element first fires the event "source". An ancestor
+ * can cancel the event, and call its detail later to load the file.
  */
 export const storedSource = directive(
   class extends Directive {
@@ -32,8 +35,19 @@ export const storedSource = directive(
     }
 
     update({ element }: ElementPart, [uri, onError]: [string, (() => void)?]) {
-      if (uri !== this.shown) session.client.files.show(element as HTMLImageElement, uri, { onError });
+      if (uri === this.shown) return noChange;
       this.shown = uri;
+
+      const { files } = session.client;
+      const load = () => {
+        if (uri === this.shown) files.show(element as HTMLImageElement, uri, { onError });
+      };
+      // A new element has no ancestors yet.
+      queueMicrotask(() => {
+        const event = new CustomEvent("source", { detail: load, bubbles: true, cancelable: true });
+        const mayLoad = files.hasURL(uri) || element.dispatchEvent(event);
+        if (mayLoad) load();
+      });
       return noChange;
     }
   },

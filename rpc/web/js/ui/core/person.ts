@@ -8,7 +8,8 @@ import { session } from "./session.ts";
 const maxWatched = 500; // the limit of Mirror.watchPresence
 const profileTimeoutMs = 3000;
 
-const profile = (user: string) => session.mirror.profile(user);
+/** profile returns the profile of a user, which may lack the picture. */
+export const profile = (user: string) => session.mirror.profile(user, { picture: false });
 
 /** isGuest reports whether the user of the page is a guest. */
 export const isGuest = () => profile(session.user)?.kind === AccountKind.GUEST;
@@ -108,7 +109,7 @@ export function loadNames(users: readonly string[]): Promise<void> {
  * the presence. The CSS variable --size sets its size.
  */
 export function renderAvatar(user: string) {
-  const account = profile(user);
+  const account = session.mirror.profile(user);
   const label = displayName(account) || (user ? shortName(user) : "–");
   return renderFace(user, label, account, presenceState(user));
 }

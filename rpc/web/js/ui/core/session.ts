@@ -1,5 +1,6 @@
 import { Client, Mirror, reason, retryable, type Account, type Options, type Settings } from "chat-client";
 import { isBrowser } from "./browser.ts";
+import { DrawLimiter } from "./events.ts";
 import { endPushOfOthers, removePushTokens } from "./push.ts";
 import { localStore, loginKey, readLogin, removeAllTexts, takeTexts, writeLogin, type Store } from "./storage.ts";
 
@@ -22,6 +23,12 @@ const maxCallTime = 35_000;
  * login would otherwise keep the session of that user open.
  */
 const checksAfterLogout = [1000, 4000, 15_000];
+
+/**
+ * The milliseconds after which a quiet page is drawn again. Only that makes the
+ * mirror replace old profiles, such as that of a renamed or erased account.
+ */
+const redrawInterval = 60_000;
 
 /** The channel on which the tabs tell each other who has logged out. */
 const logoutChannel = "chat logout";
@@ -236,6 +243,10 @@ class Session {
       if (!this.client) void this.#connect();
     });
 
+    setInterval(() => {
+      if (!document.hidden) this.notify();
+    }, redrawInterval);
+
     document.addEventListener("visibilitychange", () => {
       this.#flush(); // a hidden page gets no frames
       if (!document.hidden && this.client) this.#catchUp();
@@ -321,9 +332,10 @@ class Session {
     this.#rescued = undefined;
 
     const mirror = new Mirror(this.client, { user, storage: this.storage });
-    mirror.subscribe(() => {
+    const limiter = new DrawLimiter(mirror, this.notify);
+    mirror.subscribe((event) => {
       if (mirror.state === "ended" && !signal.aborted) this.#end(mirror.error);
-      else this.notify();
+      else limiter.add(event);
     });
     this.mirror = mirror;
     this.state = "open";

@@ -106,19 +106,23 @@ export function toggleReaction(from: Node, m: Message, key: string) {
   return change(from, m, session.client.messages.react({ roomId: m.roomId, seq: m.seq, key, remove }));
 }
 
-const reactors = new WeakMap<Message, (key: string) => string[]>();
+const reactors = new WeakMap<Message, Promise<(key: string) => string[]>>();
 
 /**
  * loadReactors returns a function that lists the users who have reacted with a
  * key, among the first 100 users who have reacted at all.
  */
-export async function loadReactors(m: Message) {
-  if (!reactors.has(m)) {
+export function loadReactors(m: Message) {
+  const load = async () => {
     const { users } = await session.client.messages.listReactions({ roomId: m.roomId, seq: m.seq, pageSize: 100 });
     await loadNames(users.map((u) => u.user));
-    reactors.set(m, (key) => users.filter((u) => u.keys.includes(key)).map((u) => u.user));
-  }
-  return reactors.get(m)!;
+    return (key: string) => users.filter((u) => u.keys.includes(key)).map((u) => u.user);
+  };
+
+  const loading = reactors.get(m) ?? load();
+  reactors.set(m, loading);
+  loading.catch(() => reactors.delete(m));
+  return loading;
 }
 
 /** nameReactors says in the tooltip of a reaction who has reacted. */

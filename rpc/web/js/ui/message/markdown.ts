@@ -7,7 +7,7 @@ import "./formula.ts";
 import { completeMarkdown } from "./growing.ts";
 import { icon } from "../core/icons.ts";
 import { locale, t } from "../core/locale.ts";
-import { displayName, hasID, shortName } from "../core/person.ts";
+import { displayName, hasID, profile, shortName } from "../core/person.ts";
 import { session } from "../core/session.ts";
 import { textOf, type Part } from "./part.ts";
 import { parse, shorten } from "./syntax.ts";
@@ -57,11 +57,11 @@ export function plainText(m: Written): string {
 
 /** isFromProgram reports whether a bot or the application has written a text. */
 const isFromProgram = (m: Written) =>
-  !!(m.system || m.type || m.streamState) || session.mirror.profile(m.sender ?? "")?.kind === AccountKind.BOT;
+  !!(m.system || m.type || m.streamState) || profile(m.sender ?? "")?.kind === AccountKind.BOT;
 
 /** The result depends on profiles, which arrive later and can change. */
 function format(m: Written): Formatted {
-  const members = (m.mentions ?? []).map((name) => session.mirror.profile(name) ?? { name, displayName: "" });
+  const members = (m.mentions ?? []).map((name) => profile(name) ?? { name, displayName: "" });
   const isStandard = isFromProgram(m);
   const inputs = [
     m.text,
@@ -159,7 +159,7 @@ const renderCheckbox = (checked?: boolean) =>
         >${checked ? icon("check") : nothing}</span>`;
 
 const mentionText = ({ name, parts }: { name: string; parts: [string] }) =>
-  name ? `@${displayName(session.mirror.profile(name)) || shortName(name)}` : parts[0];
+  name ? `@${displayName(profile(name)) || shortName(name)}` : parts[0];
 
 /** dir="auto" skips the children that have a direction, as paragraphs do. */
 const directionOf = (part: Part) =>

@@ -197,10 +197,11 @@ function renderMarks({ revision, pinTime, deleteTime }: Message) {
 }
 
 function renderReactions(m: Message) {
+  // Each reaction that moves under a resting pointer would fire pointerenter.
   const name = (e: Event) => nameReactors(e.currentTarget as HTMLButtonElement, m);
   return html`<div class="reactions">${m.reactions.map(
     ({ key, count }) => html`<button type="button" part="reaction" value=${key}
-      aria-pressed=${m.ownReactions.includes(key)} @pointerenter=${name} @focus=${name}
+      aria-pressed=${m.ownReactions.includes(key)} @pointermove=${name} @focus=${name}
       @click=${(e: Event) => toggleReaction(e.target as Element, m, key)}
       ><bdi>${key}</bdi> ${formatNumber(count)}</button>`,
   )}</div>`;

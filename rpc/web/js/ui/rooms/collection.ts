@@ -5,7 +5,7 @@ import { define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { openPanel } from "../widgets/panel.ts";
-import { ResultList } from "./results.ts";
+import { ResultList, type Result } from "./results.ts";
 import { session } from "../core/session.ts";
 
 /** collections has the lists of messages. Those of a room have a filter. */
@@ -53,6 +53,15 @@ class Collection extends ResultList {
 
     const belongs = { pinned: m.pinTime, files: m.attachments.length, mentions: m.mentions.includes(session.user) };
     return this.kind !== "saved" && !!belongs[this.kind];
+  }
+
+  protected withChanged(results: Result[], changed: Message) {
+    if (this.kind !== "pinned") return super.withChanged(results, changed);
+
+    const newer = results.filter(({ message }) => message.seq > changed.seq);
+    const older = results.filter(({ message }) => message.seq < changed.seq);
+    const isOnLaterPage = newer.length === results.length && !this.pages.isComplete;
+    return changed.pinTime && !isOnLaterPage ? [...newer, { message: changed }, ...older] : [...newer, ...older];
   }
 
   async #unsave({ roomId, seq }: Message) {

@@ -66,7 +66,11 @@ export abstract class ResultList extends ChatElement {
     `,
   ];
 
-  protected readonly pages: Pages<Result> = new Pages(this, (kind) => this.isOutdatedBy(kind));
+  protected readonly pages: Pages<Result> = new Pages(
+    this,
+    (kind) => this.isOutdatedBy(kind),
+    (results, kind) => (kind.case === "messageChanged" ? this.withChanged(results, kind.value.message!) : results),
+  );
 
   /** The rooms and threads that the mirror lacks, such as archived ones. */
   #otherRooms = new Map<string, Room | undefined>();
@@ -78,11 +82,23 @@ export abstract class ResultList extends ChatElement {
     return this.pages.items.some(({ message }) => message.roomId === roomId && message.seq === seq);
   }
 
+  /** withChanged returns the results after the change of a message. */
+  protected withChanged(results: Result[], changed: Message): Result[] {
+    return results.flatMap((result) => {
+      const { roomId, seq, text } = result.message;
+      if (roomId !== changed.roomId || seq !== changed.seq) return result;
+      if (changed.deleteTime) return [];
+      return { message: changed, ranges: text === changed.text ? result.ranges : [] };
+    });
+  }
+
   /**
    * renderResults shows the loaded messages. Those outside of the room with the
    * ID here name their place. action returns a button beside a message.
    */
   protected renderResults(here: string, action?: (message: Message) => unknown) {
+    session.mirror.addProfiles(this.pages.items.map(({ message }) => message));
+
     const renderResult = ({ message: m, ranges = [] }: Result) => {
       const time = timestampDate(m.createTime!);
       return html`<li part="result">

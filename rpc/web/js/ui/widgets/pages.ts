@@ -2,6 +2,7 @@ import type { Event as ChatEvent } from "chat-client";
 import { css, html, nothing, type ReactiveController } from "lit";
 import type { ChatElement } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
+import { sharedRoomOf } from "../core/events.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { renderAvatar, renderName } from "../core/person.ts";
@@ -31,17 +32,31 @@ export class Pages<T> implements ReactiveController {
   #unsubscribe?: () => void;
   readonly #host: ChatElement;
   readonly #isOutdatedBy;
+  readonly #patch;
 
-  /** After an event for which isOutdatedBy is true, the list is read again. */
-  constructor(host: ChatElement, isOutdatedBy: (kind: ChatEvent["kind"]) => boolean) {
+  /**
+   * After an event for which isOutdatedBy is true, the list is read again. In a
+   * large room that can take a while, so patch returns the items until then.
+   */
+  constructor(
+    host: ChatElement,
+    isOutdatedBy: (kind: ChatEvent["kind"]) => boolean,
+    patch: (items: T[], kind: ChatEvent["kind"]) => T[] = (items) => items,
+  ) {
     this.#host = host;
     this.#isOutdatedBy = isOutdatedBy;
+    this.#patch = patch;
     host.addController(this);
   }
 
   hostConnected() {
     this.#unsubscribe = session.mirror.subscribe((event) => {
-      if (event && !this.#timer && this.#isOutdatedBy(event.kind)) this.#refreshSoon();
+      if (!event || !this.#isOutdatedBy(event.kind)) return;
+
+      this.items = this.#patch(this.items, event.kind);
+      session.mirror.pace(sharedRoomOf(event), this, () => {
+        if (!this.#timer && this.#host.isConnected) this.#refreshSoon();
+      });
     });
     void this.refresh(); // the page may have moved the element
   }
