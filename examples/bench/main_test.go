@@ -132,7 +132,7 @@ func TestParseArgs_Help(t *testing.T) {
 func TestComparison_Before(t *testing.T) {
 	heavy.OnlyLong(t)
 	dir := t.TempDir()
-	args := strings.Fields("send-local -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
+	args := strings.Fields("follower-local -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
 	c, err := parseArgs(append(args, dir), io.Discard)
 	assert.NoError(t, err)
 	var out strings.Builder

@@ -65,7 +65,7 @@ func (c *comparison) saveResults() error {
 // isDetail reports whether a result matters only to those who optimize the
 // library. The document omits such results.
 func isDetail(r result) bool {
-	isVariant := r.profile == "send" || strings.HasSuffix(r.profile, "-local") // of the profile follower
+	isVariant := r.profile == "send" || r.profile == "follower-local" // of the profile follower
 	if r.system == beforeTitle || (isVariant && r.figure != "send, per second") {
 		return true
 	}

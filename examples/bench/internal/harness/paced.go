@@ -132,8 +132,5 @@ func (r storeRun) measurePaced(ctx context.Context) error {
 	if deliveries := timed.Durations["delivery"]; len(deliveries) > 0 {
 		r.AddPercentiles("delivery", deliveries)
 	}
-	if r.Sync > cloudSync { // otherwise the CPU time counts, too
-		r.AddFigure("send, p50 in syncs", float64(percentile(timed.Durations["send"], 50))/float64(r.Sync))
-	}
 	return nil
 }

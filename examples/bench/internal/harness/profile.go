@@ -127,18 +127,6 @@ var Profiles = []Profile{
 		run:         withStore(storeRun.measurePaced),
 	},
 	{
-		Name: "syncs",
-		Help: `The load of paced on so slow a disk that the time of a send shows for
-			how many syncs it waits.`,
-		Systems:     []System{chat, nats, notifying},
-		Sync:        10 * time.Millisecond,
-		N:           []int{100},
-		Warm:        500 * time.Millisecond,
-		For:         3 * time.Second,
-		Repetitions: 3,
-		run:         withStore(storeRun.measurePaced),
-	},
-	{
 		Name: "follower",
 		Help: `n senders share 4 clients of the two followers, and 100 rooms. Each
 			sender waits for its receipt before it sends again. The clients of
@@ -173,19 +161,9 @@ var Profiles = []Profile{
 		run:         withStore(storeRun.sendAtFollowers),
 	},
 	{
-		Name:        "send-local",
-		Help:        `The load of send, on the real disk.`,
-		Systems:     []System{chat, nats},
-		N:           senders,
-		Warm:        500 * time.Millisecond,
-		For:         1500 * time.Millisecond,
-		Repetitions: 3,
-		run:         withStore(storeRun.sendAtLeader),
-	},
-	{
 		Name: "backup",
-		Help: `The load of send-local, with and without a continuous backup. The bucket is a
-			directory on the disk of the nodes.`,
+		Help: `The load of send on the real disk, with and without a continuous backup.
+			The bucket is a directory on that disk.`,
 		Systems: []System{
 			{Title: "with backup", Driver: "chat", Nodes: 3, Backup: true},
 			{Title: "without", Driver: "chat", Nodes: 3},
