@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,14 @@ const (
 
 	// maxIndexing limits the wait until a node has indexed all messages.
 	maxIndexing = 10 * time.Minute
+
+	// indexingPause is longer than any pause of a node that still has messages
+	// to index. See indexInterval in fsm/internal/store.
+	indexingPause = 12 * time.Second
+
+	// minArchive is the number of messages below which a run is only a trial,
+	// and omits the steps that take seconds at any size.
+	minArchive = 20_000
 
 	// largestPage is the largest page_size of lists.
 	largestPage = 500
@@ -136,6 +145,20 @@ func newSend(room, text string) *chatpb.SendRequest {
 
 func toRoom(id string) *chatpb.Target { return &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: id}} }
 
+// awaitIndexing waits until the nodes have indexed all messages for the search.
+// They do not report that, but an idle node indexes with half a core.
+func (a *archive) awaitIndexing(ctx context.Context) error {
+	if a.N < minArchive {
+		return nil
+	}
+
+	hasEnded, err := a.AwaitLongRest(ctx, indexingPause, maxIndexing)
+	if err == nil && !hasEnded {
+		return fmt.Errorf("the nodes are still busy after %v; try a smaller -n", maxIndexing)
+	}
+	return err
+}
+
 // restart kills all nodes, and reports the time until all serve again.
 func (a *archive) restart(ctx context.Context) error {
 	a.ShowProgress("restarting all nodes")
@@ -224,7 +247,7 @@ func runLines(ctx context.Context, c *harness.Cluster) error {
 	if err := harness.Sleep(ctx, c.For); err != nil {
 		return err
 	}
-	if err := c.AwaitRest(ctx, maxIndexing); err != nil {
+	if err := a.awaitIndexing(ctx); err != nil {
 		return err
 	}
 	if err := c.AddSizes(); err != nil {

@@ -26,9 +26,6 @@ const (
 	// fillBurst is the number of messages that a room gets at a time. The fill
 	// takes less time than with single messages, and yields the same records.
 	fillBurst = 25
-
-	// maxRest limits each wait for background work, such as compactions.
-	maxRest = 10 * time.Second
 )
 
 // largeStages are the sizes that the profile large measures, in tenths of
@@ -40,7 +37,7 @@ var largeStages = []int{1, 4, 10}
 func runLarge(ctx context.Context, c *harness.Cluster) error {
 	final := c.N
 	stages := largeStages
-	if final < 20_000 { // each stage takes seconds, however small it is
+	if final < minArchive {
 		stages = stages[len(stages)-1:]
 	}
 
@@ -88,7 +85,7 @@ func (a *archive) measureFill(ctx context.Context) error {
 	}
 	a.AddFigure("fill of two nodes, per second", float64(messages)/g.Elapsed.Seconds())
 	a.AddCost("fill of two nodes", g, messages)
-	return a.AwaitRest(ctx, maxRest)
+	return a.awaitIndexing(ctx)
 }
 
 // sendAnywhere sends a line to a random room of a user.
@@ -150,7 +147,7 @@ func (a *archive) awaitVoters(ctx context.Context) (err error) {
 }
 
 func (a *archive) measureSends(ctx context.Context) error {
-	if err := a.AwaitRest(ctx, maxRest); err != nil {
+	if err := a.awaitIndexing(ctx); err != nil {
 		return err
 	}
 	return a.MeasureCalls(ctx, "send", largeSenders, func(sender, _ int) error { return a.sendAnywhere(ctx, sender) })
@@ -159,7 +156,7 @@ func (a *archive) measureSends(ctx context.Context) error {
 // measureHistory reads pages at random positions in random rooms. Then the
 // caches are as full as they get, so it also reports the memory.
 func (a *archive) measureHistory(ctx context.Context) error {
-	if err := a.AwaitRest(ctx, maxRest); err != nil {
+	if err := a.awaitIndexing(ctx); err != nil {
 		return err
 	}
 

@@ -35,6 +35,9 @@ const (
 	mixLimit      = 250 * time.Millisecond
 	maxMixRate    = 64 * mixRate
 	mixBisections = 6
+
+	// maxRest limits the wait for the backlog of a rate that was too high.
+	maxRest = 10 * time.Second
 )
 
 // mix is a run of the profile mix. It has as many rooms as users. Their sizes,

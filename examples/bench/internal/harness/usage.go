@@ -152,14 +152,28 @@ func (c *Cluster) MeasureGrowth(collections int, work func() error) (g Growth, e
 // AwaitRest waits until the nodes have used less than a tenth of a core for a
 // moment, because compactions go on after a load. It waits at most for limit.
 func (c *Cluster) AwaitRest(ctx context.Context, limit time.Duration) error {
+	_, err := c.AwaitLongRest(ctx, 0, limit)
+	return err
+}
+
+// AwaitLongRest is like [Cluster.AwaitRest] for work that pauses: the nodes
+// must rest for the given time without interruption. It reports whether they
+// have done so within limit.
+func (c *Cluster) AwaitLongRest(ctx context.Context, rest, limit time.Duration) (bool, error) {
 	c.ShowProgress("waiting for background work")
+	lastWork := time.Now()
 	for end := time.Now().Add(limit); time.Now().Before(end); {
 		g, err := c.MeasureGrowth(0, func() error { return Sleep(ctx, min(limit, 500*time.Millisecond)) })
-		if err != nil || g.nodes < g.Elapsed/10 {
-			return err
+		switch {
+		case err != nil:
+			return false, err
+		case g.nodes >= g.Elapsed/10:
+			lastWork = time.Now()
+		case time.Since(lastWork) >= rest:
+			return true, nil
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // AddSizes reports the memory and the disk space of the largest node.
