@@ -75,6 +75,19 @@ More
 	}
 }
 
+func TestSaveResults_SeveralDocuments(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must.Do(os.WriteFile("a.md", []byte("Prose\n"), 0o600))
+	must.Do(os.WriteFile("b.md", []byte("<!-- import -->\n<!-- end -->\n"), 0o600))
+
+	c := &comparison{save: ".", document: "*.md"}
+	c.addResult(result{series: series{"import", 1, "chat", "a"}, value: 7})
+	assert.NoError(t, c.saveResults())
+
+	assert.Equal(t, "Prose\n", string(must.Get(os.ReadFile("a.md"))))
+	assert.Contains(t, string(must.Get(os.ReadFile("b.md"))), "| a | 7 |")
+}
+
 // TestChart_FewResults expects valid XML without NaN while a run has only its
 // first figure.
 func TestChart_FewResults(t *testing.T) {

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,7 +34,7 @@ func (c *comparison) loadResults() (err error) {
 }
 
 // saveResults writes all results to the directory of -save, and updates the
-// charts, and the tables in the document.
+// charts, and the tables in the documents.
 func (c *comparison) saveResults() error {
 	if c.save == "" {
 		return nil
@@ -42,16 +43,7 @@ func (c *comparison) saveResults() error {
 		return err
 	}
 
-	name := cmp.Or(c.document, filepath.Join(c.save, documentName))
-	data, err := os.ReadFile(name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-
-	document := string(data)
-	published := slices.DeleteFunc(slices.Clone(c.results), isDetail)
 	for _, p := range harness.Profiles {
-		document = replaceTable(document, p.Name, formatProfile(p, published))
 		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
 			svg := chart.draw(p, c.results.of(p.Name))
 			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
@@ -59,7 +51,43 @@ func (c *comparison) saveResults() error {
 			}
 		}
 	}
-	return os.WriteFile(name, []byte(document), 0o644)
+	return c.saveTables()
+}
+
+// saveTables writes each table to the document that has a place for it, or else
+// to the first document.
+func (c *comparison) saveTables() error {
+	pattern := cmp.Or(c.document, filepath.Join(c.save, documentName))
+	names, err := filepath.Glob(pattern)
+	if err != nil {
+		return fmt.Errorf("-document %s: %w", pattern, err)
+	}
+	if len(names) == 0 { // the name of a new file
+		names = []string{pattern}
+	}
+
+	var documents []string
+	for _, name := range names {
+		data, err := os.ReadFile(name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		documents = append(documents, string(data))
+	}
+
+	published := slices.DeleteFunc(slices.Clone(c.results), isDetail)
+	for _, p := range harness.Profiles {
+		hasPlace := func(document string) bool { return strings.Contains(document, formatComment(p.Name)) }
+		i := max(slices.IndexFunc(documents, hasPlace), 0)
+		documents[i] = replaceTable(documents[i], p.Name, formatProfile(p, published))
+	}
+
+	for i, name := range names {
+		if err := os.WriteFile(name, []byte(documents[i]), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // isDetail reports whether a result matters only to those who optimize the
@@ -80,8 +108,8 @@ func replaceTable(document, name, table string) string {
 	if table == "" {
 		return document
 	}
-	begin := "<!-- " + name + " -->\n"
-	end := "<!-- end -->\n"
+	begin := formatComment(name)
+	end := formatComment("end")
 	before, rest, found := strings.Cut(document, begin)
 	if !found {
 		before += "\n## " + name + "\n\n"
@@ -89,3 +117,5 @@ func replaceTable(document, name, table string) string {
 	_, after, _ := strings.Cut(rest, end)
 	return before + begin + table + "\n" + end + after
 }
+
+func formatComment(text string) string { return "<!-- " + text + " -->\n" }
