@@ -61,6 +61,9 @@ func (c *comparison) run(ctx context.Context) (err error) {
 	if c.temp, err = filepath.Abs(c.temp); err != nil {
 		return err
 	}
+	if err := os.Chmod(c.temp, 0o711); err != nil { // PostgreSQL may run as another user
+		return err
+	}
 	defer c.progress.replaceLine("")
 
 	// All drivers are built first, so that no build fails after an hour.
@@ -94,6 +97,14 @@ func (c *comparison) buildColumns(ctx context.Context, p harness.Profile) (colum
 	root := strings.TrimSpace(string(out))
 
 	for _, s := range p.Systems {
+		if missing := findMissingPackages(s); missing != "" {
+			const hint = "%s: %s is omitted. To measure it on Debian, run: apt-get install %s\n"
+			if err := c.print(fmt.Sprintf(hint, p.Name, s.Title, missing)); err != nil {
+				return nil, err
+			}
+			continue
+		}
+
 		source := filepath.Join(root, sourceDir, "peers", s.Driver)
 		if s.Driver == "chat" {
 			source = filepath.Join(root, sourceDir, "chat")
@@ -112,6 +123,18 @@ func (c *comparison) buildColumns(ctx context.Context, p harness.Profile) (colum
 	before.Title = beforeTitle
 	before.binary, err = c.buildEarlierDriver(ctx, root)
 	return slices.Insert(columns, 1, before), err
+}
+
+// findMissingPackages returns the packages that a system lacks, with spaces.
+func findMissingPackages(s harness.System) string {
+	var missing []string
+	for name, pattern := range s.Packages {
+		if files, _ := filepath.Glob(pattern); len(files) == 0 { // fails only for a bad pattern
+			missing = append(missing, name)
+		}
+	}
+	slices.Sort(missing)
+	return strings.Join(missing, " ")
 }
 
 // buildEarlierDriver builds the driver of chat with the library of the checkout

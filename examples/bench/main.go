@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command bench measures chat beside NATS JetStream, PostgreSQL, etcd and
-// centrifuge, and prints a Markdown table for each profile.
+// Command bench measures chat beside NATS JetStream, PostgreSQL, etcd,
+// centrifuge and ejabberd, and prints a Markdown table for each profile.
 //
 //	go run ./examples/bench -h
 //	go run ./examples/bench send
@@ -74,7 +74,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
 	set.StringVar(&c.s3, "s3", "", "`URL` of a bucket for the profiles files and backup; their objects stay there")
 	set.StringVar(&c.save, "save", "", "`directory` whose results.csv and charts get the results")
-	set.StringVar(&c.document, "document", "", "`pattern` of the Markdown files for -save (default: "+documentName+" there)")
+	set.StringVar(&c.document, "document", "", "`pattern` of Markdown files for -save (default: "+documentName+" there)")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")

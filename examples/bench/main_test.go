@@ -162,3 +162,12 @@ func TestComparison_Before(t *testing.T) {
 		t.Errorf("the run has left %v, %v", left, err)
 	}
 }
+
+func TestComparison_MissingPackage(t *testing.T) {
+	system := harness.System{Title: "peer", Packages: map[string]string{"present": "*.go", "absent": "*.absent"}}
+	var out strings.Builder
+	c := &comparison{profiles: []harness.Profile{{Systems: []harness.System{system}}}, out: &out}
+
+	assert.NoError(t, c.run(t.Context()))
+	assert.Contains(t, out.String(), "peer is omitted. To measure it on Debian, run: apt-get install absent\n")
+}

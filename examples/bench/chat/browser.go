@@ -3,99 +3,149 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
-	"github.com/gobwas/ws/wsutil"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/rpc/chatpb"
 )
 
-// subscriptionID is the ID of the first call of a browser.
+// subscriptionID is the ID of the call Subscribe. Other calls have higher IDs.
 const subscriptionID = 1
+
+// These are times of client.js, from transport.ts.
+const (
+	callTimeout      = 30 * time.Second
+	minOverloadDelay = 200 * time.Millisecond
+)
 
 // browser has one WebSocket for its subscription and for concurrent calls.
 type browser struct {
 	user string
 
+	// ctx ends with the connection or the subscription, and has the cause.
+	ctx context.Context
+	end context.CancelCauseFunc
+
 	mu      sync.Mutex // guards the fields below
 	socket  *socketConn
-	lastID  uint32
-	waiting map[uint32]chan error
-	markers map[string]uint64 // that are not sent yet, by room
+	calls   uint32
+	waiting map[uint32]chan *chatpb.SocketResponse
 }
 
-// openBrowser subscribes a user at one of the nodes, until ctx ends.
-func openBrowser(
-	ctx context.Context, g *gateway, user int, onFrame func(*browser, *chatpb.SubscribeResponse),
-) (*browser, error) {
-	b := &browser{user: harness.UserName(user), waiting: map[uint32]chan error{}, markers: map[string]uint64{}}
-	conn, err := dialSocket(ctx, g.Addrs[user%len(g.Addrs)].Second, b.user)
+// connect connects a user to one of the nodes, until ctx ends. onFrame gets
+// each SubscribeResponse undecoded, and must not keep it.
+func (b *browser) connect(ctx context.Context, g *gateway, user int, onFrame func([]byte)) error {
+	b.user = harness.UserName(user)
+	b.waiting = map[uint32]chan *chatpb.SocketResponse{}
+	b.ctx, b.end = context.WithCancelCause(ctx)
+
+	conn, err := dialSocket(b.ctx, g.Addrs[user%len(g.Addrs)].Second, b.user)
+	if err != nil {
+		b.end(err)
+		return err
+	}
+	b.socket = conn.(*socketConn)
+	go func() { b.end(b.receive(onFrame)) }()
+	return nil
+}
+
+// receive runs until the connection or the subscription ends.
+func (b *browser) receive(onFrame func([]byte)) error {
+	for {
+		data, err := b.socket.conn.Read()
+		if err != nil {
+			return err
+		}
+		if frame, ok := findField(data, socketFrameField); ok {
+			onFrame(frame)
+			b.respond(subscriptionID, nil)
+			continue
+		}
+
+		response := &chatpb.SocketResponse{}
+		if err := proto.Unmarshal(data, response); err != nil {
+			return err
+		}
+		isAwaited := b.respond(response.Id, response)
+		if !isAwaited && response.Id == subscriptionID {
+			return fmt.Errorf("the subscription has ended: %v", response.GetFailure())
+		}
+	}
+}
+
+// respond passes a response to its call, and reports whether that call waits.
+func (b *browser) respond(id uint32, response *chatpb.SocketResponse) bool {
+	b.mu.Lock()
+	done, ok := b.waiting[id]
+	delete(b.waiting, id)
+	b.mu.Unlock()
+
+	if ok {
+		done <- response
+	}
+	return ok
+}
+
+// subscribe returns after the first frame.
+func (b *browser) subscribe() error {
+	_, err := b.call(chatpb.EventService_Subscribe_FullMethodName, &chatpb.SubscribeRequest{RoomSignals: true})
+	return err
+}
+
+// call returns the response undecoded. Like client.js, it retries for as long
+// as the node asks for that.
+func (b *browser) call(method string, request proto.Message) ([]byte, error) {
+	ctx, cancel := context.WithTimeoutCause(b.ctx, callTimeout, errNoResponse)
+	defer cancel()
+
+	for {
+		response, err := b.attempt(ctx, method, request)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", method, cmp.Or(context.Cause(ctx), err))
+		}
+		failure := response.GetFailure()
+		if failure == nil {
+			return response.GetResponse(), nil
+		}
+
+		rejection := fmt.Errorf("%s: %s", method, failure.Message)
+		if failure.RetryDelay == nil && failure.Reason != "OVERLOADED" {
+			return nil, rejection
+		}
+		delay := max(failure.RetryDelay.AsDuration(), minOverloadDelay)
+		if err := harness.Sleep(ctx, delay+rand.N(delay/2)); err != nil {
+			return nil, rejection
+		}
+	}
+}
+
+func (b *browser) attempt(ctx context.Context, method string, request proto.Message) (*chatpb.SocketResponse, error) {
+	done := make(chan *chatpb.SocketResponse, 1)
+	id := uint32(subscriptionID)
+
+	b.mu.Lock()
+	if method != chatpb.EventService_Subscribe_FullMethodName {
+		b.calls++
+		id += b.calls
+	}
+	b.waiting[id] = done
+	err := b.socket.writeCall(id, method, request)
+	b.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	b.socket = conn.(*socketConn)
-	go b.receive(onFrame)
-	return b, b.call(chatpb.EventService_Subscribe_FullMethodName, &chatpb.SubscribeRequest{RoomSignals: true})
-}
-
-// receive runs until the connection ends. Waiting calls then time out.
-func (b *browser) receive(onFrame func(*browser, *chatpb.SubscribeResponse)) {
-	for {
-		data, err := wsutil.ReadServerBinary(b.socket.conn)
-		if err != nil {
-			return
-		}
-		var r chatpb.SocketResponse
-		if err := proto.Unmarshal(data, &r); err != nil {
-			return
-		}
-
-		if frame := r.GetFrame(); frame != nil {
-			r.Id = subscriptionID
-			onFrame(b, frame)
-		} else if failure := r.GetFailure(); failure != nil {
-			err = errors.New(failure.Message)
-		}
-
-		b.mu.Lock()
-		if done := b.waiting[r.Id]; done != nil {
-			delete(b.waiting, r.Id)
-			done <- err
-		}
-		b.mu.Unlock()
-	}
-}
-
-// call waits for the response, or for the first frame of a subscription.
-func (b *browser) call(method string, request proto.Message) error {
-	done := make(chan error, 1)
-	b.mu.Lock()
-	b.lastID++
-	b.waiting[b.lastID] = done
-	err := b.socket.writeCall(b.lastID, method, request)
-	b.mu.Unlock()
-	if err != nil {
-		return err
-	}
 
 	select {
-	case err := <-done:
-		return err
-	case <-time.After(maxResponseTimeout):
-		return errNoResponse
+	case response := <-done:
+		return response, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
-}
-
-// swapMarker replaces the marker that waits for a room, which is 0 for none.
-func (b *browser) swapMarker(room string, seq uint64) (old uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	old = b.markers[room]
-	b.markers[room] = seq
-	return old
 }

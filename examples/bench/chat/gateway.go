@@ -15,7 +15,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// gateway is a [harness.Gateway] for the users of one node.
+// gateway is a [harness.Gateway] and a [harness.Messenger] for the users of one
+// node.
 type gateway struct {
 	*harness.Cluster
 	node int

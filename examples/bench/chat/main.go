@@ -30,7 +30,8 @@ func main() {
 			{Name: "of the log", Pattern: "log"},
 			{Name: "only in snapshots", Pattern: "fsm/snapshots"},
 		},
-		OpenGateway: openGateway,
+		OpenGateway:   openGateway,
+		OpenMessenger: openMessenger,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
 			"mix":    runMix,
 			"storm":  runStorm,
@@ -148,7 +149,7 @@ func authenticateByName(ctx context.Context) (chat.Identity, error) {
 	if !ok {
 		return chat.Identity{}, errors.New("the request has no token")
 	}
-	return chat.Identity{ID: name}, nil
+	return chat.Identity{ID: name, DisplayName: "Name of " + name}, nil
 }
 
 // withUser returns a context in which gRPC calls act for a user.

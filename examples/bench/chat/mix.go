@@ -5,14 +5,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"sort"
 	"time"
 
-	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/examples/bench/internal/harness"
@@ -25,8 +23,6 @@ const (
 
 	// typingTime is how long before a message its sender signals "typing".
 	typingTime = 500 * time.Millisecond
-	// markerTime is how long the components wait before they move a marker.
-	markerTime = time.Second
 	// messagesPerVisit is the number of messages for each opening of the app.
 	messagesPerVisit = 20
 
@@ -73,10 +69,7 @@ func runMix(ctx context.Context, c *harness.Cluster) (err error) {
 	}
 
 	c.ShowProgress("connecting %d users", c.N)
-	err = harness.ForEach(ctx, c.N, harness.SetupConcurrency, func(user int) (err error) {
-		m.browsers[user], err = openBrowser(ctx, m.gateway, user, m.receive)
-		return err
-	})
+	err = harness.ForEach(ctx, c.N, harness.SetupConcurrency, func(user int) error { return m.connect(ctx, user) })
 	if err != nil {
 		return err
 	}
@@ -182,46 +175,47 @@ func (m *mix) measureHighestRate(ctx context.Context) error {
 
 func (m *mix) timeCall(b *browser, name, method string, request proto.Message) {
 	start := time.Now()
-	err := b.call(method, request)
+	_, err := b.call(method, request)
 	m.timings.Add(name, start, err)
 }
 
-// receive handles a frame of a user. Half of the recipients of a message read
-// it, and their pages draw it at different times.
-func (m *mix) receive(b *browser, frame *chatpb.SubscribeResponse) {
-	m.timings.Add("frame", time.Now(), nil)
-	for _, event := range frame.Events {
-		message := event.GetMessage()
-		isStamped := m.timings.AddDelivery(message.GetText())
-		if !isStamped || message.Sender == b.user || rand.IntN(2) == 0 {
-			continue
-		}
+// connect gives a user a browser. Half of the recipients of a message see it.
+func (m *mix) connect(ctx context.Context, user int) error {
+	b := &browser{}
+	m.browsers[user] = b
+	p := newPage(harness.UserName(user), func(method string, request proto.Message) ([]byte, error) {
+		start := time.Now()
+		response, err := b.call(method, request)
+		m.timings.Add("call of a page", start, err)
+		return response, err
+	})
 
-		if isFirst := b.swapMarker(message.RoomId, message.Seq) == 0; isFirst {
-			time.AfterFunc(markerTime+rand.N(markerTime/5), func() {
-				m.timeCall(b, "marker", chatpb.MessageService_MarkRead_FullMethodName, &chatpb.MarkReadRequest{
-					OperationId: ulid.Make().String(),
-					RoomId:      message.RoomId,
-					Seq:         b.swapMarker(message.RoomId, 0),
-				})
-			})
-		}
+	err := b.connect(ctx, m.gateway, user, func(frame []byte) {
+		m.timings.Add("frame", time.Now(), nil)
+		forEachMessage(frame, func(received message) {
+			isStamped := m.timings.AddDelivery(string(received.text))
+			if isStamped && rand.IntN(2) == 0 {
+				p.show(received)
+			}
+		})
+	})
+	if err != nil {
+		return err
 	}
+	return b.subscribe()
 }
 
-// openApp connects, and reads the list of rooms and a page of messages.
+// openApp connects, opens a room, and leaves.
 func (m *mix) openApp(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	start := time.Now()
 	room, user := m.pick()
-	b, err := openBrowser(ctx, m.gateway, user, func(*browser, *chatpb.SubscribeResponse) {})
+	b := &browser{}
+	err := b.connect(ctx, m.gateway, user, func([]byte) {})
 	if err == nil {
-		messages := &chatpb.ListMessagesRequest{Target: toRoom(room), PageSize: historyPage}
-		roomsErr := b.call(chatpb.RoomService_ListRooms_FullMethodName, &chatpb.ListRoomsRequest{PageSize: 50})
-		messagesErr := b.call(chatpb.MessageService_ListMessages_FullMethodName, messages)
-		err = errors.Join(roomsErr, messagesErr)
+		err = newPage(b.user, b.call).open(room)
 	}
 	m.timings.Add("opening of the app", start, err)
 }

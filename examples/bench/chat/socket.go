@@ -5,20 +5,17 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 
 	"github.com/gobwas/ws"
-	"github.com/gobwas/ws/wsutil"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/examples/bench/internal/wsclient"
 	"example.com/chat/rpc/chatpb"
 )
 
 // socketConn is a WebSocket.
 type socketConn struct {
-	conn  net.Conn
+	conn  *wsclient.Conn
 	token *string // nil after the first call
 }
 
@@ -28,15 +25,12 @@ func dialSocket(ctx context.Context, addr, user string) (userConn, error) {
 	dialer := ws.Dialer{
 		Protocols: []string{"raftchat.v1"},
 		Header:    ws.HandshakeHeaderHTTP(header),
-		TLSConfig: harness.ClientTLS(),
 	}
 
-	// The node sends no greeting, so the dialer has read nothing ahead.
-	conn, _, _, err := dialer.Dial(ctx, "wss://"+addr+"/chat/socket")
+	conn, err := wsclient.Dial(ctx, dialer, "wss://"+addr+"/chat/socket")
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // nothing is left to write
 	return &socketConn{conn, &user}, nil
 }
 
@@ -62,25 +56,17 @@ func (c *socketConn) writeCall(id uint32, method string, request proto.Message) 
 		return err
 	}
 	c.token = nil
-
-	// A browser writes a frame in one piece.
-	frame, err := ws.CompileFrame(ws.MaskFrameInPlace(ws.NewBinaryFrame(data)))
-	if err == nil {
-		_, err = c.conn.Write(frame)
-	}
-	return err
+	return c.conn.Write(ws.NewBinaryFrame(data))
 }
 
 // read returns the next frame of a subscription, or nil for a response.
 func (c *socketConn) read() ([]byte, error) {
-	data, err := wsutil.ReadServerBinary(c.conn)
+	data, err := c.conn.Read()
 	if err != nil {
 		return nil, err
 	}
 
-	const frameField = 4 // is the only field of its message
-	if field, _, size := protowire.ConsumeTag(data); field == frameField {
-		frame, _ := protowire.ConsumeBytes(data[size:])
+	if frame, ok := findField(data, socketFrameField); ok {
 		return frame, nil
 	}
 

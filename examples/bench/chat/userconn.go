@@ -33,7 +33,8 @@ type userConn interface {
 }
 
 // frameReader waits for a SubscribeResponse, and returns it undecoded, so that
-// thousands of clients leave the CPUs to the nodes.
+// thousands of clients leave the CPUs to the nodes. The result is valid until
+// the next call.
 type frameReader func() ([]byte, error)
 
 // dialers has a function for each protocol. Its connection lasts until ctx

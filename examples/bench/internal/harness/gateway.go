@@ -121,7 +121,8 @@ func runFanout(ctx context.Context, c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	c.AddFigure("delivery, per second", float64(deliveries.Load())/g.Elapsed.Seconds())
+
+	// A rate would only show the pause between the frames of a crowded room.
 	c.AddCost("delivery", g, int(deliveries.Load()))
 	return nil
 }

@@ -89,3 +89,31 @@ func TestReadLines(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }
+
+func TestWatcher_Check(t *testing.T) {
+	for name, test := range map[string]struct {
+		received []int64
+		want     string
+	}{
+		"all":                       {[]int64{1, 3, 4}, ""},
+		"all since the opening":     {[]int64{3, 4}, ""},
+		"loss":                      {[]int64{1, 3}, "missing"},
+		"duplicate":                 {[]int64{3, 4, 4}, "twice"},
+		"duplicate and also a loss": {[]int64{3, 3}, "twice"},
+	} {
+		var frame []byte
+		for _, stamp := range test.received {
+			frame = append(frame, newLine(stamp)...)
+		}
+		w := &Watcher{opened: 2}
+		w.AddMessages(frame)
+
+		err := w.check([]int64{1, 3, 4})
+		if test.want == "" {
+			assert.NoError(t, err, name)
+			continue
+		}
+		assert.Error(t, err, name)
+		assert.Contains(t, err.Error(), test.want, name)
+	}
+}

@@ -131,6 +131,9 @@ type Driver struct {
 	// OpenGateway serves the profile fanout.
 	OpenGateway func(context.Context, *Cluster) (Gateway, error)
 
+	// OpenMessenger serves the profiles that measure a [Messenger].
+	OpenMessenger func(context.Context, *Cluster) (Messenger, error)
+
 	// Profiles has the profiles that need the features of one system, by their
 	// names.
 	Profiles map[string]func(context.Context, *Cluster) error

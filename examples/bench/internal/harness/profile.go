@@ -54,6 +54,14 @@ type System struct {
 	// Authorizer gives the nodes of chat an Authorizer that allows everything.
 	Authorizer bool
 
+	// OnlyListens is true if the watchers of chat do not react to messages, as
+	// those of the other systems. Otherwise they make the calls of a real page.
+	OnlyListens bool
+
+	// Packages are the packages of Debian that the system needs, each with a
+	// pattern that matches one of its files. Without them, it is omitted.
+	Packages map[string]string
+
 	// Heartbeat is the option of chat, or 0 for its default.
 	Heartbeat time.Duration
 
@@ -68,6 +76,18 @@ var (
 	centrifuge = System{Title: "centrifuge", Driver: "centrifuge", Nodes: 1}
 	postgres   = System{Title: "PostgreSQL", Driver: "postgres", Nodes: 3}
 	notifying  = System{Title: "with NOTIFY", Driver: "postgres", Protocol: Notify, Nodes: 3}
+)
+
+// These are the systems of the profiles that measure a [Messenger].
+var (
+	listeners = System{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 1, Authorizer: true, OnlyListens: true}
+	pages     = host("pages", WebSocket, 1)
+	bare      = System{Title: "bare", Driver: "bare", Nodes: 1}
+	ejabberd  = System{Title: "ejabberd", Driver: "ejabberd", Nodes: 1, Packages: map[string]string{
+		"ejabberd":        "/usr/share/ejabberd/sql/pg.sql",
+		"erlang-p1-pgsql": "/usr/lib/erlang/lib/p1_pgsql-*",
+		"postgresql":      "/usr/lib/postgresql/*/bin/initdb",
+	}}
 )
 
 // Notify is the protocol of PostgreSQL in which each INSERT notifies listeners.
@@ -173,6 +193,41 @@ var Profiles = []Profile{
 		For:         5 * time.Second,
 		Repetitions: 5,
 		run:         withStore(storeRun.sendAtLeader),
+	},
+	{
+		Name: "rooms",
+		Help: `n users with TLS are in rooms of ten, on one node. First they send 100
+			messages a second, for the latency. Then 64 of them send at a time, for
+			the throughput. Only the users of the column pages move read markers.`,
+		Systems:     []System{listeners, pages, ejabberd},
+		N:           []int{1000},
+		Warm:        1200 * time.Millisecond,
+		For:         2 * time.Second,
+		Repetitions: 3,
+		run:         withMessenger(messengerRun.measureSmallRooms),
+	},
+	{
+		Name: "lively",
+		Help: `n members watch one room on one node, each over a WebSocket with TLS.
+			Random members send 20 messages a second, and so do 100 users in
+			rooms of two. In the column pages, watchers make the calls of a real page.`,
+		Systems:     []System{listeners, pages, centrifuge, bare},
+		N:           []int{5000, 15_000},
+		Warm:        2 * time.Second,
+		For:         5 * time.Second,
+		Repetitions: 3,
+		run:         withMessenger(messengerRun.measureLively),
+	},
+	{
+		Name: "arrival",
+		Help: `n members open the room of lively within -for, with the calls of a real
+			page. The run fails unless all get in, and receive all further messages.`,
+		Systems:     []System{pages},
+		N:           []int{5000},
+		Warm:        500 * time.Millisecond,
+		For:         10 * time.Second,
+		Repetitions: 3,
+		run:         withMessenger(messengerRun.measureArrival),
 	},
 	{
 		Name: "fanout",

@@ -69,6 +69,24 @@ func Stamp(text string) string {
 // stampOf returns the time that Stamp has put before a text.
 func stampOf(text string) (_ time.Time, ok bool) {
 	rest, ok := strings.CutPrefix(text, timePrefix)
-	nanoseconds, err := strconv.ParseInt(rest[:min(len(rest), timeDigits)], 10, 64)
-	return time.Unix(0, nanoseconds), ok && err == nil
+	if !ok {
+		return time.Time{}, false
+	}
+	return parseTime(rest[:min(len(rest), timeDigits)])
+}
+
+func parseTime(digits string) (_ time.Time, ok bool) {
+	nanoseconds, err := strconv.ParseInt(digits, 10, 64)
+	return time.Unix(0, nanoseconds), err == nil
+}
+
+// newLine returns a stamp, and then as many random letters as an average line
+// of real chat has bytes.
+func newLine(stamp int64) string {
+	const letters = 58
+	line := fmt.Appendf(nil, "%s%0*d ", timePrefix, timeDigits, stamp)
+	for range letters {
+		line = append(line, 'a'+rand.N[byte](26))
+	}
+	return string(line)
 }

@@ -7,24 +7,27 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/centrifugal/centrifuge"
-	"github.com/coder/websocket"
+	"github.com/gobwas/ws"
 
 	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/examples/bench/internal/wsclient"
 )
 
+// historySize is the number of messages that a channel keeps.
+const historySize = 100
+
 func main() {
-	harness.Main(harness.Driver{StartNode: startNode, OpenGateway: openGateway})
+	harness.Main(harness.Driver{StartNode: startNode, OpenGateway: openGateway, OpenMessenger: openMessenger})
 }
 
 func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
@@ -39,14 +42,26 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 		c.OnSubscribe(func(_ centrifuge.SubscribeEvent, reply centrifuge.SubscribeCallback) {
 			reply(centrifuge.SubscribeReply{}, nil)
 		})
+		c.OnPublish(func(_ centrifuge.PublishEvent, reply centrifuge.PublishCallback) {
+			options := centrifuge.PublishOptions{HistorySize: historySize, HistoryTTL: time.Hour}
+			reply(centrifuge.PublishReply{Options: options}, nil)
+		})
 	})
 
 	mux := http.NewServeMux()
-	// The pool saves a buffer for each idle connection.
-	mux.Handle("/socket", centrifuge.NewWebsocketHandler(node, centrifuge.WebsocketConfig{UseWriteBufferPool: true}))
+	mux.Handle("/socket", centrifuge.NewWebsocketHandler(node, centrifuge.WebsocketConfig{
+		// The pool saves a buffer for each idle connection.
+		UseWriteBufferPool: true,
+
+		// With the defaults, the node would drop clients that only wait for the
+		// CPUs, which they share with it.
+		WriteTimeout:   time.Minute,
+		PingPongConfig: centrifuge.PingPongConfig{PongTimeout: -1},
+	}))
 	mux.HandleFunc("/publish", func(w http.ResponseWriter, r *http.Request) {
 		data := []byte(strconv.Quote(r.FormValue("text")))
-		if _, err := node.Publish(r.FormValue("channel"), data, centrifuge.WithHistory(100, time.Hour)); err != nil {
+		history := centrifuge.WithHistory(historySize, time.Hour)
+		if _, err := node.Publish(r.FormValue("channel"), data, history); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
@@ -63,15 +78,23 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 	return nil, node.Run()
 }
 
-// gateway is a [harness.Gateway].
+// gateway is a [harness.Gateway] and a [harness.Messenger].
 type gateway struct {
 	addr       string
 	httpClient *http.Client
 }
 
 func openGateway(_ context.Context, c *harness.Cluster) (harness.Gateway, error) {
+	return newGateway(c), nil
+}
+
+func openMessenger(_ context.Context, c *harness.Cluster) (harness.Messenger, error) {
+	return newGateway(c), nil
+}
+
+func newGateway(c *harness.Cluster) *gateway {
 	transport := &http.Transport{MaxIdleConnsPerHost: harness.SetupConcurrency, TLSClientConfig: harness.ClientTLS()}
-	return &gateway{c.Addrs[0].Main, &http.Client{Transport: transport}}, nil
+	return &gateway{c.Addrs[0].Main, &http.Client{Transport: transport}}
 }
 
 // CreateRoom only chooses a name, because a channel exists without being
@@ -95,30 +118,54 @@ func (g *gateway) Send(_ context.Context, _ int, room, text string) error {
 }
 
 func (g *gateway) Subscribe(ctx context.Context, user int, room string) (func() ([]byte, error), error) {
-	conn, _, err := websocket.Dial(ctx, "wss://"+g.addr+"/socket", &websocket.DialOptions{HTTPClient: g.httpClient})
+	s, err := g.subscribe(ctx, user, room)
+	return s.read, err
+}
+
+func (g *gateway) Watch(ctx context.Context, w *harness.Watcher) (harness.SendFunc, error) {
+	s, err := g.subscribe(ctx, w.User, w.Room)
 	if err != nil {
 		return nil, err
+	}
+
+	go w.ReadFrames(s.read)
+	return func(text string) error {
+		return s.write(fmt.Sprintf(`{"id":3,"publish":{"channel":%q,"data":%q}}`, w.Room, text))
+	}, nil
+}
+
+func (g *gateway) subscribe(ctx context.Context, user int, room string) (s socket, err error) {
+	if s.conn, err = wsclient.Dial(ctx, ws.Dialer{}, "wss://"+g.addr+"/socket"); err != nil {
+		return s, err
 	}
 
 	for _, command := range []string{
 		fmt.Sprintf(`{"id":1,"connect":{"token":%q}}`, harness.UserName(user)),
 		fmt.Sprintf(`{"id":2,"subscribe":{"channel":%q}}`, room),
 	} {
-		if err := conn.Write(ctx, websocket.MessageText, []byte(command)); err != nil {
-			return nil, err
+		if err := s.write(command); err != nil {
+			return s, err
 		}
-		if _, _, err := conn.Read(ctx); err != nil {
-			return nil, err
+		if _, err := s.read(); err != nil {
+			return s, err
 		}
 	}
+	return s, nil
+}
 
-	return func() ([]byte, error) {
-		_, frame, err := conn.Read(ctx)
+// socket is the connection of a user.
+type socket struct{ conn *wsclient.Conn }
+
+func (s socket) read() ([]byte, error) {
+	frame, err := s.conn.Read()
+	for reply := range bytes.SplitSeq(frame, []byte("\n")) {
 		// An empty object is a ping, and the server expects the same as the
 		// pong.
-		if slices.Contains(strings.Split(string(frame), "\n"), "{}") {
-			err = conn.Write(ctx, websocket.MessageText, []byte("{}"))
+		if string(reply) == "{}" {
+			return frame, s.write("{}")
 		}
-		return frame, err
-	}, nil
+	}
+	return frame, err
 }
+
+func (s socket) write(command string) error { return s.conn.Write(ws.NewTextFrame([]byte(command))) }

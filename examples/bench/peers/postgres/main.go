@@ -16,19 +16,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"os/user"
-	"path/filepath"
-	"strconv"
-	"syscall"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"example.com/chat/examples/bench/internal/harness"
+	"example.com/chat/examples/bench/peers/internal/pgserver"
 )
 
 // poolSize is the number of connections of each client. Four clients then stay
@@ -41,77 +34,16 @@ func main() {
 
 // startNode starts a server, which ends when this process does.
 func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
-	dir := config.Dir()
-	primary := url(config.Addrs[0].Main)
-	owner, err := prepareDir(dir)
-	if err != nil {
-		return nil, err
+	o := pgserver.Options{
+		Dir:      config.Dir(),
+		Addr:     config.Addrs[config.Index].Main,
+		Settings: []string{"synchronous_standby_names=ANY 1 (*)", "recovery_init_sync_method=syncfs"},
 	}
-
-	command := func(name string, args ...string) *exec.Cmd {
-		if installed, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name); len(installed) > 0 {
-			name = installed[len(installed)-1]
-		}
-		cmd := exec.Command(name, append(args, "-D", dir)...)
-		cmd.Dir = "/"
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: owner}
-		return cmd
+	if config.Index > 0 {
+		o.Primary = config.Addrs[0].Main
 	}
-
-	err = harness.Retry(context.Background(), time.Minute, func(context.Context) error {
-		cmd := command("initdb", "--no-sync", "--auth=trust", "--username=postgres", "--no-locale")
-		if config.Index > 0 { // this fails until the primary runs
-			cmd = command("pg_basebackup", "--no-sync", "--write-recovery-conf", "--checkpoint=fast", "-d", primary)
-		}
-		if out, err := cmd.CombinedOutput(); errors.Is(err, exec.ErrNotFound) {
-			fmt.Fprintln(os.Stderr, "postgres: install PostgreSQL, or leave it out with -only:", err)
-			os.Exit(1)
-		} else if err != nil {
-			return fmt.Errorf("%s: %w: %s", cmd, err, out)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	host, port, _ := net.SplitHostPort(config.Addrs[config.Index].Main)
-	server := command("postgres", "-h", host, "-p", port, "-k", "",
-		"-c", "synchronous_standby_names=ANY 1 (*)", "-c", "recovery_init_sync_method=syncfs")
-	if err := harness.StartChild(server, syscall.SIGQUIT); err != nil {
-		return nil, err
-	}
-
-	return nil, harness.Retry(context.Background(), time.Second, func(ctx context.Context) error {
-		conn, err := pgx.Connect(ctx, url(config.Addrs[config.Index].Main))
-		if err != nil {
-			return err
-		}
-		return conn.Close(ctx)
-	})
+	return nil, pgserver.Start(context.Background(), o)
 }
-
-// prepareDir creates a data directory, and returns its owner if that is not the
-// current user. PostgreSQL does not run as root.
-func prepareDir(dir string) (*syscall.Credential, error) {
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, err
-	}
-	if os.Getuid() != 0 {
-		return nil, nil
-	}
-
-	nobody, err := user.Lookup("nobody")
-	if err != nil {
-		return nil, err
-	}
-	uid, uidErr := strconv.Atoi(nobody.Uid)
-	gid, gidErr := strconv.Atoi(nobody.Gid)
-	chownErr := os.Chown(dir, uid, gid)
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, errors.Join(uidErr, gidErr, chownErr)
-}
-
-func url(addr string) string { return "postgres://postgres@" + addr + "/postgres?sslmode=disable" }
 
 // store is a [harness.Store]. All its clients use the primary, because a
 // standby neither accepts writes nor delivers notifications.
@@ -121,7 +53,7 @@ type store struct {
 }
 
 func openStore(ctx context.Context, c *harness.Cluster) (harness.Store, error) {
-	s := store{url(c.Addrs[0].Main), c.System.Protocol == harness.Notify}
+	s := store{pgserver.URL(c.Addrs[0].Main), c.System.Protocol == harness.Notify}
 	conn, err := pgx.Connect(ctx, s.url)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,75 @@
+//go:build unix
+
+// Package wsclient is the WebSocket client of all drivers. The clients share
+// the CPUs with the nodes, so they must cost little, and the same for each
+// system.
+package wsclient
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/gobwas/ws"
+
+	"example.com/chat/examples/bench/internal/harness"
+)
+
+// Conn is a WebSocket with TLS. One goroutine may read, and many may write.
+type Conn struct {
+	conn    net.Conn
+	in      *bufio.Reader
+	message []byte
+}
+
+// Dial returns a connection that lasts until ctx ends. The server must not send
+// before the client does.
+func Dial(ctx context.Context, dialer ws.Dialer, url string) (*Conn, error) {
+	dialer.TLSConfig = harness.ClientTLS()
+	conn, _, _, err := dialer.Dial(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // nothing is left to write
+	return &Conn{conn: conn, in: bufio.NewReaderSize(conn, 512)}, nil
+}
+
+// Read returns the next message, which is valid until the next call.
+func (c *Conn) Read() ([]byte, error) {
+	c.message = c.message[:0]
+	for {
+		header, err := ws.ReadHeader(c.in)
+		if err != nil {
+			return nil, err
+		}
+
+		start := len(c.message)
+		size := int(header.Length)
+		c.message = slices.Grow(c.message, size)[:start+size]
+		if _, err := io.ReadFull(c.in, c.message[start:]); err != nil {
+			return nil, err
+		}
+
+		if header.OpCode.IsControl() { // none of the servers sends pings
+			return nil, fmt.Errorf("the server has closed the WebSocket: %q", c.message[start:])
+		}
+		if header.Fin {
+			return c.message, nil
+		}
+	}
+}
+
+// Write sends a frame in one piece, as a browser does. It overwrites the
+// payload.
+func (c *Conn) Write(frame ws.Frame) error {
+	data, err := ws.CompileFrame(ws.MaskFrameInPlace(frame))
+	if err != nil {
+		return err
+	}
+	_, err = c.conn.Write(data)
+	return err
+}
