@@ -110,7 +110,7 @@ func TestAdmin(t *testing.T) {
 	a.want("list-largest-accounts", `STORED.*\nalice .* \d+ (B|KiB), quota`)
 	a.want("update-account alice --quota default", `alice .* \d+ (B|KiB)  `)
 	a.want("update-settings --quota 0", "quota +no limit")
-	a.want("update-account alice --file-quota 1GiB", "alice .* 0 B, quota 1024 MiB")
+	a.want("update-account alice --file-quota 1GiB", "alice .* 781 KiB, quota 1024 MiB") // the file of her report
 	a.want("update-settings --max-file-size 9MiB --file-quota 0 --guest-file-quota 7B",
 		"max-file-size +9216 KiB\nfile-quota +no limit\nguest-file-quota +7 B")
 	a.want("update-settings --max-file-size 0", "error: .*max_file_bytes is not between 1 byte and 5 GiB")
