@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-H3F7DS7L.js";
-export * from "./ui/index-WTHXERZX.js";
+import "./ui/chunk-X7NI5GM3.js";
+export * from "./ui/index-ACRVPLPV.js";

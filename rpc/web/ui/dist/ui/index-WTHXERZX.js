@@ -1,1 +1,0 @@
-import{Aa as i,Ba as j,Ca as k,Da as l,j as a,k as b,l as c,m as d,o as e,xa as f,ya as g,za as h}from"./chunk-H3F7DS7L.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
