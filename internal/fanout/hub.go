@@ -43,7 +43,10 @@ var ErrClosed = errors.New("closed")
 // Hub holds the subscriptions and watches of a node. It is safe for concurrent
 // use.
 type Hub struct {
-	resumed       RunQueue      // see [Subscription.Park]
+	// These run the functions of [Subscription.Park]. Crowds have their own
+	// queue, so that other rooms do not wait for thousands of writes.
+	resumed, resumedCrowds RunQueue
+
 	endedSessions atomic.Uint64 // so far; see [Batch.Convert]
 
 	// mu guards the fields below. It also guards the fields from rooms to
@@ -411,14 +414,16 @@ func (s *Subscription) end(err error) {
 
 // Wake makes the current or the next call of [Subscription.Next] return, even
 // if there are no events. It does not block.
-func (s *Subscription) Wake() {
+func (s *Subscription) Wake() { s.wakeIn(&s.hub.resumed) }
+
+func (s *Subscription) wakeIn(queue *RunQueue) {
 	s.mu.Lock()
 	wait.Notify(s.wake)
 	resume := s.resume
 	s.resume = nil
 	s.mu.Unlock()
 	if resume != nil {
-		s.hub.resumed.Add(resume)
+		queue.Add(resume)
 	}
 }
 

@@ -23,15 +23,19 @@ const (
 type pause struct{ hasEvents bool }
 
 // paceLocked reports whether a new batch of a room must wait for the end of a
-// pause. The first batch after a silence does not wait, but starts a pause.
+// pause. The first pause after a silence ends immediately.
 func (h *Hub) paceLocked(room uint64) (mustWait bool) {
-	if p := h.pauses[room]; p != nil {
+	switch p := h.pauses[room]; {
+	case p != nil:
 		p.hasEvents = true
 		return true
+	case len(h.rooms[room]) >= MinCrowd:
+		h.pauses[room] = &pause{hasEvents: true}
+		go h.endPause(room)
+		return true
+	default:
+		return false
 	}
-
-	h.pauseIfCrowdedLocked(room)
-	return false
 }
 
 func (h *Hub) pauseIfCrowdedLocked(room uint64) {
@@ -59,6 +63,6 @@ func (h *Hub) endPause(room uint64) {
 
 	h.pauseIfCrowdedLocked(room)
 	for s := range h.rooms[room] {
-		s.Wake()
+		s.wakeIn(&h.resumedCrowds)
 	}
 }

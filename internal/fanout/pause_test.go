@@ -75,3 +75,24 @@ func TestPause_Exceptions(t *testing.T) {
 		})
 	}
 }
+
+// TestPause_OtherRoomOvertakes: a small room is served while a crowd still waits
+// for a CPU.
+func TestPause_OtherRoomOvertakes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &testLog{}
+		h := NewHub()
+		var isCrowdServed, isOtherServed bool
+		subscribeCrowd(t, h, MinCrowd, 7).Park(func() { isCrowdServed = true })
+		subscribe(t, h, state.Actor{Account: 1000}, 8).Park(func() { isOtherServed = true })
+
+		h.resumedCrowds.hasSpare = true // which gets no CPU
+		h.Publish([]state.Event{l.messageSent(7, "a"), l.messageSent(8, "b")})
+		synctest.Wait()
+		assert.True(t, isOtherServed)
+		assert.False(t, isCrowdServed)
+
+		h.resumedCrowds.run()
+		assert.True(t, isCrowdServed)
+	})
+}
