@@ -23,6 +23,10 @@ const (
 	// else than a CPU, such as a certificate.
 	maxHandshakeTurn = 10 * time.Millisecond
 
+	// maxWaitForReads limits how long a turn waits for open connections, so that
+	// a flood from one network cannot stop the handshakes of the others.
+	maxWaitForReads = 100 * time.Millisecond
+
 	// freeHelloReads is the number of reads in which a ClientHello may arrive.
 	// Each further read needs a turn.
 	freeHelloReads = 5
@@ -45,22 +49,28 @@ const (
 // It never includes a wait for the network, so a slow or unresponsive peer
 // holds none. The networks of the peers are served round-robin, and the
 // deadlines of a connection stand still while it waits.
+//
+// A handshake is only the first part of the work for a new client. So its turn
+// begins behind the waiting reads of open connections, and an overloaded node
+// admits clients only as fast as it serves them.
 type handshakeQueue struct {
 	// Nodes have a queue of their own, because they may share an address with
 	// the clients. An untrusted client can pose as a node, and then has only
 	// the share of one network in that queue.
 	clients, nodes *limit.FairQueue[netip.Prefix]
+	reads          *readQueue
 	yield          func() // waits for one round of the scheduler
 
 	ctx  context.Context // ends with stop
 	stop func()
 }
 
-func newHandshakeQueue(processors int) *handshakeQueue {
+func newHandshakeQueue(processors int, reads *readQueue) *handshakeQueue {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &handshakeQueue{
 		clients: limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
 		nodes:   limit.NewFairQueue[netip.Prefix](1, 1, math.MaxInt),
+		reads:   reads,
 		yield:   runtime.Gosched,
 		ctx:     ctx,
 		stop:    cancel,
@@ -151,7 +161,8 @@ func (h *handshake) waitTurn() error {
 	defer h.postponeDeadlines(time.Now())
 
 	turns := h.turns.clients
-	if bytes.Contains(h.start, []byte(nodeProtocol)) {
+	isNode := bytes.Contains(h.start, []byte(nodeProtocol))
+	if isNode {
 		turns = h.turns.nodes
 	}
 	end, err := turns.Begin(h.ctx, h.network)
@@ -162,6 +173,9 @@ func (h *handshake) waitTurn() error {
 	// Without yielding, each handshake would end before the next one asks for
 	// a turn. All would then find a free turn, and none would wait behind raft.
 	h.turns.yield()
+	if !isNode {
+		h.waitForReads()
+	}
 
 	// A client that has given up is in the queue again with a new connection.
 	// The queue would never become shorter if the server responded to both.
@@ -179,6 +193,12 @@ func (h *handshake) waitTurn() error {
 		end()
 	}
 	return nil
+}
+
+func (h *handshake) waitForReads() {
+	ctx, cancel := context.WithTimeout(h.ctx, maxWaitForReads)
+	defer cancel()
+	h.turns.reads.wait(ctx, h.network)
 }
 
 // postponeDeadlines adds the time since start to the deadlines of the

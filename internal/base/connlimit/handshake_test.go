@@ -39,7 +39,8 @@ type stormServer struct {
 
 func newStormServer(t *testing.T, delay, work time.Duration, serve func(*stormServer, net.Conn)) *stormServer {
 	s := &stormServer{t: t, net: simnet.New(delay), work: work}
-	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), newReadQueue(), newHandshakeQueue(1)}
+	reads := newReadQueue()
+	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), reads, newHandshakeQueue(1, reads)}
 	var conns sync.WaitGroup
 	conns.Go(func() {
 		for c, err := s.listener.Accept(); err == nil; c, err = s.listener.Accept() {

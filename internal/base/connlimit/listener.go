@@ -2,6 +2,7 @@ package connlimit
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -41,7 +42,8 @@ var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
 // reads are served round-robin while the CPUs are overloaded, and the memory
 // guard may close them. [ExemptConn] lifts these limits for one connection.
 func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener {
-	return listener{l, conns, newReadQueue(), newHandshakeQueue(runtime.GOMAXPROCS(0))}
+	reads := newReadQueue()
+	return listener{l, conns, reads, newHandshakeQueue(runtime.GOMAXPROCS(0), reads)}
 }
 
 type listener struct {
@@ -123,6 +125,7 @@ type countedConn struct {
 	network      netip.Prefix
 	turns        *readQueue
 	received     atomic.Int64 // bytes
+	lastWrite    atomic.Int64 // Unix nanoseconds
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
 
@@ -213,10 +216,18 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// writesPerTurn is the average number of writes after which a connection waits
-// for its next turn. Writes are served round-robin, too, because one read can
-// contain hundreds of HTTP requests.
-const writesPerTurn = 8
+// Writes in quick succession are served round-robin, too, because one read can
+// contain hundreds of HTTP requests. Single writes are not: the events of a
+// crowded room would fill the queue, and delay the requests of all users.
+const (
+	// writesPerTurn is the average number of writes in a burst after which a
+	// connection waits for its next turn.
+	writesPerTurn = 8
+
+	// maxBurstGap is the longest time between two writes of a burst. It is the
+	// time for which Go lets a goroutine run.
+	maxBurstGap = 10 * time.Millisecond
+)
 
 func (c *countedConn) Write(p []byte) (int, error) {
 	if h := c.handshake.Load(); h != nil {
@@ -226,7 +237,9 @@ func (c *countedConn) Write(p []byte) (int, error) {
 		}
 	}
 
-	if rand.N(writesPerTurn) == 0 {
+	now := time.Now().UnixNano()
+	gap := time.Duration(now - c.lastWrite.Swap(now))
+	if gap < maxBurstGap && rand.N(writesPerTurn) == 0 {
 		c.waitTurn()
 	}
 	return c.Conn.Write(p)
@@ -234,7 +247,7 @@ func (c *countedConn) Write(p []byte) (int, error) {
 
 func (c *countedConn) waitTurn() {
 	if !wait.IsClosed(c.uncounted) {
-		c.turns.wait(c.network)
+		c.turns.wait(context.Background(), c.network)
 	}
 }
 

@@ -19,8 +19,9 @@ type fakeConn struct {
 	closed bool
 }
 
-func (c *fakeConn) RemoteAddr() net.Addr       { return &c.from }
-func (c *fakeConn) Read(p []byte) (int, error) { return len(p), nil }
+func (c *fakeConn) RemoteAddr() net.Addr        { return &c.from }
+func (c *fakeConn) Read(p []byte) (int, error)  { return len(p), nil }
+func (c *fakeConn) Write(p []byte) (int, error) { return len(p), nil }
 func (c *fakeConn) Close() error {
 	c.closed = true
 	c.memory = 0

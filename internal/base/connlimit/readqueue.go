@@ -48,10 +48,10 @@ func newReadQueue() *readQueue {
 	return &readQueue{turns: limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt), yield: runtime.Gosched}
 }
 
-// wait returns when a connection may pass its data on.
-func (t *readQueue) wait(from netip.Prefix) {
+// wait returns when a connection may pass its data on, or when ctx ends.
+func (t *readQueue) wait(ctx context.Context, from netip.Prefix) {
 	if t.isOverloaded() {
-		_ = t.turns.Do(context.Background(), from, func() error { // cannot fail
+		_ = t.turns.Do(ctx, from, func() error { // fails only if ctx ends
 			t.yield()
 			return nil
 		})

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/base/limit"
 )
 
@@ -51,6 +53,70 @@ func TestReadQueue(t *testing.T) {
 				t.Errorf("after the overload, a connection waits %v", d)
 			}
 			time.Sleep(2 * round) // for the last probe
+		})
+	}
+}
+
+// newOverloadedQueue returns a queue that gives one turn each millisecond.
+func newOverloadedQueue() *readQueue {
+	return &readQueue{
+		turns:           limit.NewFairQueue[netip.Prefix](1, 1, 1000),
+		yield:           func() { time.Sleep(time.Millisecond) },
+		probing:         true,
+		overloadedUntil: time.Now().Add(time.Hour),
+	}
+}
+
+// TestReadQueue_Writes: a burst of writes waits for turns, and the frames of a
+// subscription do not.
+func TestReadQueue_Writes(t *testing.T) {
+	const writes = 500
+	for gap, mustWait := range map[time.Duration]bool{0: true, maxBurstGap: false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCountedConn(&fakeConn{}, netip.Prefix{}, newOverloadedQueue(), func() {})
+			defer c.stopCounting()
+
+			start := time.Now()
+			for range writes {
+				time.Sleep(gap)
+				_, _ = c.Write([]byte{1}) // cannot fail
+			}
+			assert.Equal(t, mustWait, time.Since(start) > writes*gap, "with gaps of %v", gap)
+		})
+	}
+}
+
+// TestReadQueue_BeforeHandshakes: the handshake of a client lets the open
+// connections go first, for a limited time.
+func TestReadQueue_BeforeHandshakes(t *testing.T) {
+	busy := netip.MustParsePrefix("10.0.0.1/32")
+	for name, tt := range map[string]struct {
+		reads int
+		from  netip.Prefix
+		hello string
+		want  time.Duration
+	}{
+		"client":        {30, busy, helloRecord, 31 * time.Millisecond},
+		"flood":         {500, busy, helloRecord, maxWaitForReads},
+		"other network": {500, netip.MustParsePrefix("10.0.0.2/32"), helloRecord, 2 * time.Millisecond},
+		"node":          {500, busy, helloRecord + nodeProtocol, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			reads := newOverloadedQueue()
+			var open sync.WaitGroup
+			defer open.Wait()
+			for range tt.reads {
+				open.Go(func() { reads.wait(t.Context(), busy) })
+			}
+			synctest.Wait()
+
+			h := newHandshakeQueue(1, reads).newHandshake(&fakeConn{}, tt.from)
+			defer h.end()
+			h.record([]byte(tt.hello))
+
+			start := time.Now()
+			assert.NoError(t, h.waitTurn())
+			assert.Equal(t, tt.want, time.Since(start), name)
 		})
 	}
 }
