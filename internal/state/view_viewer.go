@@ -3,6 +3,8 @@ package state
 import (
 	"math"
 	"slices"
+
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // Viewer decides what one account may know about other accounts. Anybody can
@@ -120,11 +122,21 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 	switch own := w.view.member(w.account, room); {
 	case own == nil:
 		return false
+	case isOutsider(other): // only for those who can end its ban
+		role := roleOf(w.view.room(room), w.account, own)
+		return other.Role == RoleBanned && role >= max(other.RestrictedBy, RoleModerator)
 	case !own.Left, own.Role == RoleInvited:
 		return true
 	default: // Index is the departure, or 0 if the viewer was never a member
 		return other.FirstIndex < own.Index
 	}
+}
+
+// isOutsider reports whether a Member record stands only for a ban, or for an
+// invitation that has ended. The record of an imported author has no change.
+func isOutsider(m *fsmpb.Member) bool {
+	hasTakenPart := m.Index != 0 || m.PostedIndex != 0
+	return !hasTakenPart && m.ChangeIndex != 0 && m.Role != RoleInvited
 }
 
 // knownRooms returns up to maxExaminedMemberships rooms in which an account has
