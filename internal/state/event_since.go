@@ -33,7 +33,8 @@ const (
 // One call returns a page of at most limit events or about 128 KiB of text. to
 // is the position for the next call, and more reports whether there may be more
 // events. Pass an empty [Backlog] for the first page, and the same Backlog for
-// the following pages, which may come from newer views.
+// the following pages, which may come from newer views. A caller may also
+// continue at any event of the last page.
 //
 // The first page costs two reads for each active room. All other costs grow
 // with the number of rooms that have events, and with the number of returned

@@ -52,32 +52,35 @@ func (s *eventStream) convertBatch(b *fanout.Batch) ([]*frameEvent, error) {
 	return result.([]*frameEvent), err
 }
 
-// convertEvents converts events, and adds what clients need to show them without
-// a call. The result does not depend on the user of the stream. The view keeps
-// any error.
 func (s *eventStream) convertEvents(v *state.View, events []state.Event) []*frameEvent {
 	profiles := s.newProfileReader(v)
 	converted := make([]*frameEvent, len(events))
 	for i := range events {
-		source := &events[i]
-		e := &frameEvent{source: source, event: toEvent(source, s.cursorAt(source.Position))}
-
-		switch kind := e.event.Kind.(type) {
-		case *chatpb.Event_Message:
-			m, _ := source.Object.(state.Message) // a plain text has no object
-			profiles.addProfiles(kind.Message, source.Account, m.MentionIDs)
-			e.addQuote(profiles)
-		case *chatpb.Event_MessageChanged:
-			m := source.Object.(state.ChangedMessage)
-			profiles.addProfiles(kind.MessageChanged.Message, m.SenderID, m.MentionIDs)
-		case *chatpb.Event_AccountChanged:
-			s.markID(kind.AccountChanged)
-		}
-
-		e.bytes = proto.Size(e.event)
-		converted[i] = e
+		converted[i] = s.convertEvent(profiles, &events[i])
 	}
 	return converted
+}
+
+// convertEvent converts an event, and adds what clients need to show it without
+// a call. The result does not depend on the user of the stream. The view keeps
+// any error.
+func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event) *frameEvent {
+	e := &frameEvent{source: source, event: toEvent(source, s.cursorAt(source.Position))}
+
+	switch kind := e.event.Kind.(type) {
+	case *chatpb.Event_Message:
+		m, _ := source.Object.(state.Message) // a plain text has no object
+		profiles.addProfiles(kind.Message, source.Account, m.MentionIDs)
+		e.addQuote(profiles)
+	case *chatpb.Event_MessageChanged:
+		m := source.Object.(state.ChangedMessage)
+		profiles.addProfiles(kind.MessageChanged.Message, m.SenderID, m.MentionIDs)
+	case *chatpb.Event_AccountChanged:
+		s.markID(kind.AccountChanged)
+	}
+
+	e.bytes = proto.Size(e.event)
+	return e
 }
 
 func (e *frameEvent) addQuote(profiles *profileReader) {
@@ -93,7 +96,8 @@ func (e *frameEvent) addQuote(profiles *profileReader) {
 }
 
 // appendVisible appends an event as the user of the stream sees it, if at all.
-// Few users hide messages, so these get no quotes instead of a read for each.
+// A user who has hidden any message gets no quotes, because each quote would
+// need a read of the state.
 func (s *eventStream) appendVisible(selected []*frameEvent, e *frameEvent) []*frameEvent {
 	switch {
 	case s.blocks.Hides(e.source):

@@ -193,6 +193,33 @@ func TestFrames_Size(t *testing.T) {
 	})
 }
 
+// TestFrames_StoredQuotes: a stream keeps its page of stored events for as long
+// as its client does not read. So quotes must count towards the size of a page.
+func TestFrames_StoredQuotes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice := h.newUser("alice")
+		room := h.createLobby(alice)
+		h.sendMessage(alice, room, strings.Repeat("x", maxQuoteBytes-200))
+		live := h.watch(alice, "")
+		start := live.cursor
+		for range maxFrameEvents + 10 {
+			h.mustPropose(alice.Actor, &state.SendMessage{Target: state.ToRoom(room), Text: "x", ReplyTo: 1})
+		}
+
+		stream := &eventStream{Service: h.Service, caller: alice.Actor}
+		must.Do(h.withView(func(v *state.View) error {
+			page, _, err := stream.readStored(v, new(state.Backlog))
+			_, rest := cutFrame(page)
+			assert.Equal(t, 0, len(rest), "events beyond the first frame")
+			return err
+		}))
+
+		resumed := h.watch(alice, start)
+		assert.Equal(t, fmt.Sprint(live.events), fmt.Sprint(resumed.events))
+	})
+}
+
 // TestQuotes: the event of a reply has the quoted message only for those who may
 // read that message, whether the stream is live or has resumed.
 func TestQuotes(t *testing.T) {

@@ -393,7 +393,8 @@ func (s *eventStream) sendStored(ctx context.Context) error {
 }
 
 // readStored returns the next page of stored events, and advances s.position to
-// the end of that page.
+// the end of that page. A page stays in memory until the client reads it, so it
+// ends early if profiles and quotes make it larger than a frame.
 func (s *eventStream) readStored(v *state.View, backlog *state.Backlog) (page []*frameEvent, more bool, err error) {
 	if err := requireSession(v, s.caller); err != nil { // also for host users
 		return nil, false, err
@@ -406,13 +407,24 @@ func (s *eventStream) readStored(v *state.View, backlog *state.Backlog) (page []
 	if err != nil {
 		return nil, false, err
 	}
-	s.position = end
 
-	for _, e := range s.convertEvents(v, events) {
+	profiles := s.newProfileReader(v)
+	bytes := 0
+	for i := range events {
+		e := s.convertEvent(profiles, &events[i])
+		bytes += e.bytes
+		if i > 0 && bytes > maxFrameBytes {
+			end = events[i-1].Position
+			more = true
+			break
+		}
+
 		if isHidden, _ := v.ChangesHiddenMessage(s.caller.Account, e.source); !isHidden {
 			page = s.appendVisible(page, e)
 		}
 	}
+
+	s.position = end
 	return page, more, v.Err()
 }
 
