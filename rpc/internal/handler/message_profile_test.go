@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 
@@ -52,6 +53,23 @@ func TestProfiles(t *testing.T) {
 
 		h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "alice"})
 		check(nil, h.readInAllWays(bob.testUser, room, start))
+	})
+}
+
+// TestProfiles_FailedRead: a missing profile means a deleted account, so a call
+// must fail if it cannot read one.
+func TestProfiles_FailedRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice := h.newUser("alice")
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+
+		err := h.withCancelableView(ctx, func(v *state.View) error {
+			h.newProfileReader(v).read(alice.Account)
+			return nil
+		})
+		assert.IsError(t, err, context.Canceled)
 	})
 }
 

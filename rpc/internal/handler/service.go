@@ -647,7 +647,11 @@ func (s *Service) withCancelableView(ctx context.Context, read func(*state.View)
 			}
 			return context.Cause(ctx)
 		})
-		return read(v)
+
+		if err := read(v); err != nil {
+			return err
+		}
+		return v.Err() // otherwise the result would silently lack a part
 	})
 }
 
