@@ -43,6 +43,11 @@ func newDirectory(ctx context.Context, c *client.Client) *directory {
 // displayName returns "" if a user has none, or if it cannot be read.
 func (d *directory) displayName(id string) string {
 	d.load(id)
+	return d.knownName(id)
+}
+
+// knownName is displayName without a call.
+func (d *directory) knownName(id string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.names[id]
@@ -95,6 +100,9 @@ func (d *directory) load(ids ...string) {
 func (p printer) userName(name string) string {
 	if p.directory == nil || p.json || name == "" {
 		return name
+	}
+	if p.avoidsCalls {
+		return cmp.Or(p.directory.knownName(name), "somebody")
 	}
 	return cmp.Or(p.directory.displayName(name), unnamedUser)
 }

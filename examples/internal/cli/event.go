@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -157,12 +158,20 @@ type listener struct {
 	markers sync.Map // the last message of each room for which markRead runs
 }
 
-// In a room of more than maxSignalMembers, nobody watches the read markers of
-// others, so a listener sends its own only once in largeRoomMarkerTime.
+// A room of more than maxSignalMembers is crowded. Its watchers would overload
+// the node if they answered events with calls. So a listener shows only what it
+// knows, and sends its read marker about once in crowdedMarkerTime.
 const (
-	maxSignalMembers    = 100
-	largeRoomMarkerTime = 30 * time.Second
+	maxSignalMembers  = 100
+	crowdedMarkerTime = 30 * time.Second
 )
+
+func (l *listener) isCrowded(ctx context.Context, r client.Room) bool {
+	if r.ParentID != "" {
+		r = l.room(ctx, r.ParentID)
+	}
+	return r.Members > maxSignalMembers
+}
 
 // markRead moves a read marker in the background, with one call at a time.
 func (l *listener) markRead(ctx context.Context, r client.Room, seq uint64) {
@@ -176,9 +185,9 @@ func (l *listener) markRead(ctx context.Context, r client.Room, seq uint64) {
 			last, _ := l.markers.Load(r.ID)
 			l.sendMarker(callCtx, r.ID, last.(uint64))
 
-			if r.Members > maxSignalMembers {
+			if l.isCrowded(ctx, r) {
 				select {
-				case <-time.After(largeRoomMarkerTime):
+				case <-time.After(crowdedMarkerTime*3/4 + rand.N(crowdedMarkerTime/2)):
 				case <-ctx.Done():
 					callCtx = context.WithoutCancel(ctx) // for the marker that has waited
 				}
@@ -223,6 +232,8 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		}
 	}
 
+	out := l.out
+	out.avoidsCalls = l.isCrowded(ctx, r)
 	object := map[string]any{"event": e.Kind.String(), "cursor": e.Cursor, "time": e.Time}
 	switch {
 	case e.Kind == client.MessageSent:
@@ -232,7 +243,7 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 			return
 		}
 
-		if m := &e.Message; m.ReplyTo > 0 && m.Quoted == nil {
+		if m := &e.Message; m.ReplyTo > 0 && m.Quoted == nil && !out.avoidsCalls {
 			if quoted, err := l.client.Messages(ctx, e.RoomID, m.ReplyTo); err == nil && len(quoted) > 0 {
 				m.Quoted = &quoted[0]
 			}
@@ -249,20 +260,37 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 		maps.Copy(object, changeObject(e, r))
 		l.out.print(object, "")
 	case isOpen || !l.isInteractive:
-		if text := l.out.describeChange(e, r, view); text != "" {
+		if text := out.describeChange(e, r, view); text != "" {
 			l.out.print(nil, "* %s", text)
 		}
 	}
 
-	if e.Kind == client.RoomChanged && (r.Kind == client.PublicRoom || r.Kind == client.PrivateRoom) {
-		e.Room.Notifications = r.Notifications
-		l.rooms.Store(e.RoomID, e.Room)
-	}
+	l.updateRoom(e, r)
 	hasLeft := e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role < client.RoleInvited
 	if isOpen && hasLeft {
 		l.open.CompareAndSwap(open, nil)
 		l.prompt.setUser(l.out.userName(l.user), "")
 	}
+}
+
+// updateRoom applies an event to the cached copy of a public or private room.
+// The number of members is an estimate, because a change of a role can look like
+// an arrival or a departure.
+func (l *listener) updateRoom(e client.Event, r client.Room) {
+	switch {
+	case r.Kind != client.PublicRoom && r.Kind != client.PrivateRoom:
+		return
+	case e.Kind == client.RoomChanged:
+		e.Room.Notifications = r.Notifications
+		r = e.Room
+	case e.Kind != client.MemberChanged, e.User == l.user:
+		return
+	case e.Member.Role == client.RoleMember:
+		r.Members++
+	case e.Member.Role < client.RoleInvited && r.Members > 0:
+		r.Members--
+	}
+	l.rooms.Store(e.RoomID, r)
 }
 
 // isQuiet reports whether the user wants no notification of a new message.

@@ -23,6 +23,9 @@ import (
 type printer struct {
 	*screen
 	json bool
+
+	// avoidsCalls makes userName use only the names that are known already.
+	avoidsCalls bool
 }
 
 // screen is the output of the program.
@@ -42,7 +45,7 @@ type screen struct {
 }
 
 func newPrinter(w io.Writer, json bool) printer {
-	return printer{&screen{w: w, names: new(nameList), width: func() int { return 0 }}, json}
+	return printer{screen: &screen{w: w, names: new(nameList), width: func() int { return 0 }}, json: json}
 }
 
 // setWidth makes the screen break long lines at the width of a terminal.

@@ -80,7 +80,8 @@ func TestCommands_HostUsers(t *testing.T) {
 	})
 }
 
-// TestListen_LargeRoom: messages cause no calls, except for a few read markers.
+// TestListen_LargeRoom: events cause no calls, except for a few read markers.
+// The room becomes large while the user listens.
 func TestListen_LargeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
@@ -101,13 +102,13 @@ func TestListen_LargeRoom(t *testing.T) {
 
 		app := c.Nodes[0].Admin()
 		room := must.Get(app.EnsureRoom(ctx, admin.Room{Key: "stage", Members: []string{"id|me"}})).ID
+		must.Do(me.startListening(ctx))
+		me.enter("join #stage", "each line is sent")
 		for i := range maxSignalMembers {
 			id := fmt.Sprint("id|", i)
 			must.Do(app.EnsureUser(ctx, admin.User{ID: id, DisplayName: fmt.Sprint("Fan ", i)}))
 			must.Get(app.EnsureRoom(ctx, admin.Room{Key: "stage", Members: []string{id}}))
 		}
-		must.Do(me.startListening(ctx))
-		me.enter("join #stage", "each line is sent")
 
 		for i := range uint64(10) {
 			draft := client.Draft{Text: "hi", ReplyTo: i}
@@ -117,10 +118,22 @@ func TestListen_LargeRoom(t *testing.T) {
 				calls.Store(0)
 			}
 		}
+
+		must.Get(app.EnsureRoom(ctx, admin.Room{Key: "stage", Members: []string{"id|late"}}))
+		me.enter("", "* somebody ")
+		late := must.Get(c.Nodes[0].Client(ctx, "id|late"))
+		defer func() { must.Do(late.Close()) }()
+		must.Get(late.React(ctx, room, 1, "👍"))
+		me.enter("", "somebody reacted")
+
+		tooLongToQuote := strings.Repeat("x", 5000)
+		must.Get(late.Send(ctx, client.ToRoom(room), client.Draft{Text: tooLongToQuote}))
+		must.Get(late.Send(ctx, client.ToRoom(room), client.Draft{Text: "hi", ReplyTo: 11}))
+		me.enter("", "[re 11] hi")
 		assert.Equal(t, 0, calls.Load())
 
 		me.stopListening()
-		assert.Equal(t, 10, must.Get(me.client.Room(ctx, room)).ReadSeq)
+		assert.Equal(t, 12, must.Get(me.client.Room(ctx, room)).ReadSeq)
 	})
 }
 
