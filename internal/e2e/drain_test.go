@@ -367,9 +367,12 @@ func TestAdmin_WaitsForStart(t *testing.T) {
 		expectError(t, <-results, chat.ErrClosed)
 
 		n.Restart()
+		expectError(t, errorOf(n.Badge(within(t, time.Second), "alice")), context.DeadlineExceeded)
 		go order(n.Admin())
+		go func() { results <- errorOf(n.Badge(t.Context(), "alice")) }()
 		time.Sleep(10 * time.Second)
 		c.Add(ofTwo)
+		must.Do(<-results)
 		must.Do(<-results)
 	})
 }
