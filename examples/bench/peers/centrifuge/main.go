@@ -7,7 +7,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -54,7 +53,7 @@ func startNode(config harness.NodeConfig) (func(*harness.Usage), error) {
 		UseWriteBufferPool: true,
 
 		// With the defaults, the node would drop clients that only wait for the
-		// CPUs, which they share with it.
+		// CPUs, which they share with it. Clients then must not answer pings.
 		WriteTimeout:   time.Minute,
 		PingPongConfig: centrifuge.PingPongConfig{PongTimeout: -1},
 	}))
@@ -119,7 +118,7 @@ func (g *gateway) Send(_ context.Context, _ int, room, text string) error {
 
 func (g *gateway) Subscribe(ctx context.Context, user int, room string) (func() ([]byte, error), error) {
 	s, err := g.subscribe(ctx, user, room)
-	return s.read, err
+	return s.conn.Read, err
 }
 
 func (g *gateway) Watch(ctx context.Context, w *harness.Watcher) (harness.SendFunc, error) {
@@ -128,7 +127,7 @@ func (g *gateway) Watch(ctx context.Context, w *harness.Watcher) (harness.SendFu
 		return nil, err
 	}
 
-	go w.ReadFrames(s.read)
+	go w.ReadFrames(s.conn.Read)
 	return func(text string) error {
 		return s.write(fmt.Sprintf(`{"id":3,"publish":{"channel":%q,"data":%q}}`, w.Room, text))
 	}, nil
@@ -146,7 +145,7 @@ func (g *gateway) subscribe(ctx context.Context, user int, room string) (s socke
 		if err := s.write(command); err != nil {
 			return s, err
 		}
-		if _, err := s.read(); err != nil {
+		if _, err := s.conn.Read(); err != nil {
 			return s, err
 		}
 	}
@@ -155,17 +154,5 @@ func (g *gateway) subscribe(ctx context.Context, user int, room string) (s socke
 
 // socket is the connection of a user.
 type socket struct{ conn *wsclient.Conn }
-
-func (s socket) read() ([]byte, error) {
-	frame, err := s.conn.Read()
-	for reply := range bytes.SplitSeq(frame, []byte("\n")) {
-		// An empty object is a ping, and the server expects the same as the
-		// pong.
-		if string(reply) == "{}" {
-			return frame, s.write("{}")
-		}
-	}
-	return frame, err
-}
 
 func (s socket) write(command string) error { return s.conn.Write(ws.NewTextFrame([]byte(command))) }
