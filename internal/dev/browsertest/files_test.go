@@ -189,7 +189,7 @@ func TestFiles_Avatar(t *testing.T) {
 	pages.enter(t)
 	tab := sharedSite(t).newUser("ann").open(`<chat-app></chat-app>`)
 	tab.waitFor(`ui.session.limits && ui.session.mirror?.profile(%q)`, tab.name) // They decide what the menu offers.
-	tab.chooseInAccount("Profile and privacy")
+	tab.openProfile()
 
 	choose := func(file string) {
 		t.Helper()

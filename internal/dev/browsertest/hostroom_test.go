@@ -51,7 +51,6 @@ func TestHostRoom_SuppliedData(t *testing.T) {
 	tab.misses(".menu button", "Delete for everybody")
 	tab.press("Escape")
 
-	tab.chooseInAccount("Profile and privacy")
-	tab.sees("dialog [name=hidePresence]", "")
+	tab.openProfile()
 	tab.misses("dialog [name=displayName]", "")
 }

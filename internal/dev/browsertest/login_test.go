@@ -27,6 +27,13 @@ func (a person) chooseInAccount(item string) {
 	a.click(".menu button", item)
 }
 
+// openProfile opens the dialog of the profile, and waits for its fields.
+func (a person) openProfile() {
+	a.t.Helper()
+	a.chooseInAccount("Profile and privacy")
+	a.sees("dialog [name=hidePresence]", "")
+}
+
 // writeDraft types a draft, and waits until it is stored.
 func (a person) writeDraft(text string) {
 	a.t.Helper()
@@ -205,8 +212,7 @@ func TestLogin_HostCookies(t *testing.T) {
 	tab.misses(".menu", "Log out")
 	tab.press("Escape")
 
-	tab.chooseInAccount("Profile and privacy")
-	tab.sees("dialog [name=hidePresence]", "")
+	tab.openProfile()
 	tab.misses("dialog [name=rejectNewContacts]", "")
 	tab.press("Escape")
 

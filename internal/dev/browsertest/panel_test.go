@@ -306,7 +306,7 @@ func TestPrivacy_Profile(t *testing.T) {
 	}
 	page.misses(".avatar img", "")
 
-	page.chooseInAccount("Profile and privacy")
+	page.openProfile()
 	page.click("dialog button", "Remove the picture")
 	page.misses("dialog button", "Remove the picture")
 	page.click("dialog [name=hidePresence]", "")
