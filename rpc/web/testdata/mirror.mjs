@@ -203,14 +203,20 @@ async function testLateStream() {
 
   let isOpen = false;
   const fetchSlowly = async (url, init) => {
-    if (url.endsWith("/Subscribe") && !isOpen) throw new TypeError("no stream");
+    if (url.endsWith("/Subscribe") && !isOpen) {
+      await until(() => assert.notEqual(mirror.state, "loading"));
+      throw new TypeError("no stream");
+    }
     // The cursor of the rooms is after this change, so no event reports it.
     if (url.endsWith("/ListRooms")) await ada.accounts.updateAccount({ hidePresence: true });
     return fetch(url, init);
   };
   const mirror = new Mirror(connect("ada", { fetch: fetchSlowly }), { user: "ada" });
+  const states = new Set([mirror.state]);
+  mirror.subscribe(() => states.add(mirror.state));
   const texts = () => mirror.get(key).messages.map((m) => m.text);
   await until(() => assert.deepEqual([mirror.state, texts()], ["lost", ["hello"]]));
+  assert.deepEqual([...states], ["loading", "connecting", "lost"]);
   assert.equal(mirror.account.privacy.hidePresence, true);
 
   await ben.messages.updateMessage({ roomId: key, seq: 1n, text: "edited" });

@@ -204,9 +204,6 @@ async function callLogout(path) {
 async function deny() {
   const user = newUser("/guarded");
   await user.until(() => user.mirror.state === "live");
-  // Only an event proves that the subscription is running.
-  await user.send(user, "0");
-  await user.until(() => user.mirror.rooms.length === 1);
 
   const { issue } = user;
   user.issue = () => `${user.name} 0`;

@@ -80,11 +80,12 @@ export class Mirror {
   readonly user: string;
 
   /**
-   * The state is "loading" until the rooms are known, and then "live". It is
-   * "lost" while no node serves the subscription, and "ended" after the mirror
-   * has stopped with an {@link error}.
+   * The state is "loading" until the rooms are known, "connecting" until a node
+   * has accepted the subscription, and then "live". It is "lost" after a failure
+   * of the connection, until a node serves the subscription again. It is "ended"
+   * after the mirror has stopped with an {@link error}.
    */
-  state: "loading" | "live" | "lost" | "ended" = "loading";
+  state: "loading" | "connecting" | "live" | "lost" | "ended" = "loading";
 
   /**
    * The reason why the mirror has ended, such as the end of the session. While
@@ -103,7 +104,7 @@ export class Mirror {
   #closed = new AbortController();
   #events: Subscription;
   #presences = new Map<string, Presence | undefined>();
-  #isLost = false; // the connection of the subscription
+  #connection: "connecting" | "live" | "lost" = "connecting";
 
   #tasks: TaskQueue;
   #outbox: Outbox;
@@ -542,10 +543,10 @@ export class Mirror {
 
   #setLive(live: boolean) {
     if (live && this.state !== "ended") this.error = undefined;
-    this.#isLost = !live;
+    this.#connection = live ? "live" : "lost";
     if (this.state === "loading") return;
 
-    this.#setState(live ? "live" : "lost");
+    this.#setState(this.#connection);
     if (live) this.#outbox.restore(); // a tab may have closed without a connection
   }
 
@@ -576,8 +577,8 @@ export class Mirror {
     this.#rooms.setFirstPage(page, threads);
 
     if (this.state === "loading") {
-      if (!this.#isLost) this.error = undefined;
-      this.#setState(this.#isLost ? "lost" : "live");
+      if (this.#connection !== "lost") this.error = undefined;
+      this.#setState(this.#connection);
       this.#outbox.restore();
     }
     this.#rooms.loadRootsLater(threads);

@@ -157,8 +157,9 @@ export class Conversation extends ChatElement {
     if (this.isConnected && mirror.state !== "loading") this.#watch([roomKey, thread].filter(Boolean));
 
     const r = mirror.get(roomKey);
+    const isReachable = mirror.state === "connecting" || mirror.state === "live";
     if (r || !roomKey) this.#lookup = undefined;
-    else if (mirror.state === "live" && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
+    else if (isReachable && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
     if (r) watchPeople([r.room.peer, ...r.room.otherMembers, ...r.readMarkers.keys()]);
 
     // If the call fails, the mark stays.

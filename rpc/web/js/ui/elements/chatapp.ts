@@ -197,7 +197,7 @@ export class ChatApp extends ConversationElement {
 
     if (!this.hasUser) return;
     this.#user = user;
-    if (this.#hasStarted || mirror.state !== "live") return;
+    if (this.#hasStarted || mirror.state === "loading") return;
 
     this.#hasStarted = true;
     const first = mirror.rooms.find((r) => r.last && !r.room.notificationSettings?.markedUnread);
@@ -245,7 +245,7 @@ export class ChatApp extends ConversationElement {
 
   #renderAccount() {
     const { state } = session.mirror;
-    const waiting = state === "loading" ? "connecting" : "reconnectingNotice";
+    const waiting = state === "lost" ? "reconnectingNotice" : "connecting";
     const open = ({ currentTarget }: Event) =>
       onDemand(this.renderRoot, (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
 
