@@ -205,6 +205,35 @@ func (v *View) ThreadOf(account, room, seq uint64) (uint64, error) {
 	return thread, v.err
 }
 
+// ThreadReply returns the new reply that has caused the MessageChanged of a root
+// message, if there is one. Whoever may read the root may read its thread, but
+// the caller must omit the reply for a receiver who blocks its sender.
+func (v *View) ThreadReply(e *Event) (reply Message, ok bool, err error) {
+	root, _ := e.Object.(ChangedMessage)
+	if root.Thread == 0 || root.ThreadReplyTimeMS != e.TimeMS {
+		return reply, false, v.err
+	}
+
+	thread := v.room(root.Thread)
+	if thread == nil || thread.DeleteTimeMs != 0 {
+		return reply, false, v.err
+	}
+
+	seq := v.firstMessageAfter(root.Thread, firstSeq(thread), thread.LastSeq, e.Position) - 1
+	if seq < firstSeq(thread) { // expired
+		return reply, false, v.err
+	}
+
+	m := v.message(root.Thread, seq)
+	switch {
+	case m == nil, m.Index != e.Index:
+		return reply, false, v.err
+	case m.ChangeIndex != 0: // a receiver may have been removed before that change
+		return reply, false, v.err
+	}
+	return newMessage(root.Thread, seq, m, v.accountName), true, v.err
+}
+
 // Parent returns the room whose members and rules apply to a room: the parent
 // of a thread, and otherwise the room itself. It returns 0 if the room has
 // never existed.

@@ -850,6 +850,12 @@ type Event struct {
 	// than 4 KiB, or if the room hides its history from new members. Sinks do not
 	// receive it.
 	QuotedMessage *Message `protobuf:"bytes,17,opt,name=quoted_message,json=quotedMessage,proto3" json:"quoted_message,omitempty"`
+	// The new reply that has caused a message_changed for the root of its thread.
+	// With it, a client keeps an open thread current that the caller does not
+	// follow. It may be missing: for example if it has more than 4 KiB, or if it
+	// has changed since. After a resumption, one event can stand for several
+	// replies. Sinks do not receive it.
+	ThreadReply *Message `protobuf:"bytes,18,opt,name=thread_reply,json=threadReply,proto3" json:"thread_reply,omitempty"`
 	// Only for sinks: the current state of the room of the event, if it has one.
 	Room *Room `protobuf:"bytes,33,opt,name=room,proto3" json:"room,omitempty"`
 	// Only for sinks: the user to whom marker_moved, messages_hidden,
@@ -1039,6 +1045,13 @@ func (x *Event) GetEventsSkipped() *EventsSkipped {
 func (x *Event) GetQuotedMessage() *Message {
 	if x != nil {
 		return x.QuotedMessage
+	}
+	return nil
+}
+
+func (x *Event) GetThreadReply() *Message {
+	if x != nil {
+		return x.ThreadReply
 	}
 	return nil
 }
@@ -1791,7 +1804,7 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\x80\t\n" +
+	"\x12SendSignalResponse\"\xb9\t\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x120\n" +
@@ -1810,7 +1823,8 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x10message_reported\x18\x1e \x01(\v2\x13.raftchat.v1.ReportH\x00R\x0fmessageReported\x12?\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x14.raftchat.v1.AccountH\x00R\x0eaccountDeleted\x12C\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x1a.raftchat.v1.EventsSkippedH\x00R\reventsSkipped\x12;\n" +
-	"\x0equoted_message\x18\x11 \x01(\v2\x14.raftchat.v1.MessageR\rquotedMessage\x12%\n" +
+	"\x0equoted_message\x18\x11 \x01(\v2\x14.raftchat.v1.MessageR\rquotedMessage\x127\n" +
+	"\fthread_reply\x18\x12 \x01(\v2\x14.raftchat.v1.MessageR\vthreadReply\x12%\n" +
 	"\x04room\x18! \x01(\v2\x11.raftchat.v1.RoomR\x04room\x12\x12\n" +
 	"\x04user\x18\" \x01(\tR\x04userB\x06\n" +
 	"\x04kind\"\x83\x01\n" +
@@ -1929,23 +1943,24 @@ var file_raftchat_v1_event_proto_depIdxs = []int32{
 	30, // 26: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
 	19, // 27: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
 	29, // 28: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
-	32, // 29: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
-	29, // 30: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
-	33, // 31: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
-	32, // 32: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
-	34, // 33: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
-	35, // 34: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	4,  // 35: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
-	0,  // 36: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
-	9,  // 37: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
-	5,  // 38: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
-	1,  // 39: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
-	10, // 40: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
-	38, // [38:41] is the sub-list for method output_type
-	35, // [35:38] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	29, // 29: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
+	32, // 30: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
+	29, // 31: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
+	33, // 32: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
+	32, // 33: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
+	34, // 34: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
+	35, // 35: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	4,  // 36: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
+	0,  // 37: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
+	9,  // 38: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
+	5,  // 39: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
+	1,  // 40: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
+	10, // 41: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
+	39, // [39:42] is the sub-list for method output_type
+	36, // [36:39] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_event_proto_init() }

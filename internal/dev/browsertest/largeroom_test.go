@@ -159,10 +159,15 @@ func TestLargeRoom_Calls(t *testing.T) {
 	tab.run(`$("chat-conversation").navigate({ key: "%s/100" })`, r.ID)
 	tab.sees(".thread .row", "reply for user101")
 	check("thread", "GetRoom", "ListMessages")
+	tab.sees(".thread .row", "reply for user123")
+
+	mistake := must.Get(r.ben.Send(t.Context(), client.ToThread(r.ID, 100), client.Draft{Text: "wrong thread"}))
+	tab.sees(".thread .row", "wrong thread")
+	must.Do(r.ben.Delete(t.Context(), mistake.RoomID, mistake.Seq))
+	tab.misses(".thread .row", "wrong thread")
 
 	// What has waited is not lost.
 	tab.run(`endPeriod()`)
-	tab.sees(".thread .row", "reply for user123")
 	tab.waitFor(`ui.session.mirror.get(%q).room.members === 115n`, r.ID)
 	tab.waitFor(`$$(".photo img").at(-1).naturalWidth`)
 	tab.screenshot("large-room")

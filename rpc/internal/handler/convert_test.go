@@ -79,7 +79,7 @@ func newFilledEvent(t *testing.T, kind state.Kind) state.Event {
 }
 
 // fieldsFromView are added after the conversion; see TestProfiles.
-var fieldsFromView = []protoreflect.Name{"sender_profile", "mention_profiles", "quoted_message"}
+var fieldsFromView = []protoreflect.Name{"sender_profile", "mention_profiles", "quoted_message", "thread_reply"}
 
 // unsetFields lists the fields of a message, and of the messages in it, that
 // are not set. In a oneof, one set field is enough.

@@ -26,7 +26,7 @@ const (
 	maxFrameBytes = 256 << 10
 
 	// maxQuoteBytes limits Event.quoted_message, so that a short reply cannot
-	// cause a large event.
+	// cause a large event. It also limits Event.thread_reply.
 	maxQuoteBytes = 4 << 10
 )
 
@@ -36,7 +36,7 @@ type frameEvent struct {
 	source       *state.Event
 	event        *chatpb.Event
 	bytes        int    // binary size of event
-	quotedSender uint64 // the account that has sent event.QuotedMessage
+	quotedSender uint64 // the account that has sent event.QuotedMessage or event.ThreadReply
 }
 
 // convertBatch returns the events of a batch, which all its streams share.
@@ -75,6 +75,7 @@ func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event)
 	case *chatpb.Event_MessageChanged:
 		m := source.Object.(state.ChangedMessage)
 		profiles.addProfiles(kind.MessageChanged.Message, m.SenderID, m.MentionIDs)
+		e.addThreadReply(profiles)
 	case *chatpb.Event_AccountChanged:
 		s.markID(kind.AccountChanged)
 	}
@@ -95,6 +96,18 @@ func (e *frameEvent) addQuote(profiles *profileReader) {
 	}
 }
 
+func (e *frameEvent) addThreadReply(profiles *profileReader) {
+	reply, ok, _ := profiles.view.ThreadReply(e.source) // the view keeps the error
+	if !ok {
+		return
+	}
+
+	if m := profiles.toMessage(reply); proto.Size(m) <= maxQuoteBytes {
+		e.event.ThreadReply = m
+		e.quotedSender = reply.SenderID
+	}
+}
+
 // appendVisible appends an event as the user of the stream sees it, if at all.
 // A user who has hidden any message gets no quotes, because each quote would
 // need a read of the state.
@@ -103,6 +116,8 @@ func (s *eventStream) appendVisible(selected []*frameEvent, e *frameEvent) []*fr
 	case s.blocks.Hides(e.source):
 		return selected
 	case e.event.QuotedMessage != nil && (s.hasHidden || s.blocks.Has(e.quotedSender)):
+		return append(selected, e.withoutQuote())
+	case e.event.ThreadReply != nil && s.blocks.Has(e.quotedSender):
 		return append(selected, e.withoutQuote())
 	default:
 		return append(selected, e)

@@ -336,7 +336,8 @@ export class Mirror {
    * its root has expired or is hidden, the mirror reads it every 5 seconds. An
    * archived room has no events either, until a new message makes it active.
    * In both, the mirror reads a message that is being streamed once a second.
-   * In a large room, all these reads follow {@link pace}.
+   * In a large room, all these reads follow {@link pace}. A new reply does not
+   * wait for them, because the event of its root message carries it.
    */
   watch(key: string): () => void {
     key = this.#store.toKey(key);
@@ -351,7 +352,7 @@ export class Mirror {
     let isWatching = true;
     const poll = () => {
       if (!isWatching || this.#closed.signal.aborted) return;
-      if (!this.get(key)?.root) this.#rooms.refreshPaced(key);
+      if (!this.get(key)?.root) this.#rooms.refreshPaced(key, "replies");
       setTimeout(poll, pollInterval);
     };
     if (roomId !== key) setTimeout(poll, pollInterval);

@@ -13,6 +13,7 @@ import type { MemberMarkers } from "./membermarkers.ts";
 import type { MessageLoader } from "./messageloader.ts";
 import {
   hasAllAfter,
+  hasEvents,
   mayChangeCounts,
   threadKey,
   withAppended,
@@ -60,11 +61,12 @@ export class RoomEvents {
   }
 
   /** apply changes the store according to an event. Call it in a task. */
-  apply({ kind, quotedMessage }: Event) {
+  apply({ kind, quotedMessage, threadReply }: Event) {
     switch (kind.case) {
       case "message":
         return this.#addMessage(kind.value, quotedMessage);
       case "messageChanged":
+        this.#updateThread(kind.value.message!, threadReply);
         return this.#replaceMessage(kind.value.message!, kind.value.userReactions);
       case "messageAppended":
         return this.#appendText(kind.value);
@@ -117,6 +119,30 @@ export class RoomEvents {
     if (m.replyTo) this.#messages.addQuoted(m, quoted);
   }
 
+  /**
+   * #updateThread takes the change of a root message, which is the only event
+   * for a thread that the user does not follow.
+   */
+  #updateThread(root: Message, reply?: Message) {
+    const thread = this.#store.get(threadKey(root));
+    if (!thread || !root.threadId) return;
+
+    const { key } = thread;
+    this.#store.setThreadId(key, root.threadId);
+    if (hasEvents(thread.room)) return;
+
+    if (reply && reply.seq > (thread.last?.seq ?? 0n)) {
+      // Only followers have unread replies.
+      this.#store.update(key, { room: withMarker(this.#store.require(key).room, reply.seq) });
+      this.#addMessage(reply);
+    }
+
+    // Only a read finds edits and reactions. A deleted or missing reply has its
+    // own topic, so that it need not wait for the next of those reads.
+    const expectedReplies = (thread.root?.threadReplies ?? 0n) + (reply ? 1n : 0n);
+    this.#rooms.refreshPaced(key, root.threadReplies === expectedReplies ? "edits" : "replies");
+  }
+
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
     const r = this.#store.get(m.roomId);
     if (!r) return;
@@ -131,10 +157,6 @@ export class RoomEvents {
     const isOpen = m.streamState === StreamState.OPEN && !m.deleteTime;
     this.#store.changeMessage(m, ({ text }) => (isOpen && text.startsWith(m.text) ? { ...m, text } : m));
 
-    if (thread && m.threadId) {
-      this.#store.setThreadId(thread.key, m.threadId);
-      this.#rooms.refreshPaced(thread.key);
-    }
     if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#rooms.reloadPaced(m.roomId);
   }
 

@@ -149,9 +149,9 @@ export class RoomLoader {
   }
 
   /** refreshPaced is refresh for a cause that all members have in common. */
-  refreshPaced(key: string) {
+  refreshPaced(key: string, topic: "replies" | "edits") {
     const roomId = this.#store.get(key)?.room.id || key;
-    this.#pacer.run(roomId, "refresh", () => this.refresh(key));
+    this.#pacer.run(roomId, topic, () => this.refresh(key));
   }
 
   /** reloadPaced is reload for a cause that all members have in common. */
