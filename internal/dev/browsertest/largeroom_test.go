@@ -131,7 +131,12 @@ func TestLargeRoom_Calls(t *testing.T) {
 		}
 
 		calls := eval[map[string]int](t, tab, `calls`)
-		limits := map[string]int{"GetRoom": 1, "MarkRead": 2, "BatchGetFileURLs": 2 + int(time.Since(start)/(6*time.Second))}
+		limits := map[string]int{
+			"GetRoom":          1,
+			"MarkRead":         2,
+			"BatchGetAccounts": 1, // for the members who have left
+			"BatchGetFileURLs": 2 + int(time.Since(start)/(6*time.Second)),
+		}
 		for _, method := range paced {
 			limits[method]++
 		}
@@ -215,4 +220,30 @@ func TestLargeRoom_Reader(t *testing.T) {
 
 	tab.run(`$("chat-room").remove()`)
 	r.ann.waitForMarker(r.testRoom, seq)
+}
+
+// TestLargeRoom_DeletedAccount: an open page loses the name of a deleted account
+// in messages, quotes and the list of rooms, long before its profile is old.
+func TestLargeRoom_DeletedAccount(t *testing.T) {
+	pages.enter(t)
+	r := newLargeRoom(t)
+	tab := r.ann.open(`<chat-room-list></chat-room-list>` + r.tag())
+	tab.sees(".row", "message 60")
+	tab.run("%s", countingScript)
+
+	for _, erase := range []bool{false, true} {
+		user := r.addMember()
+		sender := r.site.newUserNamed(user)
+		sender.sendDraft(client.ToUser("ann"), client.Draft{Text: "hello"})
+		seq := sender.send(r.testRoom, "hello")
+		r.ben.send(r.testRoom, "between")
+		r.ben.sendDraft(client.ToRoom(r.ID), client.Draft{Text: "welcome", ReplyTo: seq})
+		tab.sees(".quote", "Name of "+user)
+		tab.sees("chat-rooms", "Name of "+user)
+
+		tab.run(`endPeriod()`)
+		must.Get(r.site.node.Admin().DeleteAccount(t.Context(), &adminpb.DeleteAccountRequest{User: user, Erase: erase}))
+		tab.misses(".row, chat-rooms", user)
+		tab.waitFor(`ui.session.mirror.rooms.every(({ room }) => !room.peer)`)
+	}
 }

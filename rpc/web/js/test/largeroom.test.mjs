@@ -23,7 +23,7 @@ function createCache(t, accounts, messages = []) {
     calls.push(names);
     return { accounts };
   };
-  const options = { listMessages: () => messages, onChange() {} };
+  const options = { listMessages: () => messages, reloadNaming() {}, onChange() {} };
   return { calls, cache: new ProfileCache({ accounts: { batchGetAccounts } }, createPacer(t), options) };
 }
 
@@ -84,6 +84,18 @@ test("renamed and erased accounts lose their names at the pace of the room", asy
   cache.add(messages.map((m) => ({ ...m, text: "appended" })));
   assert.equal(cache.get("ann", true).displayName, "Renamed");
   assert.equal(cache.get("ben", true), undefined);
+});
+
+test("a sender whose account is hidden keeps the profile of the message", async (t) => {
+  const held = message("hidden");
+  const { cache, calls } = createCache(t, [], [held]);
+  cache.add([held]);
+
+  t.mock.timers.tick(300_001);
+  cache.get("hidden", true);
+  await settle();
+  assert.equal(cache.get("hidden", true)?.displayName, "Sender");
+  assert.deepEqual(calls, [["hidden"]]);
 });
 
 test("ever new senders displace only the profiles that nothing shows", (t) => {

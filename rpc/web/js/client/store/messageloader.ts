@@ -1,7 +1,7 @@
 import type { Client } from "../api/client.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { getMessages, listMessages } from "./calls.ts";
-import { awaitsMessages, hasEvents, quotedSeqs, type MirroredRoom } from "./mirroredroom.ts";
+import { awaitsMessages, hasEvents, namedUsers, quotedSeqs, type MirroredRoom } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
@@ -159,14 +159,27 @@ export class MessageLoader {
   /** reloadPaced reads some growing messages of a room again. */
   reloadPaced(roomId: string, seqs: bigint[]) {
     const reload = async () => {
-      const found = await this.#tasks.retryOptional(() => getMessages(this.#client, roomId, seqs));
+      await this.#reloadSome(roomId, seqs);
       this.#reloading.delete(roomId);
-      for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
       this.#store.notify();
     };
 
     this.#reloading.add(roomId);
     this.#pacer.run(roomId, "texts", () => this.#tasks.run(reload));
+  }
+
+  /** reloadNaming reads the messages that name some users. Call it in a task. */
+  async reloadNaming(users: string[]) {
+    const messages = this.#store.listMessages().filter((m) => namedUsers(m).some((user) => users.includes(user)));
+    for (const roomId of new Set(messages.map((m) => m.roomId))) {
+      const seqs = new Set(messages.filter((m) => m.roomId === roomId).map((m) => m.seq));
+      await this.#reloadSome(roomId, [...seqs]);
+    }
+  }
+
+  async #reloadSome(roomId: string, seqs: bigint[]) {
+    const found = await this.#tasks.retryOptional(() => getMessages(this.#client, roomId, seqs));
+    for (const m of found?.values() ?? []) if (m) this.#store.changeMessage(m, () => m);
   }
 
   /**

@@ -72,8 +72,7 @@ export interface MirrorOptions {
  *
  * If the program changes something with the client, such as the text of a
  * message, the change appears in the copy through its event. The name of a
- * deleted account remains in the copy until the mirror reads the room and its
- * messages again.
+ * deleted account remains in the copy until {@link profile} notices the deletion.
  */
 export class Mirror {
   /** The name of the user; see {@link MirrorOptions.user}. */
@@ -142,6 +141,7 @@ export class Mirror {
     this.#typing = new TypingTracker(client, (roomId, typing) => this.#store.publish(roomId, { typing }));
     this.#profiles = new ProfileCache(client, this.#pacer, {
       listMessages: () => this.#store.listMessages(),
+      reloadNaming: (users) => this.#rooms.reloadNaming(users),
       onChange: () => this.#store.notify(),
     });
     this.#memberMarkers = new MemberMarkers(client, this.#store, this.#tasks, (user) => this.blocked.includes(user));
@@ -166,6 +166,7 @@ export class Mirror {
       outbox: this.#outbox,
       badge: this.#badge,
       typing: this.#typing,
+      profiles: this.#profiles,
     });
 
     // A stream needs up to four round trips to open, so the rooms do not wait
@@ -266,8 +267,9 @@ export class Mirror {
    *
    * Messages carry the profiles of their users, but no event reports a change.
    * So call profile whenever the program draws a user: the mirror then reads
-   * the profiles that are missing or older than five minutes. A mention carries
-   * no picture, so pass picture: false to show only a name without a call.
+   * the profiles that are missing or older than five minutes, and those of users
+   * who have left a room or were erased. A mention carries no picture, so pass
+   * picture: false to show only a name without a call.
    *
    * Users choose displayName and avatarUri freely. Always show the unique name,
    * too, and load no pictures from foreign servers without avatarFromHost.

@@ -276,6 +276,9 @@ export function withAppended(m: Message, { offset, text }: MessageAppended): Mes
 export const heldMessages = (r: MirroredRoom): Message[] =>
   [r.root, ...r.quoted.values(), ...r.messages, r.last].filter((m) => !!m);
 
+/** namedUsers returns the sender of a message, and the users whom it mentions. */
+export const namedUsers = (m: Message): string[] => [m.sender, ...m.mentions];
+
 /** quotedSeqs returns the numbers of the quoted messages that a list lacks. */
 export function quotedSeqs(messages: readonly Message[]): Set<bigint> {
   const seqs = new Set(messages.map((m) => m.replyTo));

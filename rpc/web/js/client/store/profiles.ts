@@ -2,6 +2,7 @@ import type { Client } from "../api/client.ts";
 import { retryable } from "../base/errors.ts";
 import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Profile as MessageProfile } from "../../gen/raftchat/v1/profile_pb.ts";
+import { namedUsers } from "./mirroredroom.ts";
 import type { Pacer } from "./pacer.ts";
 
 /**
@@ -41,6 +42,9 @@ interface Entry {
 interface ProfileCacheOptions {
   /** listMessages returns all messages that the program may be showing. */
   listMessages: () => Message[];
+
+  /** reloadNaming reads the messages and rooms that name some users again. */
+  reloadNaming: (users: string[]) => Promise<void>;
   onChange: () => void;
 }
 
@@ -75,7 +79,7 @@ export class ProfileCache {
       if (this.#added.has(m.mentions)) continue;
       this.#added.add(m.mentions);
 
-      for (const name of [m.sender, ...m.mentions]) this.#ensureEntry(name).roomId = m.roomId;
+      for (const name of namedUsers(m)) this.#ensureEntry(name).roomId = m.roomId;
       for (const profile of m.mentionProfiles) this.#setWithoutPicture(profile);
       if (m.senderProfile) this.#set(m.sender, m.senderProfile);
     }
@@ -99,6 +103,18 @@ export class ProfileCache {
     if (lacksPicture || !entry.roomId) this.#request(name);
     else this.#requestPaced(entry);
     return entry.profile;
+  }
+
+  /**
+   * expire makes profiles old, because an event in a room suggests that their
+   * accounts are deleted.
+   */
+  expire(roomId: string, names: string[]) {
+    const old = Date.now() - maxAge - 1;
+    for (const name of names) {
+      const entry = this.#entries.get(name);
+      if (entry) Object.assign(entry, { roomId, time: old, pictureTime: old });
+    }
   }
 
   /** #requestPaced reads the newest waiting profiles of a room in one call. */
@@ -140,17 +156,37 @@ export class ProfileCache {
       });
       if (!response) return;
 
-      const accounts = new Map(response.accounts.map((a) => [a.name, a]));
-      for (const name of names) this.#set(name, accounts.get(name));
+      for (const account of response.accounts) this.#set(account.name, account);
       this.#options.onChange();
+
+      const found = new Set(response.accounts.map((a) => a.name));
+      const vanished = names.filter((name) => !found.has(name) && this.#entries.get(name)?.profile);
+      if (vanished.length) void this.#dropDeleted(vanished);
     }
+  }
+
+  /**
+   * #dropDeleted takes users whom a response has omitted. Their accounts may be
+   * deleted, or only hidden from this user. Their messages tell the difference,
+   * because they lose the name of a deleted account.
+   */
+  async #dropDeleted(names: string[]) {
+    await this.#options.reloadNaming(names);
+
+    const named = this.#listNamed();
+    for (const name of names) if (!named.has(name)) this.#set(name, undefined);
+    this.#options.onChange();
+  }
+
+  #listNamed(): Set<string> {
+    return new Set(this.#options.listMessages().flatMap(namedUsers));
   }
 
   /** #evict keeps the profiles that the program uses, and those of messages. */
   #evict() {
     if (this.#entries.size <= this.#maxEntries) return;
 
-    const named = new Set(this.#options.listMessages().flatMap((m) => [m.sender, ...m.mentions]));
+    const named = this.#listNamed();
     for (const [name, entry] of this.#entries) {
       if (!entry.isUsed && !named.has(name)) this.#entries.delete(name);
       entry.isUsed = false;

@@ -14,7 +14,9 @@ import type { MessageLoader } from "./messageloader.ts";
 import {
   hasAllAfter,
   hasEvents,
+  heldMessages,
   mayChangeCounts,
+  namedUsers,
   threadKey,
   withAppended,
   withMarker,
@@ -22,6 +24,7 @@ import {
   withPartlyRead,
 } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
+import type { ProfileCache } from "./profiles.ts";
 import type { RoomLoader } from "./roomloader.ts";
 import type { RoomStore } from "./roomstore.ts";
 import type { TypingTracker } from "./typing.ts";
@@ -33,6 +36,7 @@ interface RoomEventsOptions {
   outbox: Outbox;
   badge: Badge;
   typing: TypingTracker;
+  profiles: ProfileCache;
 }
 
 /**
@@ -49,6 +53,7 @@ export class RoomEvents {
   #outbox: Outbox;
   #badge: Badge;
   #typing: TypingTracker;
+  #profiles: ProfileCache;
 
   constructor(store: RoomStore, o: RoomEventsOptions) {
     this.#store = store;
@@ -58,6 +63,7 @@ export class RoomEvents {
     this.#outbox = o.outbox;
     this.#badge = o.badge;
     this.#typing = o.typing;
+    this.#profiles = o.profiles;
   }
 
   /** apply changes the store according to an event. Call it in a task. */
@@ -149,6 +155,9 @@ export class RoomEvents {
 
     const thread = this.#store.get(threadKey(m));
     const old = r.messages.find((o) => o.seq === m.seq);
+    const hasLostSender = old?.sender && !m.sender;
+    if (hasLostSender) this.#profiles.expire(m.roomId, [old.sender]);
+
     // A moderator may have removed a reaction of this user.
     const kept = (old ?? thread?.root)?.ownReactions.filter((key) => m.reactions.some((r) => r.key === key)) ?? [];
     m = { ...m, ownReactions: reactions?.user === this.#store.user ? reactions.keys : kept };
@@ -239,6 +248,8 @@ export class RoomEvents {
   }
 
   #changeMember({ roomId, member }: MemberChanged) {
+    if (member!.role === MemberRole.NONE) this.#expireProfile(roomId, member!.name);
+
     // The event lacks the old role, so only the node knows the member count.
     if (member!.name !== this.#store.user) return this.#rooms.reloadPaced(roomId);
 
@@ -250,6 +261,15 @@ export class RoomEvents {
       this.#store.update(roomId, { messages: [], complete: false, current: true });
 
     this.#rooms.reload(roomId, true);
+  }
+
+  /**
+   * #expireProfile takes a user who has left a room, which may be the only sign
+   * of a deleted account. If the event has lost the name, it can be any user.
+   */
+  #expireProfile(roomId: string, user: string) {
+    const r = this.#store.get(roomId);
+    if (r) this.#profiles.expire(roomId, user ? [user] : heldMessages(r).flatMap(namedUsers));
   }
 
   #changeSettings({ roomId, notificationSettings }: SettingsChanged) {

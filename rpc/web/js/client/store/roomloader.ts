@@ -165,6 +165,12 @@ export class RoomLoader {
     });
   }
 
+  /** reloadNaming reads the direct rooms and the messages that name some users. */
+  reloadNaming(users: string[]): Promise<void> {
+    for (const { key, room } of this.#store.rooms) if (users.includes(room.peer)) this.reload(key);
+    return this.#tasks.run(() => this.#messages.reloadNaming(users));
+  }
+
   /** reload schedules a new read of a room after reloadDelay. */
   reload(key: string, withMessages = false) {
     if (!this.#stale.size)
