@@ -3,6 +3,7 @@ package handler
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -316,4 +317,13 @@ func TestFrames_StuckWatcher(t *testing.T) {
 			assert.NotZero(t, alice.find(text), "message %d", i)
 		}
 	})
+}
+
+func TestCutFrame(t *testing.T) {
+	for bytes, want := range map[int]int{1: maxFrameEvents, maxFrameBytes / 3: 3, 2 * maxFrameBytes: 1} {
+		events := slices.Repeat([]*frameEvent{{bytes: bytes}}, 1000)
+		first, rest := cutFrame(events)
+		assert.Equal(t, want, len(first), "events of %d bytes", bytes)
+		assert.Equal(t, len(events)-want, len(rest))
+	}
 }
