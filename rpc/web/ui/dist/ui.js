@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-X7NI5GM3.js";
-export * from "./ui/index-ACRVPLPV.js";
+import "./ui/chunk-J25IFAWY.js";
+export * from "./ui/index-SY6NUHHW.js";
