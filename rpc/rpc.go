@@ -438,7 +438,7 @@ func (s *Server) Leave(ctx context.Context) error {
 	s.drainer.FinishWork(ctx)             // the removal of a leader would cancel it
 	_ = s.drainer.TransferLeadership(ctx) // the removal retries
 
-	remove := func() error { return s.Admin().Remove(ctx, s.options.NodeID) }
+	remove := func() error { return s.Admin().RemoveServers(ctx, s.options.NodeID) }
 	isTemporary := func(err error) bool {
 		return errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
 	}

@@ -27,7 +27,7 @@ func (s *shop) openConversation(ctx context.Context, o order) error {
 	}
 
 	card := client.Draft{Type: "order", Text: o.summary(), Data: o.json()}
-	_, err = s.node.Admin().Post(ctx, room.ID, card)
+	_, err = s.node.Admin().Post(ctx, client.ToRoom(room.ID), card)
 	return err
 }
 

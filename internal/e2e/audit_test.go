@@ -56,7 +56,7 @@ func TestAudit_Reads(t *testing.T) {
 		collect(t, n.Admin().History(ctx, room, client.Query{})) // the application is no operator
 		collect(t, tool.History(ctx, room, client.Query{}))
 		expectLine("ReadMessages", sent.RoomID)
-		must.Get(tool.Post(ctx, sent.RoomID, client.Draft{Text: "secret"}))
+		must.Get(tool.Post(ctx, client.ToRoom(sent.RoomID), client.Draft{Text: "secret"}))
 		expectLine("Post", sent.RoomID)
 		_, err := tool.ListRooms(ctx, &adminpb.ListRoomsRequest{User: strings.Repeat("x", 5000)})
 		expectError(t, err, client.ErrNoSuchUser)

@@ -91,7 +91,7 @@ func TestBot(t *testing.T) {
 
 		room := roomWith(t, c, "help", "alice", "bot", "other")
 		first := ask(t, alice, room, "one")
-		must.Get(host.Post(ctx, first.RoomID, client.Draft{Text: "from the host"}))
+		must.Get(host.Post(ctx, client.ToRoom(first.RoomID), client.Draft{Text: "from the host"}))
 		expectAnswers(t, alice, room, "re: one")
 		if m := answers(t, alice, room)[0]; m.ReplyTo != first.Seq || m.Choices[1] != "key help" {
 			t.Errorf("the answer is %+v", m)

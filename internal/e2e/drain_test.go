@@ -400,7 +400,7 @@ func TestDrain_RollingRestart(t *testing.T) {
 				shop := must.Get(n.Client(ctx, "shop"))
 				for wait.Sleep(running, rand.N(300*time.Millisecond)) {
 					expectWithin(t, 3*time.Second, func() {
-						expectError(t, errorOf(n.Admin().PostAs(ctx, "", orders, client.Draft{Text: "order"})), nil)
+						expectError(t, errorOf(n.Admin().Post(ctx, orders, client.Draft{Text: "order"})), nil)
 						expectError(t, errorOf(shop.Send(ctx, orders, client.Draft{Text: "paid"})), nil)
 					})
 					posted.Add(2)

@@ -169,7 +169,7 @@ func TestPost_FileOfSender(t *testing.T) {
 		file := must.Get(alice.Upload(ctx, strings.NewReader("bill"), client.UploadOptions{}))
 		draft := client.Draft{Attachments: []client.Attachment{file}}
 
-		_, err := host.Post(ctx, room.ID, draft)
+		_, err := host.Post(ctx, client.ToRoom(room.ID), draft)
 		if !errors.Is(err, client.ErrNoSuchFile) || !strings.Contains(err.Error(), "post with that sender") {
 			t.Errorf("without a sender: got %v", err)
 		}

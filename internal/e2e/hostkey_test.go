@@ -102,7 +102,7 @@ func TestHostKey_Rights(t *testing.T) {
 
 		must.Get(newBackend(t, c, oldHostKey, c.Nodes...).UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "ann", Operator: new(true)}))
 		assert.Equal(t, cluster.Leader, must.Get(host.Status(ctx)).Role)
-		assert.IsError(t, host.Remove(ctx, "n1"), client.ErrNotAllowed)
+		assert.IsError(t, host.RemoveServers(ctx, "n1"), client.ErrNotAllowed)
 		assert.IsError(t, host.TransferLeadership(ctx, ""), client.ErrNotAllowed)
 		assert.IsError(t, host.Backup(ctx, io.Discard), client.ErrNotAllowed)
 		_, err := host.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{BackupWindow: durationpb.New(0), ConfirmBackupDeletion: true})
@@ -147,7 +147,7 @@ func TestHostKey_Frozen(t *testing.T) {
 					room, err := host.EnsureRoom(ctx, admin.Room{Key: fmt.Sprint(i, ":", j), Members: []string{"ann"}})
 					var receipt client.Receipt
 					if err == nil {
-						receipt, err = host.Post(ctx, room.ID, client.Draft{Text: "placed"})
+						receipt, err = host.Post(ctx, client.ToRoom(room.ID), client.Draft{Text: "placed"})
 					}
 					if receipt.Seq != 1 {
 						t.Errorf("order %d while %s is frozen: got message %d, %v", j, n.Name, receipt.Seq, err)

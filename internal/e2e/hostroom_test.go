@@ -51,7 +51,7 @@ func TestHostRoom(t *testing.T) {
 		events := must.Get(buyer.Subscribe(ctx, client.SubscribeOptions{}))
 
 		card := client.Draft{Type: "order", Text: "placed", Data: "{}"}
-		must.Get(host.Post(ctx, room.ID, card))
+		must.Get(host.Post(ctx, client.ToRoom(room.ID), card))
 		if m := must.Get(events.Next(ctx)).Message; !m.System || m.Type != "order" || m.Data != "{}" {
 			t.Errorf("got %+v, want the card", m)
 		}
@@ -110,7 +110,7 @@ func TestHostRoom_Concurrent(t *testing.T) {
 			wg.Go(func() {
 				// An election can take longer than the retries of one call.
 				for {
-					_, err := n.Admin().Post(ctx, rooms[0].ID, card)
+					_, err := n.Admin().Post(ctx, client.ToRoom(rooms[0].ID), card)
 					if err == nil || ctx.Err() != nil {
 						return
 					}
@@ -223,7 +223,7 @@ func TestHostRoom_Card(t *testing.T) {
 		ctx := t.Context()
 		host := c.Nodes[0].Admin()
 		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "k", DisplayName: "Order", Data: "d", Members: []string{"buyer"}})).ID
-		seq := must.Get(host.Post(ctx, room, client.Draft{Type: "order", Text: "placed"})).Seq
+		seq := must.Get(host.Post(ctx, client.ToRoom(room), client.Draft{Type: "order", Text: "placed"})).Seq
 		events := must.Get(c.Client("buyer").Subscribe(ctx, client.SubscribeOptions{}))
 
 		paid := client.Draft{Text: "paid", Data: "{}", Revision: new(uint32(0))}
@@ -236,13 +236,13 @@ func TestHostRoom_Card(t *testing.T) {
 		expectError(t, host.Edit(ctx, room, seq+1, paid), client.ErrNoSuchMessage)
 
 		thread := client.ToThread(room, seq)
-		must.Get(host.PostAs(ctx, "", thread, client.Draft{Text: "packed"}))
+		must.Get(host.Post(ctx, thread, client.Draft{Text: "packed"}))
 		must.Get(host.PostAs(ctx, "courier", thread, client.Draft{Text: "late"}))
 		if got, want := hostHistory(t, host, thread), "/true//packed courier/false//late"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		expectError(t, errorOf(host.PostAs(ctx, "", client.ToThread(room, 9), paid)), client.ErrNoSuchMessage)
-		expectError(t, errorOf(host.PostAs(ctx, "", client.ToUser("buyer"), paid)), client.ErrInvalid)
+		expectError(t, errorOf(host.Post(ctx, client.ToThread(room, 9), paid)), client.ErrNoSuchMessage)
+		expectError(t, errorOf(host.Post(ctx, client.ToUser("buyer"), paid)), client.ErrInvalid)
 		if r := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "k", ClearDisplayName: true})); r.DisplayName != "" || r.Data != "d" {
 			t.Errorf("got %+v, want the data and no title", r)
 		}
@@ -258,7 +258,7 @@ func TestHostRoom_BadInput(t *testing.T) {
 		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: strings.Repeat("k", 255)})).ID
 
 		ensure := func(r admin.Room) error { return errorOf(host.EnsureRoom(ctx, r)) }
-		post := func(d client.Draft) error { return errorOf(host.Post(ctx, room, d)) }
+		post := func(d client.Draft) error { return errorOf(host.Post(ctx, client.ToRoom(room), d)) }
 		for want, err := range map[string]error{
 			"key is empty":          ensure(admin.Room{}),
 			"key has 256 bytes":     ensure(admin.Room{Key: strings.Repeat("k", 256)}),

@@ -219,7 +219,7 @@ func TestRecovery_Sleep(t *testing.T) {
 
 				for _, n := range c.Nodes {
 					wall.jump(sleep)
-					must.Get(n.Admin().Post(ctx, room, client.Draft{Text: "good morning"}))
+					must.Get(n.Admin().Post(ctx, client.ToRoom(room), client.Draft{Text: "good morning"}))
 					time.Sleep(time.Second)
 				}
 			}
@@ -244,7 +244,7 @@ func TestRecovery_FollowerClock(t *testing.T) {
 			n.Options.Test.WallClock = nil
 			n.Restart()
 
-			must.Get(n.Admin().Post(ctx, room, client.Draft{Text: "at once"}))
+			must.Get(n.Admin().Post(ctx, client.ToRoom(room), client.Draft{Text: "at once"}))
 			must.Get(n.Admin().EnsureRoom(ctx, admin.Room{Key: "order"}))
 			shop := must.Get(n.Client(ctx, "shop"))
 			defer shop.Close()

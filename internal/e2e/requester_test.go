@@ -119,7 +119,7 @@ func TestRequester_Erasure(t *testing.T) {
 			file := must.Get(q.Client.Upload(ctx, strings.NewReader(text), client.UploadOptions{}))
 			card := client.Draft{Type: "card", Text: text, Attachments: []client.Attachment{file}}
 			must.Get(q.Client.Send(ctx, client.ToRoom(q.Room.ID), card))
-			must.Get(c.Nodes[0].Admin().PostAs(ctx, "", staff, client.Draft{Text: "internal: " + text}))
+			must.Get(c.Nodes[0].Admin().Post(ctx, staff, client.Draft{Text: "internal: " + text}))
 			must.Get(q.Client.Send(client.WithUserLimits(ctx), client.ToRoom(q.Room.ID), client.Draft{Text: text}))
 			_, err := io.WriteString(a, strings.Repeat(text, 2000)) // in two messages
 			return err
@@ -166,9 +166,9 @@ func TestRequester_Erasure(t *testing.T) {
 		must.Get(remote.Send(ctx, group, client.Draft{Text: "stays"}))
 		must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "remote", QuotaBytes: new(int64(1 << 20))}))
 		must.Get(remote.Send(ctx, group, reply))
-		must.Get(host.PostAs(ctx, "", group, reply))
+		must.Get(host.Post(ctx, group, reply))
 		must.Get(host.PostAs(chat.OnBehalfOf(ctx, "Alice"), "", group, client.Draft{Text: address}))
-		must.Get(host.PostAs(chat.OnBehalfOf(ctx, ""), "", group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
+		must.Get(host.Post(chat.OnBehalfOf(ctx, ""), group, client.Draft{Text: "stays", ReplyTo: question.Seq}))
 		time.Sleep(3 * time.Second)
 
 		var export strings.Builder

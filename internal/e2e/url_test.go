@@ -113,7 +113,7 @@ func (c *urlCluster) order() {
 		if err != nil {
 			c.t.Fatalf("%s: %v", id, err)
 		}
-		receipt, err := node.Admin().Post(ctx, room.ID, client.Draft{Text: "order"})
+		receipt, err := node.Admin().Post(ctx, client.ToRoom(room.ID), client.Draft{Text: "order"})
 		c.orders++
 		if err != nil || receipt.Seq != uint64(c.orders) {
 			c.t.Fatalf("%s: order %d has the number %d: %v", id, c.orders, receipt.Seq, err)

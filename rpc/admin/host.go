@@ -122,12 +122,13 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 	return describe("remove members", err)
 }
 
-// Post sends a message without a sender to any room or thread; see
-// [client.Message.System]. The rules of the room and the hooks of the
-// application do not apply. A reply to a user counts towards that user's quota,
-// and is erased with that user, who can neither prevent nor delete it.
-// chat.OnBehalfOf does the same for any post, but the post then fails if the
-// user is above the quota or deleted.
+// Post sends a message without a sender; see [client.Message.System]. The target
+// is any room, such as client.ToKey("order:4711"), or any thread, but not a user.
+// The rules of the room and the hooks of the application do not apply.
+//
+// A reply to a user counts towards that user's quota, and is erased with that
+// user, who can neither prevent nor delete it. chat.OnBehalfOf does the same for
+// any post, but the post then fails if the user is above the quota or deleted.
 //
 // After [client.ErrUnknownOutcome], the message may have been sent. Set
 // [client.Draft.OperationID] to the OperationID of the returned receipt, and
@@ -136,16 +137,14 @@ func (c *Client) RemoveMembers(ctx context.Context, roomID string, users ...stri
 // Other errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for ReplyTo,
 // and [client.ErrNoSuchFile] for a stored file, which needs [Client.PostAs]
 // with its uploader.
-func (c *Client) Post(ctx context.Context, roomID string, d client.Draft) (client.Receipt, error) {
-	return c.PostAs(ctx, "", client.ToRoom(roomID), d)
+func (c *Client) Post(ctx context.Context, to client.Target, d client.Draft) (client.Receipt, error) {
+	return c.PostAs(ctx, "", to, d)
 }
 
 // PostAs is [Client.Post] in the name of a user, who has then read the room.
 // The user need not be a member, and does not become one. The message counts
 // towards the user's quota, and belongs to the user's export and erasure.
-//
-// An empty sender posts without one. The target can be any room, and with
-// [client.ToThread] the thread of any message, but not a user.
+// An empty sender posts without one.
 //
 // Errors: those of Post, and [client.ErrNoSuchUser].
 func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d client.Draft) (client.Receipt, error) {

@@ -161,7 +161,7 @@ func TestWebhook_Failover(t *testing.T) {
 		assert.Equal(t, []string{"sam"}, first.Notify)
 		for _, isRetry := range []bool{false, true} {
 			reply := client.Draft{Text: "reply", OperationID: first.ID}
-			receipt := must.Get(c.Leader().Admin().Post(ctx, first.Event.Message.RoomID, reply))
+			receipt := must.Get(c.Leader().Admin().Post(ctx, client.ToRoom(first.Event.Message.RoomID), reply))
 			assert.Equal(t, isRetry, receipt.Duplicate)
 		}
 	})
@@ -564,7 +564,7 @@ func BenchmarkBacklog(b *testing.B) {
 		for range 100 {
 			senders.Go(func() {
 				for range messages / 100 {
-					must.Get(host.Post(b.Context(), room.ID, client.Draft{Text: strings.Repeat("x", 100)}))
+					must.Get(host.Post(b.Context(), client.ToRoom(room.ID), client.Draft{Text: strings.Repeat("x", 100)}))
 				}
 			})
 		}

@@ -23,7 +23,7 @@ func TestCommands_HostRoom(t *testing.T) {
 
 		room, err := host.EnsureRoom(ctx, admin.Room{Key: "order:4711", Members: []string{"alice"}})
 		assert.NoError(t, err)
-		_, err = host.Post(ctx, room.ID, client.Draft{Type: "order", Text: "Order placed"})
+		_, err = host.Post(ctx, client.ToRoom(room.ID), client.Draft{Type: "order", Text: "Order placed"})
 		assert.NoError(t, err)
 		assert.NoError(t, alice.client.Archive(ctx, room.ID))
 

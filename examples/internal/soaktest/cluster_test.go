@@ -102,7 +102,7 @@ func (s *soak) injectFault(number int) (description string) {
 	}
 
 	if kind == newMachine {
-		s.until(id+" is removed", func(ctx context.Context) error { return s.operator.Remove(ctx, id) })
+		s.until(id+" is removed", func(ctx context.Context) error { return s.operator.RemoveServers(ctx, id) })
 	}
 	s.waitForThreeVoters()
 

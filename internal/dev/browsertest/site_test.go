@@ -305,7 +305,7 @@ func (r testRoom) tag() string { return fmt.Sprintf(`<chat-room room=%q></chat-r
 // the number of the message.
 func (r testRoom) post(d client.Draft) uint64 {
 	r.site.t.Helper()
-	receipt, err := r.site.node.Admin().Post(r.site.t.Context(), r.ID, d)
+	receipt, err := r.site.node.Admin().Post(r.site.t.Context(), client.ToRoom(r.ID), d)
 	assert.NoError(r.site.t, err)
 	return receipt.Seq
 }

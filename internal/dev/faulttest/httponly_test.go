@@ -137,7 +137,7 @@ func serveOrder(w http.ResponseWriter, r *http.Request, node *chat.Node) error {
 	}
 
 	if r.Method == http.MethodPost {
-		if _, err = node.Admin().Post(ctx, room.ID, client.Draft{Text: "card"}); err == nil {
+		if _, err = node.Admin().Post(ctx, client.ToRoom(room.ID), client.Draft{Text: "card"}); err == nil {
 			_, err = buyer.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "when?", Mentions: []string{"bot"}})
 		}
 		return err

@@ -50,7 +50,7 @@ func (s *simulation) request(f func(context.Context, *admin.Client) error) error
 func (s *simulation) remove(nodes ...*chattest.Node) {
 	ids := nodeIDs(nodes)
 	s.log("remove %v", ids)
-	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.Remove(ctx, ids...) })
+	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.RemoveServers(ctx, ids...) })
 	s.log("removed %v: %v", ids, err)
 	if l := s.leader(); errors.Is(err, context.DeadlineExceeded) && l != nil && s.rng.IntN(2) == 0 {
 		s.kill(l)
@@ -84,9 +84,9 @@ func (s *simulation) recordRemoval(err error, nodes ...*chattest.Node) {
 // keep cancels a removal at a random step.
 func (s *simulation) keep(n *chattest.Node) {
 	id := n.Options.NodeID
-	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.Remove(ctx, id) })
+	err := s.request(func(ctx context.Context, c *admin.Client) error { return c.RemoveServers(ctx, id) })
 	s.log("remove %s and keep it: %v", id, err)
-	err = s.request(func(ctx context.Context, c *admin.Client) error { return c.Keep(ctx, id) })
+	err = s.request(func(ctx context.Context, c *admin.Client) error { return c.KeepServers(ctx, id) })
 	s.log("kept %s: %v", id, err)
 }
 
@@ -150,17 +150,17 @@ func (s *simulation) correctServers() {
 	for _, v := range servers {
 		switch isWanted := slices.Contains(wanted, v.ID); {
 		case isWanted && v.Leaving:
-			err := leader.Admin().Keep(ctx, v.ID)
+			err := leader.Admin().KeepServers(ctx, v.ID)
 			s.log("keep %s: %v", v.ID, err)
 		case !isWanted && !v.Leaving:
-			err := leader.Admin().Remove(ctx, v.ID)
+			err := leader.Admin().RemoveServers(ctx, v.ID)
 			s.log("remove %s: %v", v.ID, err)
 		}
 	}
 
 	for _, id := range wanted {
 		if !slices.ContainsFunc(servers, func(v cluster.Server) bool { return v.ID == id }) {
-			err := leader.Admin().Keep(ctx, id)
+			err := leader.Admin().KeepServers(ctx, id)
 			s.log("keep %s: %v", id, err)
 		}
 	}

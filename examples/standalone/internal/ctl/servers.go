@@ -82,7 +82,7 @@ func (c *call) remove(ctx context.Context, ids []string) error {
 	}
 
 	removed := make(chan error, 1)
-	go func() { removed <- c.cluster.Remove(ctx, ids...) }() // ends with ctx
+	go func() { removed <- c.cluster.RemoveServers(ctx, ids...) }() // ends with ctx
 	reported := map[string]bool{}
 	for {
 		select {
@@ -145,7 +145,7 @@ func isCompleted(step cluster.Step, s cluster.Status) bool {
 
 // keepServers cancels the removal of the servers that the arguments name.
 func keepServers(ctx context.Context, c *call) error {
-	if err := c.cluster.Keep(ctx, c.arguments...); err != nil {
+	if err := c.cluster.KeepServers(ctx, c.arguments...); err != nil {
 		return err
 	}
 	s, err := c.requestStatus(ctx)

@@ -145,7 +145,7 @@ func (c *changingCluster) join(ids ...string) {
 func (c *changingCluster) remove(remaining string, ids ...string) {
 	c.t.Helper()
 	result := make(chan error, 1)
-	go func() { result <- c.operator.Remove(c.ctx, ids...) }()
+	go func() { result <- c.operator.RemoveServers(c.ctx, ids...) }()
 	c.killLeaderUntil(remaining)
 	assert.NoError(c.t, <-result)
 
