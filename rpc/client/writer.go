@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"slices"
 	"strings"
@@ -320,9 +319,8 @@ func (m *streamedMessage) beginNext(ctx context.Context) error {
 		return err
 	}
 
-	hash := sha256.Sum256(id[:])
-	copy(id[6:], hash[:]) // after the time
-	m.draft = Draft{OperationID: id.String(), ReplyTo: m.draft.ReplyTo, Silent: m.draft.Silent}
+	next := DeriveOperationID(id.Timestamp(), id.String())
+	m.draft = Draft{OperationID: next, ReplyTo: m.draft.ReplyTo, Silent: m.draft.Silent}
 	m.isFull = false
 	return m.open(ctx, "")
 }

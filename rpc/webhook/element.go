@@ -1,16 +1,14 @@
 package webhook
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 
-	"github.com/oklog/ulid/v2"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"example.com/chat"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
 )
 
 // maxNotify is the number of users in one element.
@@ -65,9 +63,8 @@ func (s *sender) encodeHead(e *chatpb.Event) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	hash := sha256.Sum256(fmt.Append(nil, e.Cursor, s.options.Delay > 0))
-	id, err := ulid.New(ulid.Timestamp(e.Time.AsTime()), bytes.NewReader(hash[:]))
-	return fmt.Appendf(nil, `{"id":"%s","event":%s,`, id, event), err
+	id := client.DeriveOperationID(e.Time.AsTime(), fmt.Sprint(e.Cursor, s.options.Delay > 0))
+	return fmt.Appendf(nil, `{"id":"%s","event":%s,`, id, event), nil
 }
 
 // size returns the bytes of an element in a body, with its comma.

@@ -65,7 +65,7 @@ func (t *term) answer(c *conversation, q *question, f Func) error {
 		fmt.Errorf("the Timeout of %v has passed: %w", t.Timeout, context.DeadlineExceeded))
 	defer cancel()
 
-	draft := client.Draft{ReplyTo: m.Seq, OperationID: operationID(m.Room, m.Seq, m.TimeMS, q.attempt).String()}
+	draft := client.Draft{ReplyTo: m.Seq, OperationID: operationID(m.Room, m.Seq, m.TimeMS, q.attempt)}
 	a := &Answer{term: t, writer: t.client.Stream(writing, client.ToRoom(exported.Room.ID), draft)}
 	a.ctx, a.stop = context.WithCancelCause(limited)
 	defer a.stop(nil)

@@ -30,7 +30,7 @@ func TestAnswer_FormerLeader(t *testing.T) {
 				return err
 			}
 
-			late := client.Draft{ReplyTo: m.Seq, OperationID: bot.OperationID(room, m.Seq, m.Time.UnixMilli(), 0).String()}
+			late := client.Draft{ReplyTo: m.Seq, OperationID: bot.OperationID(room, m.Seq, m.Time.UnixMilli(), 0)}
 			former := q.Client.Stream(context.WithoutCancel(ctx), client.ToRoom(m.RoomID), late)
 			if _, err = io.WriteString(former, "former"); err == nil {
 				_, err = io.WriteString(a, "new")
@@ -65,7 +65,5 @@ func TestAnswer_FormerLeader(t *testing.T) {
 // TestReleasedFormat pins the ID of an answer. With another ID, a leader of the
 // next version would answer questions again.
 func TestReleasedFormat(t *testing.T) {
-	if got := bot.OperationID(1, 2, 3, 0); fmt.Sprintf("%x", got[:]) != "000000000003c6b1ec547bc731ebe334" {
-		t.Errorf("got %x", got[:])
-	}
+	assert.Equal(t, "0000000003RTRYRN3VRWRYQRSM", bot.OperationID(1, 2, 3, 0))
 }

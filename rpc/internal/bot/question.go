@@ -2,7 +2,6 @@ package bot
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -203,7 +202,7 @@ func (t *term) readLastAnswer(
 
 func (t *term) hasAnswer(v *state.View, room, seq uint64, attempt int) bool {
 	_, timeMS := v.SentAt(room, seq)
-	id := operationID(room, seq, timeMS, attempt)
+	id := ulid.MustParse(operationID(room, seq, timeMS, attempt))
 	has, _ := v.HasOperation(t.account.ID, id[:]) // the view keeps the error
 	return has
 }
@@ -211,11 +210,8 @@ func (t *term) hasAnswer(v *state.View, room, seq uint64, attempt int) bool {
 // operationID returns the ID of an answer to a message, which is the same on
 // each node. It does not depend on the cursor, which a restore changes. Two
 // bots can share an ID, because the state keeps the IDs of each account apart.
-func operationID(room, seq uint64, timeMS int64, attempt int) (id ulid.ULID) {
-	_ = id.SetTime(uint64(timeMS)) // fails only after the year 10889
-	sum := sha256.Sum256(fmt.Append(nil, "answer", room, seq, attempt))
-	copy(id[6:], sum[:])
-	return id
+func operationID(room, seq uint64, timeMS int64, attempt int) string {
+	return client.DeriveOperationID(time.UnixMilli(timeMS), fmt.Sprint("answer", room, seq, attempt))
 }
 
 // interrupt marks the open answer of a former leader as interrupted, unless the

@@ -129,7 +129,8 @@ func parseOperationID(id string) ([]byte, error) {
 	}
 	u, err := ulid.ParseStrict(strings.ToUpper(id))
 	if err != nil {
-		return nil, grpcerr.Invalid("operation_id", "is not a ULID; use 26 characters of that format, not a UUID")
+		return nil, grpcerr.Invalid("operation_id",
+			"is not a ULID; use 26 characters of that format, not a UUID; in Go, see client.DeriveOperationID")
 	}
 	return u[:], nil
 }
