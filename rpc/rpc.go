@@ -169,6 +169,7 @@ func NewServer(o Options) *Server {
 	})
 	reporter.RegisterFindings(sinks.Findings)
 	m.Replica.OnForm(sinks.Register)
+	m.Jobs.Streams.Exempt(bots.IsWriting)
 
 	drainer := drain.New(drain.Options{
 		NodeID:     o.NodeID,

@@ -25,13 +25,18 @@ const (
 // because their writers have crashed or have lost the right to send. It is not
 // a part of [Cleanup], whose passes can take minutes.
 type Streams struct {
-	cleanup *Cleanup
+	cleanup  *Cleanup
+	isExempt func(state.OpenStream) bool // may be nil
 
 	// firstSeen has the time at which this node first saw each open message in
 	// its current state. The time in the message is not sufficient, because it
 	// is in the future if an earlier leader had a wrong clock.
 	firstSeen map[state.OpenStream]time.Time
 }
+
+// Exempt keeps the messages open whose writers are known to be alive, because
+// they run on this node. Call it before Run.
+func (s *Streams) Exempt(isAlive func(state.OpenStream) bool) { s.isExempt = isAlive }
 
 // Run makes a pass every three seconds while this node leads, until ctx ends.
 func (s *Streams) Run(ctx context.Context) {
@@ -64,7 +69,8 @@ func (s *Streams) runPass(ctx context.Context) error {
 	for _, m := range open {
 		seen[m] = cmp.Or(s.firstSeen[m], time.Now())
 		silence := max(now.Sub(time.UnixMilli(m.AppendTimeMS)), time.Since(seen[m]))
-		if silence >= maxSilence {
+		isExempt := s.isExempt != nil && s.isExempt(m)
+		if silence >= maxSilence && !isExempt {
 			silent = append(silent, m)
 		}
 	}

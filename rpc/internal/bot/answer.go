@@ -18,8 +18,8 @@ import (
 // ended. Then its conversation continues without it.
 const returnTimeout = time.Second
 
-// errInterrupted ends a call whose answer the leader has interrupted.
-var errInterrupted = fmt.Errorf("the answer has been silent for too long: %w", client.ErrStreamEnded)
+// errInterrupted ends a call whose answer another leader has interrupted.
+var errInterrupted = fmt.Errorf("the answer was interrupted: %w", client.ErrStreamEnded)
 
 // Answer is the reply to one question. The type Answer of package chat
 // describes its methods.
@@ -28,10 +28,16 @@ type Answer struct {
 	writer *client.MessageWriter
 	ctx    context.Context // of the function
 	stop   context.CancelCauseFunc
+
+	stopTyping func() // may be called many times
 }
 
 // Write adds text. An error also ends the context of the function.
 func (a *Answer) Write(p []byte) (n int, err error) {
+	if len(p) > 0 {
+		a.stopTyping()
+	}
+
 	// A former leader could write through the new leader, into the message that
 	// the new leader is writing.
 	err = a.term.checkLeading()
@@ -65,29 +71,35 @@ func (t *term) answer(c *conversation, q *question, f Func) error {
 		fmt.Errorf("the Timeout of %v has passed: %w", t.Timeout, context.DeadlineExceeded))
 	defer cancel()
 
+	room := client.ToRoom(exported.Room.ID)
 	draft := client.Draft{ReplyTo: m.Seq, OperationID: operationID(m.Room, m.Seq, m.TimeMS, q.attempt)}
-	a := &Answer{term: t, writer: t.client.Stream(writing, client.ToRoom(exported.Room.ID), draft)}
+	a := &Answer{term: t, writer: t.client.Stream(writing, room, draft), stopTyping: func() {}}
 	a.ctx, a.stop = context.WithCancelCause(limited)
 	defer a.stop(nil)
 	t.setStop(c, a.stop, q.room.LastSeq)
 	defer t.setStop(c, nil, 0)
 
+	if t.isAddressed(q) {
+		a.stopTyping = t.startTyping(a.ctx, room)
+	}
 	failure := t.call(f, exported, a)
+	a.stopTyping()
+
 	termErr := t.checkLeading()
 	failure = cmp.Or(termErr, context.Cause(a.ctx), failure)
 
-	var err error
-	if failure == nil {
-		err = a.writer.Close()
-	} else {
-		err = a.writer.CloseWithError(failure)
-	}
-
+	err := a.writer.CloseWithError(failure)
 	if errors.Is(context.Cause(a.ctx), client.ErrOperationMismatch) {
 		err = client.ErrOperationMismatch
 	}
-
 	failure = cmp.Or(failure, err)
+
+	// After the end of the term, the next leader calls the function again.
+	isUnanswered := failure != nil && termErr == nil && a.writer.Receipt().Seq == 0
+	if isUnanswered && t.isAddressed(q) && !errors.Is(err, client.ErrOperationMismatch) {
+		err = t.showFailure(writing, room, draft)
+	}
+
 	span.End(failure)
 	if failure != nil && t.ctx.Err() == nil && !isExpected(failure) {
 		t.warn("a bot has failed to answer",

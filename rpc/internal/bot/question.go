@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -246,7 +245,7 @@ func (t *term) export(q *question) Question {
 	out := Question{
 		Message:   e.Message,
 		Room:      e.Room,
-		Mentioned: slices.Contains(q.message.Mentions, t.account.Name),
+		Mentioned: t.isMentioned(q),
 		Client:    t.client,
 	}
 	if q.unfinished != nil {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,6 +126,15 @@ func (r *Runner) Register(ctx context.Context) error {
 		w.registered.Store(true)
 	}
 	return nil
+}
+
+// IsWriting reports whether an open message is the answer of a function that
+// still runs on this node.
+func (r *Runner) IsWriting(m state.OpenStream) bool {
+	return slices.ContainsFunc(r.workers, func(w *worker) bool {
+		t := w.term.Load()
+		return t != nil && t.isWriting(m)
+	})
 }
 
 // Drain begins no further call, and lets the current calls finish. When ctx

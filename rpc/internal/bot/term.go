@@ -172,12 +172,18 @@ func (t *term) addEvent(v *state.View, e *state.SinkEvent) {
 	}
 }
 
+// isCurrentAnswer reports whether a message of the bot belongs to the current
+// call. c may be nil.
+func (c *conversation) isCurrentAnswer(seq uint64) bool {
+	return c != nil && c.stop != nil && seq > c.stopAfter
+}
+
 // stopIfEnded cancels the current call if m is its answer, and somebody else
 // has ended m. So a function learns of that even while it writes nothing. c may
 // be nil.
 func (c *conversation) stopIfEnded(m *state.Message) {
 	switch {
-	case c == nil || c.stop == nil || m.Seq <= c.stopAfter:
+	case !c.isCurrentAnswer(m.Seq):
 	case m.StreamState == state.StreamStopped:
 		c.stop(client.ErrStreamEnded)
 	case m.StreamState == state.StreamInterrupted:
@@ -312,6 +318,12 @@ func (t *term) isBusy() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.running > 0
+}
+
+func (t *term) isWriting(m state.OpenStream) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return m.Sender == t.account.ID && t.conversations[m.Room].isCurrentAnswer(m.Seq)
 }
 
 // setStop sets the function that cancels the current call in a conversation.
