@@ -403,7 +403,7 @@ func (s *Server) Client(ctx context.Context, user string) (*client.Client, error
 }
 
 // Admin returns a client through which the application operates the cluster.
-func (s *Server) Admin() *admin.Client { return admin.NewClient(s.application) }
+func (s *Server) Admin() *admin.Client { return s.application.Admin() }
 
 // Recipients calls yield for each user whose notifications an event affects,
 // until yield returns false. After a delay, only what a user has read counts:

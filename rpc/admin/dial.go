@@ -82,7 +82,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		Dial:      o.Dial,
 		Logger:    zap.NewNop(),
 	}, o.Addresses)
-	c := NewClient(remoteConn{operator})
+	c := newClient(remoteConn{operator})
 
 	if _, err := c.Status(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())

@@ -189,7 +189,7 @@ func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d 
 		_, err := c.host.AppendPost(ctx, &adminpb.AppendPostRequest{Append: req})
 		return describe("append", err)
 	}
-	return client.NewMessageWriter(ctx, d, send, appendText)
+	return newMessageWriter(ctx, d, send, appendText)
 }
 
 // Edit replaces the text, mentions, attachments and data of any message, for
@@ -221,7 +221,7 @@ func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.D
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for a thread.
 func (c *Client) History(ctx context.Context, target client.Target, q client.Query) iter.Seq2[client.Message, error] {
-	return q.Run(target, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
+	return listMessages(target, q, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
 		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
 		return resp.GetPage(), describe("read messages", err)
 	})

@@ -21,7 +21,7 @@ import (
 // the application can. Only backups and changes of the servers fail with
 // [client.ErrNotAllowed]. With the session of an operator, it has the rights of
 // that account. The nodes must serve chat.Node.RegisterAdmin.
-func New(c *client.Client) *Client { return NewClient(clientConn{c}) }
+func New(c *client.Client) *Client { return newClient(clientConn{c}) }
 
 // clientConn carries calls over a client for users.
 type clientConn struct{ client *client.Client }

@@ -59,7 +59,7 @@ func (c *Client) Stream(ctx context.Context, target Target, draft Draft) *Messag
 		_, err := callUnary(ctx, c, chatpb.NewMessageServiceClient, chatpb.MessageServiceClient.AppendMessage, req)
 		return err
 	}
-	return NewMessageWriter(ctx, draft, send, appendText)
+	return newMessageWriter(ctx, draft, send, appendText)
 }
 
 // Stop ends a streamed message that is still open. Its text stays, and its

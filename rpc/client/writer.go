@@ -79,10 +79,9 @@ type MessageWriter struct {
 	err       error // the result of Close
 }
 
-// NewMessageWriter returns a writer that begins each message with begin, and
-// continues it with appendText. The draft must have an operation ID. Most
-// programs get their writer from a [Client] or from package admin instead.
-func NewMessageWriter(ctx context.Context, draft Draft, begin func(context.Context, Draft) (Receipt, error),
+// newMessageWriter returns a writer that begins each message with begin, and
+// continues it with appendText. The draft must have an operation ID.
+func newMessageWriter(ctx context.Context, draft Draft, begin func(context.Context, Draft) (Receipt, error),
 	appendText func(context.Context, *chatpb.AppendMessageRequest) error) *MessageWriter {
 	w := &MessageWriter{ctx: ctx, hurry: make(chan struct{}, 1), choices: slices.Clone(draft.Choices)}
 	w.changed.L = &w.mu

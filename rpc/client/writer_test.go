@@ -15,7 +15,7 @@ import (
 
 // newTestWriter returns a writer that passes the text of each call to call.
 func newTestWriter(ctx context.Context, call func(ctx context.Context, text string) error) *MessageWriter {
-	return NewMessageWriter(ctx, Draft{OperationID: new(Client).NewOperationID()},
+	return newMessageWriter(ctx, Draft{OperationID: new(Client).NewOperationID()},
 		func(ctx context.Context, d Draft) (Receipt, error) { return Receipt{Seq: 1}, call(ctx, d.Text) },
 		func(ctx context.Context, req *chatpb.AppendMessageRequest) error { return call(ctx, req.Text) })
 }

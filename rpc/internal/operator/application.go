@@ -15,6 +15,7 @@ import (
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/internal/handler"
+	"example.com/chat/rpc/internal/wiring"
 )
 
 // Application connects the application to the services of its own node. Calls
@@ -27,10 +28,16 @@ type Application struct {
 	server *handler.LocalServer // nil until the application needs it
 }
 
-var _ admin.Conn = (*Application)(nil)
+var (
+	newAdminClient = wiring.NewAdminClient.(func(wiring.AdminConn) *admin.Client)
+	withStopCheck  = wiring.WithStopCheck.(func(func() error) client.Option)
+)
 
 // NewApplication returns the Application of a node.
 func NewApplication(r *Reporter) *Application { return &Application{reporter: r} }
+
+// Admin returns a client with all rights.
+func (a *Application) Admin() *admin.Client { return newAdminClient(a) }
 
 // Client returns a client that acts as a user, and creates the user's account.
 func (a *Application) Client(ctx context.Context, user string) (*client.Client, error) {
@@ -40,7 +47,7 @@ func (a *Application) Client(ctx context.Context, user string) (*client.Client, 
 	}
 
 	c, err := client.Dial(ctx, []string{"in-process:0"}, client.WithoutDiscovery(),
-		client.WithPerRPCCredentials(tracing.LocalParent{}), client.WithStopCheck(a.reporter.CheckStopped),
+		client.WithPerRPCCredentials(tracing.LocalParent{}), withStopCheck(a.reporter.CheckStopped),
 		client.WithClock(a.reporter.options.Machine.Replica.Now),
 		client.WithDialer(func(ctx context.Context, _ string) (net.Conn, error) { return server.Dial(ctx, user) }))
 	if err != nil {
@@ -56,7 +63,7 @@ func (a *Application) Client(ctx context.Context, user string) (*client.Client, 
 	return c, nil
 }
 
-// Invoke implements [admin.Conn].
+// Invoke implements [wiring.AdminConn].
 func (a *Application) Invoke(ctx context.Context, method string, req, resp any) (err error) {
 	var server *handler.LocalServer
 	switch {
@@ -84,7 +91,7 @@ func (a *Application) ClusterTime(ctx context.Context) time.Time {
 	return a.reporter.options.Machine.Replica.Now()
 }
 
-// Backup implements [admin.Conn].
+// Backup implements [wiring.AdminConn].
 func (a *Application) Backup(ctx context.Context, w io.Writer) error {
 	if err := a.reporter.AwaitStart(ctx); err != nil {
 		return err
