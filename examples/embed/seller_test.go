@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/mirrortest"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -54,7 +55,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 			t.Fatalf("the oldest order is still active: %+v", r)
 		}
 
-		mirror := must(phone.Mirror(ctx, client.MirrorOptions{}))
+		mirror := must(mirrortest.New(ctx, phone, mirrortest.Options{}))
 		defer func() { _ = mirror.Close() }()
 
 		// follow applies the events of the next minute to the mirror.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/chat/internal/dev/mirrortest"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chattest"
@@ -31,7 +32,7 @@ func TestArchive(t *testing.T) {
 		}
 		must.Get(buyer.JoinRoom(ctx, "order0"))
 
-		m := must.Get(seller.Mirror(ctx, client.MirrorOptions{Rooms: 2}))
+		m := must.Get(mirrortest.New(ctx, seller, mirrortest.Options{Rooms: 2}))
 		defer m.Close()
 		want := func(what string, got []client.Room, ids ...string) {
 			t.Helper()

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/mirrortest"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
@@ -82,7 +83,7 @@ func TestImport(t *testing.T) {
 		operator := c.Leader().Admin()
 		ben := c.Client("ben")
 		room := must.Get(ben.CreateRoom(ctx, "general")).ID
-		mirror := must.Get(ben.Mirror(ctx, client.MirrorOptions{}))
+		mirror := must.Get(mirrortest.New(ctx, ben, mirrortest.Options{}))
 
 		r := &adminpb.ImportMessagesRequest{
 			RoomId:         room,

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/mirrortest"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -95,7 +96,7 @@ func TestStream_Failover(t *testing.T) {
 		c.WaitStable()
 		write("third", c.Leader().Kill)
 
-		late := must.Get(alice.Mirror(ctx, client.MirrorOptions{}))
+		late := must.Get(mirrortest.New(ctx, alice, mirrortest.Options{}))
 		resumed := must.Get(alice.Subscribe(ctx, client.SubscribeOptions{Cursor: cursor}))
 		write("fourth", func() {})
 		time.Sleep(5 * time.Second)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/mirrortest"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -51,11 +52,12 @@ func TestTokenFunc_ShortTokens(t *testing.T) {
 			}))
 		alice := c.Client("alice")
 		bob := c.Client("bob")
-		mirror := must.Get(bob.Mirror(t.Context(), client.MirrorOptions{OnLive: func(live bool) {
+		options := client.SubscribeOptions{OnLive: func(live bool) {
 			if !live {
 				t.Error("the mirror has reported an interruption")
 			}
-		}}))
+		}}
+		mirror := must.Get(mirrortest.New(t.Context(), bob, mirrortest.Options{SubscribeOptions: options}))
 
 		var want, got []string
 		for i := range 35 {
@@ -110,7 +112,7 @@ func TestPerRPCCredentials(t *testing.T) {
 		ctx := t.Context()
 		alice := c.Client("alice")
 		room := must.Get(alice.CreateRoom(ctx, "lobby"))
-		mirror := must.Get(alice.Mirror(ctx, client.MirrorOptions{}))
+		mirror := must.Get(mirrortest.New(ctx, alice, mirrortest.Options{}))
 
 		must.Get(alice.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hello"}))
 		e := must.Get(mirror.Next(ctx))

@@ -128,10 +128,3 @@ func (s *Subscription) SetAway(away bool) {
 		s.cancelStream(errOptionsChanged)
 	}
 }
-
-// WatchPresence replaces [MirrorOptions.PresenceUsers]; see
-// [Subscription.WatchPresence].
-func (m *Mirror) WatchPresence(users ...string) error { return m.events.WatchPresence(users...) }
-
-// SetAway replaces [MirrorOptions.Away]; see [Subscription.SetAway].
-func (m *Mirror) SetAway(away bool) { m.events.SetAway(away) }

@@ -83,7 +83,7 @@ type AppendedText struct {
 
 // Append adds the part of the text that an open message does not have yet. It
 // returns false if the message lacks earlier text; read the message again with
-// [Client.Messages] then. A [Mirror] does both by itself.
+// [Client.Messages] then.
 func (m *Message) Append(a AppendedText) bool {
 	known := len(m.Text) - a.Offset
 	if m.StreamState != StreamOpen || known >= len(a.Text) {

@@ -1,4 +1,7 @@
-package client
+// Package mirrortest keeps a copy of a user's rooms by applying events, as a
+// chat window does. Tests compare the copy with fresh reads, and thus show that
+// the events are sufficient for a client.
+package mirrortest
 
 import (
 	"cmp"
@@ -13,20 +16,19 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
 )
 
-// maxRoomLoads is the number of rooms that Client.Mirror loads at the same
-// time.
+// maxRoomLoads is the number of rooms that New loads at the same time.
 const maxRoomLoads = 16
 
-// maxUnread is the number at which a node stops the counts of a room.
-const maxUnread = 100
+// Options configure a [Mirror].
+type Options struct {
+	client.SubscribeOptions
 
-// MirrorOptions configures a [Mirror].
-type MirrorOptions struct {
 	// Recent is the number of newest messages that the mirror holds for each
 	// room. Zero means 50. [Mirror.Load] changes the number for one room.
 	Recent int
@@ -34,28 +36,12 @@ type MirrorOptions struct {
 	// Rooms is the number of rooms that the mirror loads at the start, and with
 	// each call of [Mirror.LoadRooms]. Zero means 50, and the maximum is 500.
 	Rooms int
-
-	// OnLive is called when the connection is lost or restored; see
-	// [SubscribeOptions.OnLive].
-	OnLive func(live bool)
-
-	// RoomSignals is as in [SubscribeOptions]. [Mirror.Next] returns the
-	// signals, but the mirror does not store them.
-	RoomSignals bool
-
-	// PresenceUsers is as in [SubscribeOptions]. The mirror does not store
-	// presences either.
-	PresenceUsers []string
-
-	// Away is as in [SubscribeOptions].
-	Away bool
 }
 
 // Mirror is a local copy of the active rooms and followed threads of this user,
-// and of their newest messages. It saves a program with a chat window the work
-// of combining lists and events. Create it with [Client.Mirror].
+// and of their newest messages.
 //
-// The mirror starts with the first page of [Client.Rooms]. It adds each other
+// The mirror starts with the first page of [client.Client.Rooms]. It adds each other
 // room at its next event, or with [Mirror.LoadRooms]. It drops a room that is
 // archived, and reads the room again when it becomes active.
 //
@@ -63,26 +49,24 @@ type MirrorOptions struct {
 // events of a subscription. A program that iterates over All thus has a current
 // copy, and can draw it after each change.
 //
-// The copy differs from the results of [Client.Room] and [Client.History] in a
+// The copy differs from the results of [client.Client.Room] and [client.Client.History] in a
 // few ways:
 //
-//   - Above 1,000 members, [Room.Members] can be wrong by up to 1 %.
+//   - Above 1,000 members, [client.Room.Members] can be wrong by up to 1 %.
 //   - A room to which this user is invited keeps the fields that it had at the
 //     time of the invitation.
-//   - [Room.LastMessage] and [Message.Quoted] are always nil.
-//   - [Room.LastSeq] may omit the newest messages of blocked users.
+//   - [client.Room.LastMessage] and [client.Message.Quoted] are always nil.
+//   - [client.Room.LastSeq] may omit the newest messages of blocked users.
 //   - The name of a deleted account remains until the mirror reads the room
 //     again.
 //
-// A Mirror is safe for concurrent use. Do not modify the slices in the messages
-// that it returns.
+// A Mirror is safe for concurrent use, but only one goroutine may call Next.
 type Mirror struct {
-	client *Client
+	client *client.Client
 	user   string
 	recent int
-	page   int32 // MirrorOptions.Rooms
-	events *Subscription
-	turn   chan struct{} // one slot; full while Next runs
+	page   int32 // Options.Rooms
+	events *client.Subscription
 
 	mu    sync.Mutex // guards the fields below
 	rooms map[string]*mirroredRoom
@@ -91,21 +75,22 @@ type Mirror struct {
 	// messages must be read, too.
 	stale map[string]bool
 
+	wake     func() // ends the wait of nextEvent
 	nextPage string // token of the rooms that are not loaded; empty if there are none
 }
 
 type mirroredRoom struct {
-	Room
-	messages []Message // the newest readable messages, sorted by Seq
-	limit    int       // maximum number of messages
+	client.Room
+	messages []client.Message // the newest readable messages, sorted by Seq
+	limit    int              // maximum number of messages
 }
 
-// Mirror loads the first rooms of this user and their newest messages into a
+// New loads the first rooms of this user and their newest messages into a
 // new [Mirror]. The mirror lasts until [Mirror.Close], or until the session
 // ends. ctx limits only the call of this method.
 //
-// Errors: as for [Client.Subscribe].
-func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error) {
+// Errors: as for [client.Client.Subscribe].
+func New(ctx context.Context, c *client.Client, opts Options) (*Mirror, error) {
 	account, err := c.OwnAccount(ctx)
 	if err != nil {
 		return nil, err
@@ -116,17 +101,12 @@ func (c *Client) Mirror(ctx context.Context, opts MirrorOptions) (*Mirror, error
 		user:   account.Name,
 		recent: cmp.Or(max(opts.Recent, 0), 50),
 		page:   int32(min(max(opts.Rooms, 0), 500)),
-		turn:   make(chan struct{}, 1),
+		wake:   func() {},
 		rooms:  map[string]*mirroredRoom{},
 		stale:  map[string]bool{},
 	}
 
-	m.events, err = c.Subscribe(ctx, SubscribeOptions{
-		OnLive:        opts.OnLive,
-		RoomSignals:   opts.RoomSignals,
-		PresenceUsers: opts.PresenceUsers,
-		Away:          opts.Away,
-	})
+	m.events, err = c.Subscribe(ctx, opts.SubscribeOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -144,74 +124,84 @@ func (m *Mirror) Close() error { return m.events.Close() }
 //
 // Some events make the mirror read a room again, for example when this user
 // joins the room. Next then returns an additional event that has only the kind
-// [RoomChanged] and the RoomID. If this user has left the room, the room is
+// [client.RoomChanged] and the RoomID. If this user has left the room, the room is
 // missing from [Mirror.Rooms] afterwards.
 //
 // If ctx ends, Next returns the error of ctx and may be called again. All other
-// errors are final, such as [ErrUnauthenticated] if the session has ended, and
-// [ErrClosed] after Close.
-func (m *Mirror) Next(ctx context.Context) (Event, error) {
-	select {
-	case m.turn <- struct{}{}:
-		defer func() { <-m.turn }()
-	case <-ctx.Done():
-		return Event{}, context.Cause(ctx)
-	}
-
+// errors are final, such as [client.ErrUnauthenticated] if the session has ended, and
+// [client.ErrClosed] after Close.
+func (m *Mirror) Next(ctx context.Context) (client.Event, error) {
 	for {
-		e, ok, err := m.events.queue.pop()
-		if ok {
+		e, err := m.nextEvent(ctx)
+		if err == nil {
 			m.apply(&e)
 		}
-		if ok || err != nil {
+		if !errors.Is(err, errStale) {
 			return e, err
 		}
 
-		// Read stale rooms only when no event is waiting, so that many changes
-		// of a room cause only one read.
 		room, err := m.loadStaleRoom(ctx, true)
 		switch {
 		case err == nil && room != "":
-			return Event{Kind: RoomChanged, RoomID: room}, nil
-		case err != nil && ctx.Err() == nil:
-			if classifyError(err) == rejected || errors.Is(err, chaterr.ErrClosed) {
-				return Event{}, err
-			}
-			continue // no node has responded
-		}
-
-		select {
-		case <-m.events.queue.ready:
-		case <-ctx.Done():
-			return Event{}, context.Cause(ctx)
+			return client.Event{Kind: client.RoomChanged, RoomID: room}, nil
+		case err != nil && !errors.Is(err, context.DeadlineExceeded):
+			return client.Event{}, err
 		}
 	}
+}
+
+var errStale = errors.New("a room is stale")
+
+// nextEvent returns errStale instead of waiting while a room is stale. Events
+// that have arrived come first, so that many changes cause only one read.
+func (m *Mirror) nextEvent(ctx context.Context) (client.Event, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
+	m.mu.Lock()
+	m.wake = func() { cancel(errStale) }
+	if len(m.stale) > 0 {
+		m.wake()
+	}
+	m.mu.Unlock()
+
+	return m.events.Next(ctx)
 }
 
 // All returns the changes of [Mirror.Next] as a sequence. When ctx ends, the
 // sequence ends without an error. Any other error is the last element of the
 // sequence.
-func (m *Mirror) All(ctx context.Context) iter.Seq2[Event, error] { return allEvents(ctx, m.Next) }
+func (m *Mirror) All(ctx context.Context) iter.Seq2[client.Event, error] {
+	return func(yield func(client.Event, error) bool) {
+		e, err := m.Next(ctx)
+		for err == nil && yield(e, nil) {
+			e, err = m.Next(ctx)
+		}
+		if err != nil && ctx.Err() == nil {
+			yield(e, err)
+		}
+	}
+}
 
 // Rooms returns the rooms of this user, and the rooms to which this user is
 // invited. The room with the newest message is first.
-func (m *Mirror) Rooms() []Room {
-	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind == Thread })
+func (m *Mirror) Rooms() []client.Room {
+	return slices.DeleteFunc(m.sortedRooms(), func(r client.Room) bool { return r.Kind == client.Thread })
 }
 
 // Threads returns the threads that this user follows. The thread with the
-// newest message is first. Read other threads with [Client.History].
-func (m *Mirror) Threads() []Room {
-	return slices.DeleteFunc(m.sortedRooms(), func(r Room) bool { return r.Kind != Thread })
+// newest message is first. Read other threads with [client.Client.History].
+func (m *Mirror) Threads() []client.Room {
+	return slices.DeleteFunc(m.sortedRooms(), func(r client.Room) bool { return r.Kind != client.Thread })
 }
 
-func (m *Mirror) sortedRooms() []Room {
+func (m *Mirror) sortedRooms() []client.Room {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sorted := slices.SortedFunc(maps.Values(m.rooms), func(a, b *mirroredRoom) int {
 		return cmp.Or(b.lastTime().Compare(a.lastTime()), cmp.Compare(a.ID, b.ID))
 	})
-	rooms := make([]Room, len(sorted))
+	rooms := make([]client.Room, len(sorted))
 	for i, r := range sorted {
 		rooms[i] = r.Room
 	}
@@ -220,8 +210,8 @@ func (m *Mirror) sortedRooms() []Room {
 
 // Messages returns the newest messages of a room, oldest first, or nil if the
 // mirror does not have the room. For older messages, use [Mirror.Load] or
-// [Client.History].
-func (m *Mirror) Messages(roomID string) []Message {
+// [client.Client.History].
+func (m *Mirror) Messages(roomID string) []client.Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.rooms[roomID]; r != nil {
@@ -232,7 +222,7 @@ func (m *Mirror) Messages(roomID string) []Message {
 
 // Unread returns the number of unread messages in the rooms and threads of the
 // mirror that are not muted, and how many of them mention this user or
-// everyone. [Client.UnreadCount] also counts the rooms that are not loaded.
+// everyone. [client.Client.UnreadCount] also counts the rooms that are not loaded.
 func (m *Mirror) Unread() (messages, mentions uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -248,15 +238,15 @@ func (m *Mirror) Unread() (messages, mentions uint64) {
 }
 
 // Load makes the mirror hold the newest n messages of a room instead of
-// [MirrorOptions.Recent], for example when the user scrolls up. Load does not
-// wait: [Mirror.Next] reads the messages and then returns [RoomChanged].
+// [Options.Recent], for example when the user scrolls up. Load does not
+// wait: [Mirror.Next] reads the messages and then returns [client.RoomChanged].
 func (m *Mirror) Load(roomID string, n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.rooms[roomID]; r != nil {
 		r.limit = max(n, 1)
 		m.stale[roomID] = true
-		signal(m.events.queue.ready)
+		m.wake()
 	}
 }
 
@@ -267,9 +257,9 @@ func (m *Mirror) HasMoreRooms() bool {
 	return m.nextPage != ""
 }
 
-// LoadRooms adds the next [MirrorOptions.Rooms] rooms to the mirror, for
+// LoadRooms adds the next [Options.Rooms] rooms to the mirror, for
 // example when the user scrolls down. It only waits for their list:
-// [Mirror.Next] reads each room and then returns [RoomChanged]. LoadRooms has
+// [Mirror.Next] reads each room and then returns [client.RoomChanged]. LoadRooms has
 // no effect unless [Mirror.HasMoreRooms] is true. After an error, it may be
 // called again.
 func (m *Mirror) LoadRooms(ctx context.Context) error {
@@ -284,9 +274,9 @@ func (m *Mirror) LoadRooms(ctx context.Context) error {
 
 // markPageStale makes the mirror read the rooms of a page that it lacks.
 func (m *Mirror) markPageStale(ctx context.Context, token string) error {
-	resp, err := callUnary(WithConsistency(ctx, ReadYourWrites), m.client, chatpb.NewRoomServiceClient,
-		chatpb.RoomServiceClient.ListRooms, &chatpb.ListRoomsRequest{PageSize: m.page, PageToken: token})
-	if err != nil {
+	req := &chatpb.ListRoomsRequest{PageSize: m.page, PageToken: token}
+	resp := &chatpb.ListRoomsResponse{}
+	if err := m.client.Invoke(ctx, chatpb.RoomService_ListRooms_FullMethodName, req, resp); err != nil {
 		return err
 	}
 
@@ -300,13 +290,13 @@ func (m *Mirror) markPageStale(ctx context.Context, token string) error {
 	if m.nextPage == token { // otherwise a concurrent call was faster
 		m.nextPage = resp.NextPageToken
 	}
-	signal(m.events.queue.ready)
+	m.wake()
 	return nil
 }
 
 // loadAll reads the first page of rooms, and all followed threads.
 func (m *Mirror) loadAll(ctx context.Context) error {
-	ctx = WithConsistency(ctx, ReadYourWrites)
+	ctx = client.WithConsistency(ctx, client.ReadYourWrites)
 	if err := m.markPageStale(ctx, ""); err != nil {
 		return err
 	}
@@ -331,32 +321,29 @@ func (m *Mirror) loadAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// markStale makes the mirror read the rooms of a list with their messages.
-func (m *Mirror) markStale(rooms iter.Seq2[Room, error]) error {
-	for room, err := range rooms {
-		if err != nil {
-			return err
-		}
-		m.mu.Lock()
-		m.stale[room.ID] = true
-		m.mu.Unlock()
-	}
-	return nil
-}
-
 // markThreadsStale makes the mirror read the followed threads of a room, or of
 // all rooms if roomID is empty. That is necessary because no events report the
 // threads that the user gains or loses together with a room or its history.
 func (m *Mirror) markThreadsStale(ctx context.Context, roomID string) error {
 	m.mu.Lock()
 	for id, r := range m.rooms {
-		if r.Kind == Thread && r.ParentID == roomID {
+		if r.Kind == client.Thread && r.ParentID == roomID {
 			m.stale[id] = true
 		}
 	}
 	m.mu.Unlock()
 
-	return m.markStale(m.client.listThreads(ctx, roomID, true))
+	for thread, err := range m.client.FollowedThreads(ctx) {
+		if err != nil {
+			return err
+		}
+		if roomID == "" || thread.ParentID == roomID {
+			m.mu.Lock()
+			m.stale[thread.ID] = true
+			m.mu.Unlock()
+		}
+	}
+	return nil
 }
 
 // loadStaleRoom reads one of the stale rooms and returns its ID, or "" if no
@@ -385,21 +372,21 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 		return "", nil
 	}
 
-	ctx = WithConsistency(ctx, ReadYourWrites)
+	ctx = client.WithConsistency(ctx, client.ReadYourWrites)
 	room, err := m.client.Room(ctx, id) // before the messages, so that they include LastSeq
 	withMessages = withMessages || room.Rules.HideHistory != old.Rules.HideHistory
-	isUnfollowed := room.Kind == Thread && room.Notifications.Level == NotifyNone
+	isUnfollowed := room.Kind == client.Thread && room.Notifications.Level == client.NotifyNone
 	if room.Archived || isUnfollowed {
-		err = chaterr.ErrNotMember // no events would update the room
+		err = client.ErrNotMember // no events would update the room
 	}
 
-	var messages []Message
-	if err == nil && withMessages && room.Role >= RoleReader {
+	var messages []client.Message
+	if err == nil && withMessages && room.Role >= client.RoleReader {
 		messages, err = m.loadMessages(ctx, id, old.limit)
 	}
 
 	hasExpired := room.FirstSeq != old.FirstSeq
-	isThread := cmp.Or(room.Kind, old.Kind) == Thread
+	isThread := cmp.Or(room.Kind, old.Kind) == client.Thread
 	threadsMayDiffer := withMessages || hasExpired || err != nil
 	if withThreads && !isThread && threadsMayDiffer {
 		threadsErr := m.markThreadsStale(ctx, id)
@@ -422,7 +409,7 @@ func (m *Mirror) loadStaleRoom(ctx context.Context, withThreads bool) (id string
 	if withMessages {
 		r.messages = messages
 	}
-	r.messages = slices.DeleteFunc(r.messages, func(m Message) bool { return m.Seq < room.FirstSeq })
+	r.messages = slices.DeleteFunc(r.messages, func(m client.Message) bool { return m.Seq < room.FirstSeq })
 	m.rooms[id] = r
 	return id, nil
 }
@@ -433,12 +420,12 @@ func isRoomLost(err error) bool {
 	if grpcerr.Reason(err) == grpcerr.HostRejected {
 		return status.Code(err) != codes.Unauthenticated // which is about the user, not the room
 	}
-	return errors.Is(err, chaterr.ErrNoSuchRoom) || errors.Is(err, chaterr.ErrNotMember) ||
-		errors.Is(err, chaterr.ErrNotAllowed)
+	return errors.Is(err, client.ErrNoSuchRoom) || errors.Is(err, client.ErrNotMember) ||
+		errors.Is(err, client.ErrNotAllowed)
 }
 
-func (m *Mirror) loadMessages(ctx context.Context, roomID string, limit int) (messages []Message, err error) {
-	for message, err := range m.client.History(ctx, ToRoom(roomID), Query{Limit: limit}) {
+func (m *Mirror) loadMessages(ctx context.Context, roomID string, limit int) (messages []client.Message, err error) {
+	for message, err := range m.client.History(ctx, client.ToRoom(roomID), client.Query{Limit: limit}) {
 		if err != nil {
 			return nil, err
 		}
@@ -451,58 +438,58 @@ func (m *Mirror) loadMessages(ctx context.Context, roomID string, limit int) (me
 
 // apply changes the copy according to an event. If the event does not contain
 // enough for that, the room becomes stale.
-func (m *Mirror) apply(e *Event) {
+func (m *Mirror) apply(e *client.Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	r := m.rooms[e.RoomID]
 	switch {
-	case e.Kind == BlocksChanged:
+	case e.Kind == client.BlocksChanged:
 		for id := range m.rooms {
 			m.stale[id] = true
 		}
 		return
 	case e.RoomID == "", e.Kind.IsSignal():
 		return
-	case e.Kind == ArchiveChanged && e.Room.Archived:
+	case e.Kind == client.ArchiveChanged && e.Room.Archived:
 		delete(m.stale, e.RoomID)
 		maps.DeleteFunc(m.rooms, func(id string, r *mirroredRoom) bool {
 			return id == e.RoomID || r.ParentID == e.RoomID
 		})
 		return
-	case r == nil, e.Kind == MessagesHidden, e.Kind == ArchiveChanged,
+	case r == nil, e.Kind == client.MessagesHidden, e.Kind == client.ArchiveChanged,
 		// Events were omitted for the messages that become readable.
-		e.Kind == RoomChanged && (e.Imported || e.Room.Rules.HideHistory != r.Rules.HideHistory),
-		e.Kind == MemberChanged && e.User == m.user,
-		e.Kind == SettingsChanged && r.Kind == Thread:
+		e.Kind == client.RoomChanged && (e.Imported || e.Room.Rules.HideHistory != r.Rules.HideHistory),
+		e.Kind == client.MemberChanged && e.User == m.user,
+		e.Kind == client.SettingsChanged && r.Kind == client.Thread:
 		m.stale[e.RoomID] = true
 		return
 	}
 
 	isStale := false
 	switch e.Kind {
-	case MessageSent:
+	case client.MessageSent:
 		r.addMessage(e.Message, m.user)
-	case MemberChanged:
+	case client.MemberChanged:
 		isStale = true // the number of members may have changed
-	case RoomChanged:
+	case client.RoomChanged:
 		// Only the node knows the counts after messages have expired.
 		isStale = e.Room.FirstSeq != r.FirstSeq || !e.Room.DeleteTime.IsZero()
 		if !isStale {
 			r.setSharedFields(&e.Room)
 		}
-	case SettingsChanged:
+	case client.SettingsChanged:
 		r.Notifications = e.Room.Notifications
-	case MessageChanged:
+	case client.MessageChanged:
 		r.replaceMessage(e.Message, e.Reactions, m.user)
 		isStale = r.mayChangeCounts(e, m.user)
-	case MessageAppended:
+	case client.MessageAppended:
 		if i, ok := r.find(e.Appended.Seq); ok {
 			if isComplete := r.messages[i].Append(e.Appended); !isComplete {
 				m.stale[e.RoomID] = true
 			}
 		}
-	case MarkerMoved:
+	case client.MarkerMoved:
 		if seq := e.Seqs[0]; seq > r.ReadSeq && seq >= r.LastSeq {
 			r.markRead(seq)
 		} else {
@@ -518,7 +505,7 @@ func (m *Mirror) apply(e *Event) {
 
 // setSharedFields copies the fields that RoomChanged can change without an
 // effect on the messages.
-func (r *mirroredRoom) setSharedFields(from *Room) {
+func (r *mirroredRoom) setSharedFields(from *client.Room) {
 	r.Name = from.Name
 	r.DisplayName = from.DisplayName
 	r.Topic = from.Topic
@@ -531,7 +518,7 @@ func (r *mirroredRoom) setSharedFields(from *Room) {
 // mayChangeCounts reports whether the change of a message may have changed the
 // unread counts. Only the node knows whether an edit has mentioned the user for
 // the first time.
-func (r *mirroredRoom) mayChangeCounts(e *Event, user string) bool {
+func (r *mirroredRoom) mayChangeCounts(e *client.Event, user string) bool {
 	m := &e.Message
 	reactor := e.Reactions.User
 	isOriginal := m.Revision == 0 && m.DeleteTime.IsZero()
@@ -543,7 +530,7 @@ func (r *mirroredRoom) mayChangeCounts(e *Event, user string) bool {
 	return m.Seq > r.ReadSeq || r.UnreadMentions > 0 || isMentioned(m, user)
 }
 
-func isMentioned(m *Message, user string) bool {
+func isMentioned(m *client.Message, user string) bool {
 	return m.MentionsEveryone || slices.Contains(m.Mentions, user)
 }
 
@@ -555,12 +542,12 @@ func (r *mirroredRoom) lastTime() time.Time {
 }
 
 func (r *mirroredRoom) find(seq uint64) (i int, ok bool) {
-	return slices.BinarySearchFunc(r.messages, seq, func(m Message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
+	return slices.BinarySearchFunc(r.messages, seq, func(m client.Message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
 }
 
 // addMessage adds a new message. If the room was read after the message was
 // sent, the unread counts include the message already and stay as they are.
-func (r *mirroredRoom) addMessage(m Message, user string) {
+func (r *mirroredRoom) addMessage(m client.Message, user string) {
 	m.Quoted = nil // no event would update this copy
 	if i, ok := r.find(m.Seq); !ok {
 		r.messages = slices.Insert(r.messages, i, m)
@@ -574,9 +561,9 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 	if m.Sender == user {
 		r.markRead(m.Seq)
 	} else if !m.Silent && m.DeleteTime.IsZero() {
-		r.Unread = min(r.Unread+1, maxUnread)
+		r.Unread = min(r.Unread+1, state.MaxUnread)
 		if isMentioned(&m, user) {
-			r.UnreadMentions = min(r.UnreadMentions+1, maxUnread)
+			r.UnreadMentions = min(r.UnreadMentions+1, state.MaxUnread)
 		}
 	}
 }
@@ -584,7 +571,7 @@ func (r *mirroredRoom) addMessage(m Message, user string) {
 // replaceMessage replaces a message if the mirror holds it. Events lack the
 // user's own reactions, so replaceMessage keeps those that no moderator has
 // removed, unless reactions has new values for this user.
-func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user string) {
+func (r *mirroredRoom) replaceMessage(m client.Message, reactions client.UserReactions, user string) {
 	i, ok := r.find(m.Seq)
 	if !ok {
 		return
@@ -594,7 +581,7 @@ func (r *mirroredRoom) replaceMessage(m Message, reactions UserReactions, user s
 		m.OwnReactions = reactions.Keys
 	} else {
 		for _, key := range r.messages[i].OwnReactions {
-			if slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return r.Key == key }) {
+			if slices.ContainsFunc(m.Reactions, func(r client.Reaction) bool { return r.Key == key }) {
 				m.OwnReactions = append(m.OwnReactions, key)
 			}
 		}
