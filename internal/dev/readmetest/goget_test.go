@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/alecthomas/assert/v2"
 )
 
 const module = "example.com/chat"
@@ -17,7 +19,7 @@ const module = "example.com/chat"
 func writeHost(t *testing.T, file string) {
 	t.Helper()
 	s := &shell{t: t, ports: map[string]string{}}
-	writeFile(t, file, s.replacePorts(findBlock(t, "go", "package main")))
+	writeFile(t, file, s.replacePorts(findBlock(t, "go", "node.Handler(")))
 	talk := readDocument(t, "internal/dev/readmetest/testdata/talk.go")
 	writeFile(t, filepath.Join(filepath.Dir(file), "talk.go"), s.replacePorts(talk))
 }
@@ -27,6 +29,31 @@ func checkHost(t *testing.T, out string) {
 	t.Helper()
 	if !strings.Contains(out, `"hello"`) {
 		t.Errorf("the program says %q", out)
+	}
+}
+
+// checkGRPCPrograms runs the README's gRPC server in the module in dir, and
+// then its client twice, as a curious reader would.
+func checkGRPCPrograms(t *testing.T, dir string, env []string) {
+	t.Helper()
+	assert.Equal(t, 3, strings.Count(readDocument(t, readme), "```go\n"), "each block of Go must run")
+
+	s := &shell{t: t, ports: map[string]string{}}
+	bin := t.TempDir()
+	writeFile(t, filepath.Join(dir, "server", "main.go"), s.replacePorts(findBlock(t, "go", "node.Register(")))
+	writeFile(t, filepath.Join(dir, "client", "main.go"), s.replacePorts(findBlock(t, "go", "client.Dial(")))
+	goRun(t, dir, env, "build", "-ldflags=-s -w", "-o", bin, "./server", "./client")
+
+	server := exec.CommandContext(t.Context(), filepath.Join(bin, "server"))
+	server.Dir = t.TempDir()
+	server.Stderr = t.Output()
+	assert.NoError(t, server.Start())
+	t.Cleanup(func() { _ = server.Wait() }) // the end of the context kills it
+
+	for run := 1; run <= 2; run++ {
+		out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "client")).CombinedOutput()
+		assert.NoError(t, err, "%s", out)
+		assert.Equal(t, run, strings.Count(string(out), "hello <nil>"), "%s", out)
 	}
 }
 

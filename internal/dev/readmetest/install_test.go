@@ -23,7 +23,7 @@ import (
 const version = "v0.1.0"
 
 // TestInstall serves the module from a proxy in a directory. A program in an
-// empty directory gets the module, builds the program of the README, and chats.
+// empty directory gets the module, and runs each program of the README.
 // Then go install builds standalone. The dependencies come from the module
 // cache, so the test needs no network.
 func TestInstall(t *testing.T) {
@@ -33,6 +33,7 @@ func TestInstall(t *testing.T) {
 	host, env := newHost(t, "off")
 	goRun(t, host, env, "get", module+"@"+version, ".")
 	checkHost(t, goRun(t, host, env, "run", "."))
+	checkGRPCPrograms(t, host, env)
 
 	bin := t.TempDir()
 	goRun(t, host, append(env, "GOBIN="+bin), "install", "-ldflags=-s -w", module+"/examples/standalone@"+version)

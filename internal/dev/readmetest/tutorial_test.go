@@ -127,8 +127,8 @@ func writeFile(t *testing.T, name, text string) {
 }
 
 // TestTutorial_Compiles compiles the program of each chapter. It compiles each
-// other piece of Go, also of the README and the snippetPages, as the body of a
-// function. testdata/snippets.go declares the names that these pieces use.
+// other piece of Go, also of the snippetPages, as the body of a function.
+// testdata/snippets.go declares the names that these pieces use.
 func TestTutorial_Compiles(t *testing.T) {
 	chapters, pieces := followTutorial(t)
 	for _, p := range chapters {
@@ -137,7 +137,6 @@ func TestTutorial_Compiles(t *testing.T) {
 		}
 	}
 
-	pieces = append(pieces, findBlock(t, "go", "node.Register("), findBlock(t, "go", "client.Dial("))
 	for _, b := range readSnippets(t) {
 		pieces = append(pieces, b.text)
 	}

@@ -1,4 +1,4 @@
-// Package snippets receives the pieces of Go from the README and examples/docs.
+// Package snippets receives the pieces of Go from examples/docs.
 package snippets
 
 import (
