@@ -205,7 +205,7 @@ func TestAccess_Lists(t *testing.T) {
 		return listsRoom(func(v *View, f func(Room) bool) { _, _ = v.ManagedRooms(account, 0, 10, f) })
 	}
 	direct := does(s.carol, &OpenDirectRoom{Name: "bob"})
-	s.denies("operators list no deleted or direct room", managed(0), direct, s.deleteRoom)
+	s.denies("operators list no deleted room", managed(0), s.deleteRoom)
 	s.grants("operators list the direct rooms of an account", managed(s.carol.Account), direct)
 }
 

@@ -153,8 +153,9 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 }
 
 // removeAccount removes the name, ends all sessions, and ends all memberships
-// except those in direct rooms. The messages of the account remain. They refer
-// to its record, which remains without personal data.
+// except those in direct rooms, which are deleted with their last account. The
+// messages of the account remain. They refer to its record, which remains
+// without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
 	t.unlistGuest(account, a)
 	t.endSessions(account, a)

@@ -1,5 +1,7 @@
 package state
 
+import "example.com/chat/internal/state/fsmpb"
+
 // revocation is the cleanup after a user has lost a right. Its fields say what
 // it cleans up:
 //
@@ -58,15 +60,19 @@ func (t *tx) cleanRevocation(c *CleanRevocation) *Result {
 // examines.
 const maxRevokedRooms = 1000
 
-// revokeInRooms ends the memberships of a deleted account in public and private
-// rooms, or else voids the invitations of a disabled account. It begins with
-// the room first. If rooms are left, it lists a revocation and returns the next
-// room, which the caller stores in the record of the account.
+// revokeInRooms takes a deleted account out of its rooms, or else voids the
+// invitations of a disabled account. It begins with the room first. If rooms are
+// left, it lists a revocation and returns the next room, which the caller stores
+// in the record of the account.
 func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) {
-	var rooms []uint64
 	prefix := joinedRoomPrefix(account)
-	t.scan(joinedRoomKey(account, first), prefixEnd(prefix), func(k, _ []byte) bool {
-		room := parseJoinedRoomKey(k)
+	if isDeleted {
+		prefix = memberPrefix(account) // which also has the direct rooms
+	}
+
+	var rooms []uint64
+	t.scan(appendNumbers(prefix, first), prefixEnd(prefix), func(k, _ []byte) bool {
+		room := lastNumber(k)
 		if len(rooms) == maxRevokedRooms {
 			next = room
 			return false
@@ -80,6 +86,9 @@ func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) 
 		m := t.member(account, room)
 		switch {
 		case rec == nil || m == nil: // t.err has the reason
+		case m.Left:
+		case rec.Kind == DirectRoom:
+			t.abandonDirectRoom(room, rec, account)
 		case isDeleted:
 			t.removeMember(room, rec, account, m, RoleNone)
 		case m.InviterRole != 0:
@@ -90,6 +99,16 @@ func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) 
 
 	t.listRevocation(revocation{account: account}, next != 0)
 	return next
+}
+
+// abandonDirectRoom deletes a direct room of a deleted account, unless the other
+// account can still read the room.
+func (t *tx) abandonDirectRoom(room uint64, rec *fsmpb.Room, account uint64) {
+	peer := directPeer(rec, account)
+	hasReader := peer != account && t.activeAccount(peer) != nil
+	if !hasReader && rec.DeleteTimeMs == 0 {
+		t.removeRoom(room, rec)
+	}
 }
 
 // advanceRevocation examines up to limit messages, or invitations from the

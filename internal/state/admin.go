@@ -164,11 +164,11 @@ func isManaged(rec *fsmpb.Room) bool {
 	return rec != nil && rec.DeleteTimeMs == 0 && rec.Kind != Thread
 }
 
-// adminDeleteRoom deletes any public or private room.
+// adminDeleteRoom deletes any room, also a direct room.
 func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
-	rec, r := t.findNamedRoom(c.Room)
-	if r != nil {
-		return r
+	rec := t.room(c.Room)
+	if !isManaged(rec) {
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
 	return t.removeRoom(c.Room, rec)
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"time"
 	"unicode/utf8"
 
@@ -68,7 +69,7 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 
 	id := t.newID()
 	t.put(reportKey(id), rec)
-	for _, k := range reportListKeys(id, rec) {
+	for _, k := range t.reportListKeys(id, rec) {
 		t.set(k, nil)
 	}
 	t.emitToSinks(Event{Kind: MessageReported, Room: c.Room, Seq: id})
@@ -101,8 +102,8 @@ func truncateText(text string, maxBytes int) string {
 
 // reportListKeys returns the entries of a report in listReports. Some may be
 // equal.
-func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
-	keys := [][]byte{accountReportKey(rec.Reporter, id)}
+func (r *reader) reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
+	keys := [][]byte{accountReportKey(rec.Reporter, id), roomReportKey(r.reportedRoom(rec), id)}
 	for _, c := range rec.Copies {
 		keys = append(keys, accountReportKey(c.Message.Sender, id))
 		if c.Message.Requester != 0 {
@@ -113,6 +114,24 @@ func reportListKeys(id uint64, rec *fsmpb.Report) [][]byte {
 		keys = append(keys, accountReportKey(rec.Resolver, id))
 	}
 	return keys
+}
+
+// reportedRoom returns the room of the reported message, or of its thread.
+func (r *reader) reportedRoom(rec *fsmpb.Report) uint64 {
+	return cmp.Or(r.room(rec.Room).GetParent(), rec.Room)
+}
+
+// cleanReport removes the copies from a report about a deleted room. The owner
+// of the room could thus remove the evidence, so an open report keeps its copies
+// until it is resolved.
+func (t *tx) cleanReport(room, id uint64) {
+	t.remove(roomReportKey(room, id))
+
+	var rec fsmpb.Report
+	if t.get(reportKey(id), &rec) && rec.ResolveTimeMs != 0 {
+		t.releaseEvidence(&rec)
+		t.put(reportKey(id), &rec)
+	}
 }
 
 // eraseFromReport removes everything that an account has written or requested
@@ -139,8 +158,14 @@ func (t *tx) eraseFromReport(id, account uint64) {
 }
 
 // releaseEvidence removes what only an open report may keep of a deleted
-// sender. The caller writes the record.
+// sender or a deleted room. The caller writes the record.
 func (t *tx) releaseEvidence(rec *fsmpb.Report) {
+	if !isManaged(t.room(t.reportedRoom(rec))) {
+		for _, c := range rec.Copies {
+			t.eraseCopy(c)
+		}
+	}
+
 	for _, account := range rec.ErasedAccounts {
 		t.eraseCopies(rec, account)
 	}
@@ -152,14 +177,18 @@ func (t *tx) releaseEvidence(rec *fsmpb.Report) {
 // caller writes the record.
 func (t *tx) eraseCopies(rec *fsmpb.Report, account uint64) {
 	for _, c := range rec.Copies {
-		if m := c.Message; belongsTo(m, account) {
-			c.Message = &fsmpb.Message{
-				TimeMs:       m.TimeMs,
-				Sender:       m.Sender,
-				Requester:    m.Requester,
-				DeleteTimeMs: t.batch.meta.TimeMs,
-			}
+		if belongsTo(c.Message, account) {
+			t.eraseCopy(c)
 		}
+	}
+}
+
+func (t *tx) eraseCopy(c *fsmpb.Report_Copy) {
+	c.Message = &fsmpb.Message{
+		TimeMs:       c.Message.TimeMs,
+		Sender:       c.Message.Sender,
+		Requester:    c.Message.Requester,
+		DeleteTimeMs: t.batch.meta.TimeMs,
 	}
 }
 
@@ -181,7 +210,7 @@ func (t *tx) deleteReports(c *DeleteReports) *Result {
 	for _, id := range c.Reports {
 		var rec fsmpb.Report
 		if t.get(reportKey(id), &rec) {
-			for _, k := range append(reportListKeys(id, &rec), reportKey(id)) {
+			for _, k := range append(t.reportListKeys(id, &rec), reportKey(id)) {
 				t.remove(k)
 			}
 		}

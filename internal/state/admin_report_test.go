@@ -110,11 +110,38 @@ func TestDeleteReports(t *testing.T) {
 	room := h.mustApply(alice, &SendMessage{Target: ToUser("alice"), Text: "hello"}).Room
 	h.mustApply(alice, &ReportMessage{Room: room, Seq: 1})
 
-	for _, c := range []struct{ days, want int }{{30, 2}, {31, 0}} {
+	for _, c := range []struct{ days, want int }{{30, 3}, {31, 0}} {
 		expired, err := h.newView().ExpiredReports(h.nowMS + int64(c.days)*dayMS)
 		h.mustApply(Actor{}, &DeleteReports{Reports: expired})
 		if got := h.countRecords(keyReport) + h.countRecords(keyList); got != c.want || err != nil {
 			t.Errorf("%d records after %d days, %v, want %d", got, c.days, err, c.want)
+		}
+	}
+}
+
+// TestReport_DeletedRoom: only an open report keeps text of a deleted room.
+func TestReport_DeletedRoom(t *testing.T) {
+	for _, isOpen := range []bool{false, true} {
+		h := newHarness(t)
+		alice := h.addUser("alice")
+		room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
+		h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "root"})
+		thread := h.mustApply(alice, &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "insult"}).Room
+		h.mustApply(alice, &ReportMessage{Room: thread, Seq: 1})
+		resolve := &AdminResolveReport{Report: h.newView().lastNumbers(kindPrefix(keyReport))[0]}
+		if !isOpen {
+			h.mustApply(Actor{}, resolve)
+		}
+
+		h.mustApply(alice, &DeleteRoom{Room: room})
+		for range 5 {
+			h.mustApply(Actor{}, &CleanRoom{Room: room})
+		}
+		isStored := func() bool { return bytes.Contains(dumpRecords(t, h.db), fmt.Appendf(nil, "%x", "insult")) }
+		before := isStored()
+		h.mustApply(Actor{}, resolve)
+		if before != isOpen || isStored() {
+			t.Errorf("open: %v; the text is stored after the deletion: %v, and at the end: %v", isOpen, before, isStored())
 		}
 	}
 }

@@ -8,11 +8,11 @@ import (
 
 // The lists in this file are for operators.
 
-// ManagedRooms calls f for each public or private room whose ID is greater than
-// above, until f returns false. If account is not 0, it calls f for the rooms
-// in which this account has a role instead. The rooms have no LastMessage.
-// ManagedRooms examines at most limit rooms. next is the value of above for the
-// following call, and 0 at the end.
+// ManagedRooms calls f for each room whose ID is greater than above, until f
+// returns false. A direct room has its users in OtherMembers. If account is not
+// 0, it calls f for the rooms in which this account has a role instead. The rooms
+// have no LastMessage. ManagedRooms examines at most limit rooms. next is the
+// value of above for the following call, and 0 at the end.
 func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
 	prefix := kindPrefix(keyRoom)
 	if account != 0 {
@@ -21,7 +21,7 @@ func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool)
 
 	return v.scanIDs(prefix, above, limit, func(id uint64, _ []byte) bool {
 		rec := v.room(id)
-		if !isManaged(rec) || (account == 0 && rec.Kind == DirectRoom) {
+		if !isManaged(rec) {
 			return true
 		}
 
@@ -29,6 +29,8 @@ func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool)
 		if account != 0 {
 			r.Role = roleOf(rec, account, v.member(account, id))
 			r.Peer = v.accountName(directPeer(rec, account))
+		} else if rec.Kind == DirectRoom {
+			r.OtherMembers = v.otherMembers(id, 0)
 		}
 		return r.Role == RoleNone || f(r)
 	})

@@ -28,8 +28,7 @@ func (t *tx) deleteRoom(c *DeleteRoom) *Result {
 	return t.removeRoom(c.Room, rec)
 }
 
-// removeRoom deletes a public or private room, and announces that to its
-// members.
+// removeRoom deletes a room, and announces that to its members.
 func (t *tx) removeRoom(room uint64, rec *fsmpb.Room) *Result {
 	details := t.details(room)
 	if rec.Kind == PublicRoom {
@@ -47,6 +46,9 @@ func (t *tx) markDeleted(room uint64, rec *fsmpb.Room) {
 	t.setRules(room, rec, nil) // it needs no retention any more
 	if rec.Keyed {
 		t.remove(keyedRoomKey(rec.Name))
+	}
+	if rec.Kind == DirectRoom { // its users can begin a new room
+		t.remove(directKey(rec.Pair[0], directPeer(rec, rec.Pair[0])))
 	}
 	t.set(deletedRoomKey(room), nil)
 }
@@ -175,8 +177,9 @@ const minRange = 64
 const maxCleanup = 500
 
 // cleanRoom removes a part of the data of a deleted room: first the members and
-// the open invitations, then the threads and the messages. The Member records
-// remain, so that EventsSince reports the end of each membership.
+// the open invitations, then the copies in reports, the threads and the
+// messages. The Member records remain, so that EventsSince reports the end of
+// each membership.
 func (t *tx) cleanRoom(c *CleanRoom) *Result {
 	rec := t.room(c.Room)
 	if rec == nil || rec.DeleteTimeMs == 0 {
@@ -185,6 +188,7 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 
 	members := t.firstIDs(rosterPrefix(c.Room), maxCleanup)
 	others := t.firstIDs(allRolesPrefix(c.Room), maxCleanup)
+	reports := t.firstIDs(roomReportPrefix(c.Room), maxReportsPerStep)
 	threads := t.firstIDs(threadPrefix(c.Room), maxCleanup)
 	switch {
 	case len(members) > 0:
@@ -197,6 +201,10 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 	case len(others) > 0:
 		for _, account := range others {
 			t.endInvitation(account, c.Room)
+		}
+	case len(reports) > 0:
+		for _, report := range reports {
+			t.cleanReport(c.Room, report)
 		}
 	case len(threads) > 0:
 		for i := 0; i < len(threads) && len(t.changes) < maxCleanup; i++ {
@@ -269,7 +277,7 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 	if !t.reader.account(c.Account).GetDeleted() {
 		return outdated("no deleted account has this ID")
 	}
-	if t.has(revocationKey(0, c.Account)) { // it needs a list that is removed below
+	if t.has(revocationKey(0, c.Account)) { // it writes events that are removed below
 		t.cleanRevocation(&CleanRevocation{Account: c.Account})
 		return &Result{Account: c.Account}
 	}

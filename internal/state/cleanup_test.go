@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/base/chaterr"
 )
 
 // TestTrimRoom_Mentions: a command removes fewer messages if they are in many
@@ -156,19 +158,61 @@ func TestOldMessagesOf(t *testing.T) {
 	}
 }
 
-// TestDeleteAccount_DirectRooms: the deletion of an account does not read its
-// direct rooms, which have no limit.
+// TestDeleteAccount_DirectRooms: a direct room is deleted with its last account,
+// also if the account has more rooms than one command examines.
 func TestDeleteAccount_DirectRooms(t *testing.T) {
+	for _, earlierRooms := range []int{0, maxRevokedRooms} {
+		h := newHarness(t)
+		alice := h.addUser("alice")
+		bob := h.addUser("bob")
+		for range earlierRooms {
+			h.mustApply(bob, &CreateRoom{Name: "room", Kind: PrivateRoom})
+		}
+		direct := h.mustApply(alice, &OpenDirectRoom{Name: "bob"}).Room
+		notes := h.mustApply(bob, &OpenDirectRoom{Name: "bob"}).Room
+
+		h.mustApply(alice, &DeleteAccount{PasswordVersion: 1})
+		if r, err := h.newView().Room(bob.Account, direct); err != nil || r.Members != 2 {
+			t.Errorf("the direct room is %+v, %v", r, err)
+		}
+
+		h.mustApply(bob, &DeleteAccount{PasswordVersion: 1})
+		h.mustApply(Actor{}, &CleanRevocation{Account: bob.Account})
+		deleted, err := h.newView().DeletedRooms()
+		if !slices.Contains(deleted, direct) || !slices.Contains(deleted, notes) || h.countRecords(keyDirect) != 0 {
+			t.Errorf("with %d earlier rooms, a direct room remains: %v", earlierRooms, err)
+		}
+	}
+}
+
+// TestAdminDeleteRoom_Direct: the users of a deleted direct room can begin a new
+// room, which neither the cleanup nor a repeated import changes.
+func TestAdminDeleteRoom_Direct(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	bob := h.addUser("bob")
-	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
-	direct := h.mustApply(alice, &OpenDirectRoom{Name: "bob"}).Room
-	if got := h.newView().lastNumbers(joinedRoomPrefix(alice.Account)); !slices.Equal(got, []uint64{room}) {
-		t.Errorf("the rooms are %v, want %v", got, room)
+	history := &ImportMessages{Users: []*ImportedUser{{Name: "alice"}, {Name: "bob"}}, Direct: []uint32{0, 1}}
+	old := h.mustApply(Actor{}, history).Room
+
+	var users []string
+	_, err := h.newView().ManagedRooms(0, 0, 10, func(r Room) bool {
+		users = r.OtherMembers
+		return true
+	})
+	if !slices.Equal(users, []string{"alice", "bob"}) {
+		t.Errorf("the list has a room of %q, %v", users, err)
 	}
-	h.mustApply(alice, &DeleteAccount{PasswordVersion: 1})
-	if r, err := h.newView().Room(bob.Account, direct); err != nil || r.Members != 2 {
-		t.Errorf("the direct room is %+v, %v", r, err)
+
+	h.mustApply(Actor{}, &AdminDeleteRoom{Room: old})
+	h.checkRejected(Actor{}, nil, &AdminDeleteRoom{Room: old}, chaterr.ErrNoSuchRoom)
+	next := h.mustApply(alice, &OpenDirectRoom{Name: "bob"}).Room
+	for range 2 {
+		h.mustApply(Actor{}, &CleanRoom{Room: old})
+	}
+	if got := h.mustApply(bob, &OpenDirectRoom{Name: "alice"}).Room; got != next || got == old {
+		t.Errorf("bob has room %d, want %d after %d", got, next, old)
+	}
+	if got := h.mustApply(Actor{}, history).Room; got != 0 {
+		t.Errorf("the second import has used room %d", got)
 	}
 }

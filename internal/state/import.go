@@ -157,6 +157,7 @@ func (im *importer) openRoom() (r *Result) {
 		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	case len(c.Direct) == 2:
 		id = im.openDirectRoom(id, c.Direct[0], c.Direct[1])
+		im.rememberSource(im.directSourceKey(meta, c), id)
 	case !isNew:
 	case im.roomByKey(Host, c.RoomKey) != 0:
 		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)

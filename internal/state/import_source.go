@@ -31,6 +31,14 @@ func roomSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
 	return importSourceKey(sourceHash(meta, "name", c.Name))
 }
 
+// directSourceKey returns the key for a room that a command selects by its
+// direct users.
+func (r *reader) directSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
+	a := r.accountID(c.Users[c.Direct[0]].Name)
+	b := r.accountID(c.Users[c.Direct[1]].Name)
+	return importSourceKey(sourceHash(meta, "direct", string(directKey(a, b))))
+}
+
 // userSourceKey returns the key for a user.
 func userSourceKey(meta *fsmpb.Meta, u *ImportedUser) []byte {
 	skeleton := cmp.Or(u.Skeleton, u.Name)
@@ -57,8 +65,10 @@ func (r *reader) findImportRoom(meta *fsmpb.Meta, c *ImportMessages) (room uint6
 	case len(c.Direct) == 2:
 		a := c.Users[c.Direct[0]]
 		b := c.Users[c.Direct[1]]
-		isDeleted = r.isDeletedUser(meta, a) || r.isDeletedUser(meta, b)
-		return r.readID(directKey(r.accountID(a.Name), r.accountID(b.Name))), isDeleted
+		room = r.readID(directKey(r.accountID(a.Name), r.accountID(b.Name)))
+		earlier := r.readID(r.directSourceKey(meta, c))
+		isRoomDeleted := earlier != 0 && earlier != room
+		return room, isRoomDeleted || r.isDeletedUser(meta, a) || r.isDeletedUser(meta, b)
 	}
 
 	// Anybody may have created a room with the same name, so only the room of

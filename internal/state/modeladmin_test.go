@@ -149,7 +149,7 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 	switch {
 	case room == nil || room.deleted || room.parent != nil:
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
-	case room.isDirect():
+	case room.isDirect() && setsRole:
 		return fsmpb.Reason_REASON_DIRECT_ROOM
 	case !setsRole:
 		if room.kind == PublicRoom {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"example.com/chat/internal/state/fsmpb"
@@ -54,9 +55,13 @@ func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
 		a := m.importedMember(first)
 		b := m.importedMember(second)
 		pair := [2]uint64{min(a, b), max(a, b)}
+		if earlier := m.rooms[m.importedRooms[fmt.Sprint(pair)]]; earlier != nil && earlier.deleted {
+			return 0, false
+		}
 		if m.directRooms[pair] == 0 {
 			m.directRooms[pair] = m.newRoom(DirectRoom, a, b)
 		}
+		m.importedRooms[fmt.Sprint(pair)] = m.directRooms[pair]
 		return m.directRooms[pair], false
 	}
 

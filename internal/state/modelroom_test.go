@@ -125,8 +125,16 @@ func (r *modelRoom) restrict(account uint64, rank Role) {
 }
 
 // endRights removes the invitations of all who may not invite, and the
-// reactions of all who are banned. It deletes private rooms without members.
+// reactions of all who are banned. It deletes private rooms without members,
+// and direct rooms without accounts.
 func (m *model) endRights() {
+	for pair, id := range m.directRooms {
+		if m.rooms[id].deleted || (m.accounts[pair[0]].deleted && m.accounts[pair[1]].deleted) {
+			m.rooms[id].deleted = true
+			delete(m.directRooms, pair)
+		}
+	}
+
 	for _, room := range m.rooms {
 		isEmpty := true
 		for account, member := range room.members {

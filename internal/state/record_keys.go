@@ -200,7 +200,7 @@ const (
 	listThreads        = 7  // messages with threads
 	listFollowers      = 8  // accounts that follow a thread
 	listBlocked        = 9  // accounts that an account blocks
-	listReports        = 10 // reports that contain text of an account
+	listReports        = 10 // reports that contain text of an account or a room
 	listRooms          = 11 // public and private rooms of which an account is a member
 	listDeletedRooms   = 12 // deleted rooms that still have data
 	listErasedAccounts = 13 // deleted accounts that still have data
@@ -229,6 +229,9 @@ func isInList(k []byte, list uint64) bool { return k[0] == keyList && keyNumber(
 
 func pinnedKey(room, seq uint64) []byte { return key(keyList, room, listPinned, seq) }
 func pinnedPrefix(room uint64) []byte   { return key(keyList, room, listPinned) }
+
+func roomReportKey(room, report uint64) []byte { return key(keyList, room, listReports, report) }
+func roomReportPrefix(room uint64) []byte      { return key(keyList, room, listReports) }
 
 func attachmentsKey(room, seq uint64) []byte { return key(keyList, room, listFiles, seq) }
 func attachmentsPrefix(room uint64) []byte   { return key(keyList, room, listFiles) }
@@ -304,7 +307,6 @@ func parseAccountReportKey(k []byte) (report uint64) { return lastNumber(k) }
 
 func joinedRoomKey(account, room uint64) []byte { return key(keyList, account, listRooms, room) }
 func joinedRoomPrefix(account uint64) []byte    { return key(keyList, account, listRooms) }
-func parseJoinedRoomKey(k []byte) (room uint64) { return lastNumber(k) }
 
 func requestedKey(account, room uint64) []byte { return key(keyList, account, listRequested, room) }
 func requestedPrefix(account uint64) []byte    { return key(keyList, account, listRequested) }

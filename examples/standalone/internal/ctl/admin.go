@@ -52,7 +52,7 @@ var adminCommands = []struct {
 	{"delete-account", "NAME [--erase] [--yes]", "Delete an account", deleteAccount},
 	{"release-name", "NAME", "Free the former name of an account or room early", releaseName},
 }}, {"Rooms and messages", []tool{
-	{"list-rooms", "[PATTERN] [--user]", "List public and private rooms, or the rooms of a user", listRooms},
+	{"list-rooms", "[PATTERN] [--user]", "List all rooms, or the rooms of a user", listRooms},
 	{"list-members", "ROOM [--role]", "List the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "Add, remove or ban a member, or change the role", setRole},
 	{"end-ban", "ROOM NAME", "Let a banned user join a room again", endBan},
@@ -194,7 +194,7 @@ var adminAdvice = map[error]string{
 	client.ErrNoSuchUser:     "admin list-accounts shows the names",
 	client.ErrNameTaken:      "use admin update-account, or admin release-name if the account was deleted",
 	client.ErrNoSuchRoom:     "admin list-rooms shows the names and IDs",
-	client.ErrDirectRoom:     "admin delete-messages deletes messages there",
+	client.ErrDirectRoom:     "admin delete-messages deletes messages there, and admin delete-room the room",
 	client.ErrNoSuchMessage:  "nothing was deleted; admin list-reports shows the IDs of reported messages",
 	admin.ErrNoSuchReport:    "admin list-reports shows the IDs",
 	client.ErrUpgradeNeeded:  "upgrade all nodes",

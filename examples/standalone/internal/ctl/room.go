@@ -44,7 +44,7 @@ func requestRooms(ctx context.Context, c *call, req *adminpb.ListRoomsRequest) (
 
 func describeRoom(r *chatpb.Room) string {
 	if r.Kind == chatpb.RoomKind_ROOM_KIND_DIRECT {
-		return cmp.Or(r.Peer, "a direct room")
+		return cmp.Or(r.Peer, strings.Join(r.OtherMembers, ", "), "a direct room")
 	}
 	if r.Key != "" {
 		return keyMark + r.Key
@@ -69,7 +69,7 @@ func findRoomID(ctx context.Context, c *call, room string) (string, error) {
 	}
 
 	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{Pattern: name})
-	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return !client.SameName(r.Name, name) })
+	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return r.Name == "" || !client.SameName(r.Name, name) })
 	switch len(rooms) {
 	case 0:
 		return "", cmp.Or(err, client.ErrNoSuchRoom)

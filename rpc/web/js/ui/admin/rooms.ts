@@ -7,7 +7,7 @@ import { roleTag } from "./members.ts";
 import { button, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
 import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
-/** roomsSection lists all public and private rooms, or the rooms of a user. */
+/** roomsSection lists all rooms, or the rooms of a user. */
 export const roomsSection: Section = (view, { user }) => {
   let pattern = "";
   const rooms = new PagedList(view, (page, o) =>
@@ -29,11 +29,15 @@ export const roomsSection: Section = (view, { user }) => {
 };
 
 function renderRoom(view: View, room: Room, reload: () => void) {
-  const { id, name, kind } = room;
-  if (isDirect(room)) return row(room.peer || t("deletedAccount"), [tag(t("adminDirect"))], [id]);
-
+  const { id, kind } = room;
+  const name = room.name || room.peer || room.otherMembers.join(", ") || t("deletedAccount");
   const members = t("memberCount", { count: room.members });
   const deletion = { action: t("deleteRoomAction"), text: t("adminDeleteRoomText", { id, members }), danger: true };
+  const menu = menuButton(name, () => [
+    changeItem(view, name, deletion, () => view.admin.deleteRoom({ roomId: id }).then(reload)),
+  ]);
+  if (isDirect(room)) return row(name, [tag(t("adminDirect"))], [id], menu);
+
   return row(
     name,
     [
@@ -43,9 +47,7 @@ function renderRoom(view: View, room: Room, reload: () => void) {
     ],
     [id, room.displayName, room.topic],
     button(members, () => view.open("rooms", { room: { id, name, kind } }), "link"),
-    menuButton(name, () => [
-      changeItem(view, name, deletion, () => view.admin.deleteRoom({ roomId: id }).then(reload)),
-    ]),
+    menu,
   );
 }
 
