@@ -5,8 +5,11 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -61,4 +64,26 @@ func TestDisabled_HidesProfile(t *testing.T) {
 			must.Get(eve.Download(ctx, avatar)).Close()
 		}
 	})
+}
+
+// TestDisabled_KeepsSuppliedName: the messages of an employee who has left keep
+// the name, which only the application can replace. No search finds the account.
+func TestDisabled_KeepsSuppliedName(t *testing.T) {
+	for _, hasDirectory := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCompanies(t, func(o *chat.Options) { o.PublicDirectory = hasDirectory })
+			ctx := t.Context()
+			host := c.Leader().Admin()
+			must.Get(host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "u2", Disabled: new(true)}))
+			assert.Equal(t, "Bob Roy", must.Get(c.joe.Accounts(ctx, "u2"))[0].DisplayName)
+
+			for _, pattern := range []string{"Roy", "u2"} {
+				assert.Zero(t, collect(t, c.joe.SearchAccounts(ctx, pattern)))
+				assert.Zero(t, collect(t, c.joe.SearchMembers(ctx, c.acme.ID, pattern)))
+			}
+
+			must.Do(host.EnsureUser(ctx, admin.User{ID: "u2", DisplayName: "Former user"}))
+			assert.Equal(t, "Former user", must.Get(c.joe.Accounts(ctx, "u2"))[0].DisplayName)
+		})
+	}
 }

@@ -207,14 +207,18 @@ func (r *reader) profile(account uint64) *fsmpb.Profile {
 	return p
 }
 
-// shownProfile returns what others see of the profile p of an account. A
-// disabled account shows nothing, because its profile may be the abuse for
-// which it was disabled.
+// shownProfile returns what others see of the profile p of an account. What a
+// disabled user has chosen may be the abuse for which the account was disabled.
+// So such an account shows only a display name from the application.
 func shownProfile(a *fsmpb.Account, p *fsmpb.Profile) *fsmpb.Profile {
-	if a.GetDisabled() {
+	switch {
+	case !a.GetDisabled():
+		return p
+	case p.DisplayNameFromHost:
+		return &fsmpb.Profile{DisplayName: p.DisplayName, DisplayNameFromHost: true}
+	default:
 		return &fsmpb.Profile{}
 	}
-	return p
 }
 
 // accountID returns the account with a canonical name, or 0.
@@ -229,7 +233,7 @@ func (r *reader) accountName(account uint64) string {
 }
 
 // Account is the data of an account that a View returns. While the account is
-// disabled, DisplayName, AvatarURI and Data are empty.
+// disabled, AvatarURI, Data and a DisplayName of its own choice are empty.
 type Account struct {
 	ID              uint64
 	Name            string
@@ -313,12 +317,6 @@ func (v *View) AccountName(id uint64) (name string, ok bool, err error) {
 // IsBot reports whether an account is a bot. It returns false after an error of
 // the view.
 func (v *View) IsBot(account uint64) bool { return v.account(account).GetKind() == Bot }
-
-// DisplayName returns the display name of an account. It is empty if the
-// account has none or is disabled, and after an error of the view.
-func (v *View) DisplayName(account uint64) string {
-	return shownProfile(v.account(account), v.profile(account)).DisplayName
-}
 
 // Accounts calls f for each account that matches and whose name comes after
 // afterName, sorted by name, until f returns false. It examines at most limit

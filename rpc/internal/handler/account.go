@@ -334,9 +334,13 @@ func (s accountService) DeleteAccount(
 }
 
 // findAccount returns the account or the user of the application with a whole
-// name. The result has at most one element.
+// name, unless the account is disabled. The result has at most one element.
 func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb.Account, error) {
 	name, _ = s.accountName("pattern", name) // no account has an empty name
+	if a, err := s.accountByName(name); a.Disabled || err != nil {
+		return nil, err
+	}
+
 	accounts, err := s.readAccounts(ctx, []string{name})
 	if err != nil || len(accounts) > 0 || name == "" || s.callerReach(ctx) != reachEverybody {
 		return accounts, err

@@ -62,7 +62,7 @@ func (s *accountSearch) addFromDirectory(ctx context.Context, afterName string) 
 	err := s.withQueuedView(ctx, func(v *state.View) (err error) {
 		viewer := viewerOf(ctx, v)
 		next, err = v.Accounts(afterName, maxExaminedRecords, s.matches, func(a state.Account) bool {
-			return s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
+			return a.Disabled || s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
 		})
 		return err
 	})

@@ -374,8 +374,11 @@ func (s roomService) ListMembers(
 		matches := s.userMatcher(pattern, r.Pattern)
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
 		next, err = v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
-			if r.Pattern != "" && !matches(m.Name, v.DisplayName(m.Account)) {
-				return true
+			if r.Pattern != "" {
+				a, _, _ := v.Account(m.Account) // Members returns the error
+				if a.Disabled || !matches(a.Name, a.DisplayName) {
+					return true
+				}
 			}
 			if !isMember || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
 				m.ReadSeq = 0
