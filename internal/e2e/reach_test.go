@@ -358,3 +358,35 @@ func TestReach_Search(t *testing.T) {
 		assert.Contains(t, fmt.Sprint(errorOf(c.joe.OpenDirect(t.Context(), "u2"))), "UsersStartConversations")
 	})
 }
+
+// TestReach_Guest: a public directory does not let a visitor find anybody.
+func TestReach_Guest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := newCompanies(t, func(o *chat.Options) {
+			authenticate := o.Authenticator
+			o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+				user, err := authenticate(ctx)
+				user.Guest = user.ID == "joe"
+				return user, err
+			}
+			o.LookupUser = nil
+			o.PublicDirectory = true
+		})
+		public := must.Get(c.actAs(t, "globex-bob").CreateRoom(ctx, "general"))
+		must.Get(c.joe.Send(ctx, client.ToRoom(c.acme.ID), client.Draft{Text: "hello"}))
+
+		missing := probeGoal{"nobody", "r99999", "no-key", "no-name", "no-file"}
+		hidden := probeGoal{"globex-bob", public.ID, "globex-key", "general", "no-file"}
+		conn := dialRaw(t, c.Cluster, c.Nodes[0]).cc
+		for _, method := range userMethods() {
+			for _, probe := range expandTargets(reachProbes[method.Name()]) {
+				probe = strings.NewReplacer("$OWN", c.acme.ID, "$PUBLIC", c.acme.ID).Replace(probe)
+				if strings.Contains(probe, "$") {
+					want := missing.call(t, conn, method, probe)
+					assert.Equal(t, want, hidden.call(t, conn, method, probe), "%s {%s}", method.Name(), probe)
+				}
+			}
+		}
+	})
+}

@@ -48,10 +48,14 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if changed := applyHostProfile(profile, supplied); changed {
 		t.put(profileKey(id), profile)
 	}
-	if c.LogsIn {
+
+	if c.Guest {
+		a.Kind = Guest
+	}
+	if c.LogsIn || c.Guest { // a guest expires by this time
 		t.putLoginTime(id, a)
 	}
-	t.joinPool(id, Person, c.Network)
+	t.joinPool(id, kindOf(a), c.Network)
 	return &Result{Account: id}
 }
 

@@ -22,6 +22,37 @@ func (t *tx) createGuest(c *CreateGuest) *Result {
 	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{})
 }
 
+// MayBeGuest reports whether the application may authenticate a guest as this
+// account. That includes an account which the application has created before the
+// guest's first call. It excludes an account that a full user has used, which a
+// visitor's old cookie must neither open nor cause to expire.
+func (a *Account) MayBeGuest() bool {
+	isUnused := a.Kind == Person && a.LoginTimeMS == 0 && !a.Operator
+	return a.Kind == Guest || isUnused
+}
+
+// admitGuest applies the rules for guests to an account that the application has
+// created before the guest's first call.
+func (t *tx) admitGuest(account uint64, a *fsmpb.Account, network uint32) {
+	a.Kind = Guest
+	t.putLoginTime(account, a)
+	t.joinPool(account, Guest, network)
+}
+
+// promoteGuest makes a guest a full user of the application. The caller writes a
+// and profile.
+func (t *tx) promoteGuest(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) {
+	t.unlistGuest(account, a)
+	t.leavePool(account)
+	t.endSessions(account, a)
+	a.Kind = Person
+
+	// Without the mark of a guest, a chosen name could imitate anybody.
+	if !profile.DisplayNameFromHost {
+		profile.DisplayName = ""
+	}
+}
+
 // expireGuest deletes the account of a guest. It has no effect if the guest has
 // returned since the leader has found it.
 func (t *tx) expireGuest(c *ExpireGuest) *Result {

@@ -59,8 +59,8 @@ func (r *reader) isNameTaken(n newName) bool {
 
 // holdAccountName removes the name of a deleted account, and keeps its skeleton
 // taken. Otherwise somebody else could register the name, and receive what
-// others still send to it. Nobody can choose the name of a guest, so that name
-// is not held.
+// others still send to it. Nobody can choose the name of a guest, and a visitor
+// of the application may return after the expiry, so that name is not held.
 func (t *tx) holdAccountName(a *fsmpb.Account) {
 	t.remove(accountNameKey(a.Name))
 	rec := t.skeleton(a.SkeletonHash)

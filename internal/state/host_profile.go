@@ -14,7 +14,17 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	}
 
 	profile := t.profile(c.Account)
-	if changed := applyHostProfile(profile, c); !changed {
+	former := newAccount(c.Account, a, profile)
+	switch {
+	case c.Kind == Guest && !former.MayBeGuest():
+		return notAllowed("the account belongs to a full user; authenticate as that user")
+	case c.Kind == Guest:
+		t.admitGuest(c.Account, a, c.Network)
+	case c.Kind == Person && former.Kind == Guest:
+		t.promoteGuest(c.Account, a, profile)
+	}
+
+	if changed := applyHostProfile(profile, c); !changed && kindOf(a) == former.Kind {
 		return &Result{Account: c.Account}
 	}
 	return t.recordAccount(c.Account, a, profile)

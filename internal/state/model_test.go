@@ -58,6 +58,7 @@ type modelAccount struct {
 	hostBot         bool
 	operator        bool
 	hasPassword     bool
+	hasLoggedIn     bool
 	disabled        bool
 }
 
@@ -162,6 +163,9 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		if a == nil || a.deleted {
 			return fsmpb.Reason_REASON_NO_SUCH_USER
 		}
+		if reason := m.setHostKind(a, p.Kind); reason != 0 {
+			return reason
+		}
 		r.Account = p.Account
 		if p.DisplayName != "" {
 			a.displayName = p.DisplayName
@@ -173,7 +177,10 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *RevokeSession, *ChangePassword, *DeleteAccount, *UpdateAccount, *BlockAccount, *UpdateSession:
 		r.Account = actor.Account
 		return m.changeAccount(actor, payload, r)
-	case *RecordRejection, *RenewSession, *ExpireGuest, *CleanRevocation, *ExpireOperations:
+	case *RenewSession:
+		m.accounts[actor.Account].hasLoggedIn = true
+		return 0
+	case *RecordRejection, *ExpireGuest, *CleanRevocation, *ExpireOperations:
 		return 0
 	case *ExpireInvitations:
 		for _, room := range m.rooms {
@@ -398,6 +405,28 @@ func (m *model) registerAccount(p *RegisterAccount, r *Result) fsmpb.Reason {
 		hasPassword:     p.PasswordHash != "" && p.PasswordHash != noPassword,
 		blocks:          map[uint64]bool{},
 	}
+	if p.Guest {
+		return m.setHostKind(m.accounts[r.Account], Guest)
+	}
+	return 0
+}
+
+func (m *model) setHostKind(a *modelAccount, kind AccountKind) fsmpb.Reason {
+	switch {
+	case kind == Guest && a.kind != Guest:
+		if a.kind == Bot || a.hasLoggedIn || a.operator {
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
+		a.kind = Guest
+		a.hasLoggedIn = true
+	case kind == Person && a.kind == Guest:
+		a.kind = Person
+		a.sessions = nil
+		a.hostSession = m.newID()
+		if !a.nameFromHost {
+			a.displayName = ""
+		}
+	}
 	return 0
 }
 
@@ -412,6 +441,7 @@ func (m *model) createSession(p *CreateSession, r *Result) fsmpb.Reason {
 		return fsmpb.Reason_REASON_ACCOUNT_DISABLED
 	}
 
+	a.hasLoggedIn = true
 	r.Account = p.Account
 	r.Session = m.newID()
 	a.sessions = append(slices.DeleteFunc(a.sessions, func(s uint64) bool { return s == p.Replaces }), r.Session)
@@ -439,6 +469,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		}
 		if m.isHostSession(actor) {
 			id := m.newID()
+			a.hasLoggedIn = true
 			a.sessions = append(a.sessions, id)
 			a.sessions = a.sessions[max(0, len(a.sessions)-MaxSessions):]
 			if a.devices == nil {
@@ -474,6 +505,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		}
 		a.passwordVersion++
 		a.hasPassword = true
+		a.hasLoggedIn = true
 		a.hostSession = m.newID()
 		r.Session = m.newID()
 		a.sessions = []uint64{r.Session}

@@ -158,7 +158,10 @@ func (t *tx) joinPool(account uint64, kind AccountKind, network uint32) {
 	if network == 0 {
 		return
 	}
-	u := &fsmpb.Usage{Pool: firstPool | uint64(kind)<<32 | uint64(network)}
+
+	u := t.usage(account)
+	u.Pool = firstPool | uint64(kind)<<32 | uint64(network)
+	u.PoolEndMs = 0
 	if kind != Guest {
 		u.PoolEndMs = t.batch.meta.TimeMs + NewAccountTime.Milliseconds()
 	}

@@ -30,8 +30,8 @@ type ManagedAccount struct {
 	// With login_time and operator, and without privacy.
 	Account *chatpb.Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
-	// data remains, but only its export has its display name, avatar and custom
-	// data.
+	// data remains, but only its export has its avatar, its custom data and a
+	// display name that the user has chosen. Users' searches omit the account.
 	Disabled bool `protobuf:"varint,2,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	// The bytes that count towards the quota; see
 	// raftchat.v1.Settings.quota_bytes.
@@ -1076,7 +1076,7 @@ type ListRoomsRequest struct {
 	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// List only the rooms in which this user has a role, including direct rooms.
+	// List only the rooms in which this user has a role.
 	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1142,8 +1142,9 @@ func (x *ListRoomsRequest) GetUser() string {
 
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// If the request names a user, role and peer are set for that user. The other
-	// fields that depend on a user are never set.
+	// If the request names a user, role and peer are set for that user.
+	// Otherwise, other_members has the users of a direct room. The other fields
+	// that depend on a user are never set.
 	Rooms         []*chatpb.Room `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	NextPageToken string         `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields

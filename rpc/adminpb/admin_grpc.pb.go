@@ -131,7 +131,7 @@ type AdminServiceClient interface {
 	// raftchat.v1.AccountService.DeleteAccount. A user of the application stays
 	// deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
 	// ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
-	// the user with NO_SUCH_USER.
+	// the user with NO_SUCH_USER. A guest can return at once, with a new account.
 	//
 	// A deleted account has no name, so this method cannot erase it later. For
 	// that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -153,8 +153,8 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
-	// ListRooms lists all public and private rooms, or the rooms of one user,
-	// oldest first.
+	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
+	// lists include direct rooms.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -185,9 +185,11 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
-	// DeleteRoom deletes a room with its messages and threads.
+	// DeleteRoom deletes any room with its messages, threads and files. An open
+	// report keeps its copies until it is resolved. The users of a deleted direct
+	// room can begin a new one.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
 	//
 	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
@@ -203,7 +205,8 @@ type AdminServiceClient interface {
 	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
 	// is already resolved. If the sender of the message is deleted, the report
-	// loses the name, and after an erasure also the copies of this sender.
+	// loses the name, and after an erasure also the copies of this sender. If the
+	// room is deleted, the report loses all copies.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.
@@ -500,7 +503,7 @@ type AdminServiceServer interface {
 	// raftchat.v1.AccountService.DeleteAccount. A user of the application stays
 	// deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
 	// ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
-	// the user with NO_SUCH_USER.
+	// the user with NO_SUCH_USER. A guest can return at once, with a new account.
 	//
 	// A deleted account has no name, so this method cannot erase it later. For
 	// that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -522,8 +525,8 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)
-	// ListRooms lists all public and private rooms, or the rooms of one user,
-	// oldest first.
+	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
+	// lists include direct rooms.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)
@@ -554,9 +557,11 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
-	// DeleteRoom deletes a room with its messages and threads.
+	// DeleteRoom deletes any room with its messages, threads and files. An open
+	// report keeps its copies until it is resolved. The users of a deleted direct
+	// room can begin a new one.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
 	//
 	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
@@ -572,7 +577,8 @@ type AdminServiceServer interface {
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
 	// is already resolved. If the sender of the message is deleted, the report
-	// loses the name, and after an erasure also the copies of this sender.
+	// loses the name, and after an erasure also the copies of this sender. If the
+	// room is deleted, the report loses all copies.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.

@@ -328,7 +328,8 @@ type AccountServiceClient interface {
 	//
 	// The account leaves all public and private rooms, as with
 	// RoomService.LeaveRoom: another member inherits each room that the account
-	// owns, and a private room without members is deleted.
+	// owns, and a private room without members is deleted. A direct room is
+	// deleted with its last account.
 	//
 	// The name stays taken for 30 days, unless an operator releases it. For that
 	// time, the cluster keeps a hash of the name, also after an erasure. A later
@@ -363,6 +364,8 @@ type AccountServiceClient interface {
 	// pattern, as BatchGetAccounts does. If the application authenticates the
 	// users, the matching members of the caller's rooms follow, oldest account
 	// first. An archived room counts if it is among the caller's newest 1,000.
+	//
+	// No pattern matches a disabled account.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -904,7 +907,8 @@ type AccountServiceServer interface {
 	//
 	// The account leaves all public and private rooms, as with
 	// RoomService.LeaveRoom: another member inherits each room that the account
-	// owns, and a private room without members is deleted.
+	// owns, and a private room without members is deleted. A direct room is
+	// deleted with its last account.
 	//
 	// The name stays taken for 30 days, unless an operator releases it. For that
 	// time, the cluster keeps a hash of the name, also after an erasure. A later
@@ -939,6 +943,8 @@ type AccountServiceServer interface {
 	// pattern, as BatchGetAccounts does. If the application authenticates the
 	// users, the matching members of the caller's rooms follow, oldest account
 	// first. An archived room counts if it is among the caller's newest 1,000.
+	//
+	// No pattern matches a disabled account.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)

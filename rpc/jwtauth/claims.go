@@ -78,7 +78,15 @@ func (v *Verifier) userOf(claims jwt.MapClaims, fromProvider bool) (user chat.Id
 		user.DisplayName, _ = claims["name"].(string)
 		user.AvatarURI, _ = claims["picture"].(string)
 	}
+	user.Guest = isAnonymous(claims)
 	return user, nil
+}
+
+// isAnonymous reports whether a token is that of a visitor. The application and
+// Supabase set is_anonymous, and Firebase has a claim of its own.
+func isAnonymous(claims jwt.MapClaims) bool {
+	firebase, _ := claims["firebase"].(map[string]any)
+	return claims["is_anonymous"] == true || firebase["sign_in_provider"] == "anonymous"
 }
 
 // checkVerified rejects an ID that is an unverified email address or phone

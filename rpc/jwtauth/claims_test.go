@@ -109,3 +109,18 @@ func TestVerify_ProviderProfiles(t *testing.T) {
 		assert.Equal(t, chat.Identity{ID: "ann", DisplayName: "Ann", AvatarURI: "https://a"}, user)
 	})
 }
+
+func TestUserOf_Guest(t *testing.T) {
+	v := &Verifier{options: Options{UserClaim: "sub"}}
+	for payload, want := range map[string]bool{
+		`{"is_anonymous": true}`:                          true,
+		`{"is_anonymous": false}`:                         false,
+		`{"firebase": {"sign_in_provider": "anonymous"}}`: true,
+		`{"firebase": {"sign_in_provider": "password"}}`:  false,
+		`{"firebase": ["anonymous"], "is_anonymous": {}}`: false,
+	} {
+		claims := jwt.MapClaims{"sub": "ann"}
+		must.Do(json.Unmarshal([]byte(payload), &claims))
+		assert.Equal(t, want, must.Get(v.userOf(claims, true)).Guest, payload)
+	}
+}

@@ -11,7 +11,8 @@
 //	options.AuthenticatorStatus = tokens.Status
 //
 // A token needs the claims sub, aud and exp. In the application's own tokens,
-// the claims name and picture become the profile of the user.
+// the claims name and picture become the profile of the user. With the claim
+// "is_anonymous": true, the user is a guest; see [chat.Identity.Guest].
 // examples/docs/howto/tokens.md has the options for common providers.
 //
 // Nobody can revoke a token, so keep its life short. Clients renew tokens by

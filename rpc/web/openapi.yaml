@@ -552,7 +552,8 @@ paths:
       description: |-
         The account leaves all public and private rooms, as with
         RoomService.LeaveRoom: another member inherits each room that the account
-        owns, and a private room without members is deleted.
+        owns, and a private room without members is deleted. A direct room is
+        deleted with its last account.
 
         The name stays taken for 30 days, unless an operator releases it. For that
         time, the cluster keeps a hash of the name, also after an erasure. A later
@@ -627,6 +628,8 @@ paths:
         pattern, as BatchGetAccounts does. If the application authenticates the
         users, the matching members of the caller's rooms follow, oldest account
         first. An archived room counts if it is among the caller's newest 1,000.
+
+        No pattern matches a disabled account.
 
         Callers: users.
       operationId: AccountService_ListAccounts
@@ -2219,7 +2222,7 @@ paths:
         raftchat.v1.AccountService.DeleteAccount. A user of the application stays
         deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
         ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
-        the user with NO_SUCH_USER.
+        the user with NO_SUCH_USER. A guest can return at once, with a new account.
       description: |-
         A deleted account has no name, so this method cannot erase it later. For
         that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -2281,8 +2284,8 @@ paths:
   /raftchat.admin.v1.AdminService/ListRooms:
     post:
       summary: |-
-        ListRooms lists all public and private rooms, or the rooms of one user,
-        oldest first.
+        ListRooms lists all rooms, or the rooms of one user, oldest first. Both
+        lists include direct rooms.
       description: 'Reasons: NO_SUCH_USER (NOT_FOUND).'
       operationId: AdminService_ListRooms
       responses:
@@ -2369,9 +2372,12 @@ paths:
         - AdminService
   /raftchat.admin.v1.AdminService/DeleteRoom:
     post:
-      summary: DeleteRoom deletes a room with its messages and threads.
+      summary: |-
+        DeleteRoom deletes any room with its messages, threads and files. An open
+        report keeps its copies until it is resolved. The users of a deleted direct
+        room can begin a new one.
       description: |-
-        Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
 
         Retry: safe.
       operationId: AdminService_DeleteRoom
@@ -2447,7 +2453,8 @@ paths:
       summary: |-
         ResolveReport marks a report as resolved. It has no effect on a report that
         is already resolved. If the sender of the message is deleted, the report
-        loses the name, and after an erasure also the copies of this sender.
+        loses the name, and after an erasure also the copies of this sender. If the
+        room is deleted, the report loses all copies.
       description: |-
         Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
         reports again.
@@ -4128,8 +4135,8 @@ definitions:
         type: boolean
         description: |-
           The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
-          data remains, but only its export has its display name, avatar and custom
-          data.
+          data remains, but only its export has its avatar, its custom data and a
+          display name that the user has chosen. Users' searches omit the account.
       storedBytes:
         type: string
         format: int64
@@ -5793,8 +5800,7 @@ definitions:
         type: string
       user:
         type: string
-        description: List only the rooms in which this user has a role, including
-          direct rooms.
+        description: List only the rooms in which this user has a role.
   admin.v1.ListRoomsResponse:
     type: object
     properties:
@@ -5803,8 +5809,9 @@ definitions:
         items:
           $ref: '#/definitions/Room'
         description: |-
-          If the request names a user, role and peer are set for that user. The other
-          fields that depend on a user are never set.
+          If the request names a user, role and peer are set for that user.
+          Otherwise, other_members has the users of a direct room. The other fields
+          that depend on a user are never set.
       nextPageToken:
         type: string
   admin.v1.SetRoleRequest:

@@ -1195,7 +1195,9 @@ type RegisterAccount struct {
 	LogsIn bool `protobuf:"varint,7,opt,name=logs_in,json=logsIn,proto3" json:"logs_in,omitempty"`
 	// Whether a user of the application gets an account even if an account with
 	// this name was deleted, and the name is still held.
-	Recreates     bool `protobuf:"varint,8,opt,name=recreates,proto3" json:"recreates,omitempty"`
+	Recreates bool `protobuf:"varint,8,opt,name=recreates,proto3" json:"recreates,omitempty"`
+	// Whether a user of the application is a guest.
+	Guest         bool `protobuf:"varint,9,opt,name=guest,proto3" json:"guest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1286,6 +1288,13 @@ func (x *RegisterAccount) GetRecreates() bool {
 	return false
 }
 
+func (x *RegisterAccount) GetGuest() bool {
+	if x != nil {
+		return x.Guest
+	}
+	return false
+}
+
 // ChangePassword replaces the password hash and ends all sessions of the
 // account, and creates a session in place of the caller's session.
 type ChangePassword struct {
@@ -1361,7 +1370,8 @@ func (x *ChangePassword) GetNetwork() uint32 {
 }
 
 // DeleteAccount deletes the caller's account: it holds back the name, ends all
-// sessions, and leaves all rooms except direct rooms.
+// sessions, and leaves all rooms except direct rooms. A direct room is deleted
+// with its last account.
 type DeleteAccount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in ChangePassword.
@@ -1533,8 +1543,12 @@ type SetHostProfile struct {
 	// Whether an empty avatar_uri removes an avatar that belongs to the
 	// application.
 	ReplacesAvatar bool `protobuf:"varint,4,opt,name=replaces_avatar,json=replacesAvatar,proto3" json:"replaces_avatar,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// PERSON or GUEST, if the application has authenticated the user as such.
+	Kind AccountKind `protobuf:"varint,5,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	// For a guest, as in CreateGuest.
+	Network       uint32 `protobuf:"varint,6,opt,name=network,proto3" json:"network,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetHostProfile) Reset() {
@@ -1593,6 +1607,20 @@ func (x *SetHostProfile) GetReplacesAvatar() bool {
 		return x.ReplacesAvatar
 	}
 	return false
+}
+
+func (x *SetHostProfile) GetKind() AccountKind {
+	if x != nil {
+		return x.Kind
+	}
+	return AccountKind_ACCOUNT_KIND_UNSPECIFIED
+}
+
+func (x *SetHostProfile) GetNetwork() uint32 {
+	if x != nil {
+		return x.Network
+	}
+	return 0
 }
 
 // BlockAccount blocks an account for the caller, or ends the block.
@@ -7062,7 +7090,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xf9\x01\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x8f\x02\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
@@ -7072,7 +7100,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\x12\x17\n" +
 	"\alogs_in\x18\a \x01(\bR\x06logsIn\x12\x1c\n" +
-	"\trecreates\x18\b \x01(\bR\trecreates\"\x99\x01\n" +
+	"\trecreates\x18\b \x01(\bR\trecreates\x12\x14\n" +
+	"\x05guest\x18\t \x01(\bR\x05guest\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -7097,13 +7126,15 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_reject_new_contacts\"\x95\x01\n" +
+	"\x14_reject_new_contacts\"\xe1\x01\n" +
 	"\x0eSetHostProfile\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
 	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\x12'\n" +
-	"\x0freplaces_avatar\x18\x04 \x01(\bR\x0ereplacesAvatar\":\n" +
+	"\x0freplaces_avatar\x18\x04 \x01(\bR\x0ereplacesAvatar\x120\n" +
+	"\x04kind\x18\x05 \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12\x18\n" +
+	"\anetwork\x18\x06 \x01(\rR\anetwork\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xa9\x01\n" +
@@ -7781,39 +7812,40 @@ var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
 	94, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
 	93, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
-	3,  // 4: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
-	38, // 5: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	38, // 6: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	4,  // 7: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
-	29, // 8: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	2,  // 9: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
-	4,  // 10: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
-	4,  // 11: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
-	4,  // 12: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
-	4,  // 13: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
-	4,  // 14: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
-	4,  // 15: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
-	4,  // 16: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
-	43, // 17: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	96, // 18: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
-	43, // 19: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	5,  // 20: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
-	4,  // 21: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	91, // 22: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
-	38, // 23: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	39, // 24: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
-	49, // 25: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
-	40, // 26: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	85, // 27: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
-	6,  // 28: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,  // 29: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	95, // 30: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	43, // 31: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	5,  // 4: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
+	3,  // 5: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	38, // 6: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	38, // 7: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	4,  // 8: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	29, // 9: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	2,  // 10: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	4,  // 11: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	4,  // 12: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	4,  // 13: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	4,  // 14: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	4,  // 15: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	4,  // 16: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	4,  // 17: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	43, // 18: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	96, // 19: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	43, // 20: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	5,  // 21: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,  // 22: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	91, // 23: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	38, // 24: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	39, // 25: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	49, // 26: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	40, // 27: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	85, // 28: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	6,  // 29: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,  // 30: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	95, // 31: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	43, // 32: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }

@@ -77,13 +77,18 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 			return 0, 0, &fsmpb.CreateGuest{Name: g.userName(), TokenHash: g.tokenHash(), Network: uint32(n % 3)}
 		}
 		if len(g.deletedAccounts)%2 == 1 { // a user of the application
-			return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "!", Recreates: n%2 == 0}
+			return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "!", Recreates: n%2 == 0, Guest: n%3 == 0}
 		}
 		return 0, 0, &fsmpb.RegisterAccount{Name: g.userName(), PasswordHash: "hash", Network: uint32(n % 3)}
 	}
 
 	if g.IntN(100) == 0 {
-		return 0, 0, &fsmpb.SetHostProfile{Account: pick(g, g.Accounts), DisplayName: pick(g, []string{"", "Ann"})}
+		return 0, 0, &fsmpb.SetHostProfile{
+			Account:     pick(g, g.Accounts),
+			DisplayName: pick(g, []string{"", "Ann"}),
+			Kind:        fsmpb.AccountKind(g.lastID % 3),
+			Network:     1,
+		}
 	}
 	if g.IntN(30) == 0 {
 		return 0, 0, g.serverPayload()

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
@@ -28,24 +30,17 @@ func (s accountService) CreateGuest(
 		return nil, err
 	}
 
-	if err := s.requireVerifiedAddress(ctx); err != nil {
+	if err := s.takeGuestAttempt(ctx); err != nil {
 		return nil, err
-	}
-	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
-		return nil, s.rejectRegistration(ctx, wait)
 	}
 	if err := s.requireGuestsAllowed(ctx); err != nil {
-		return nil, err
-	}
-	undo, err := s.takeRegistration(ctx)
-	if err != nil {
 		return nil, err
 	}
 
 	name := guestPrefix + strings.ToLower(rand.Text()[:10])
 	token := auth.NewToken()
 	hash, _ := auth.HashToken(token)
-	result, err := s.proposeCommand(ctx, "", &state.CreateGuest{
+	result, err := s.proposeGuest(ctx, name, &state.CreateGuest{
 		Name:        name,
 		Skeleton:    text.Skeleton(name),
 		DisplayName: r.DisplayName,
@@ -53,13 +48,9 @@ func (s accountService) CreateGuest(
 		Network:     poolTag(s.clientAddressOf(ctx)), // also behind an unknown proxy, like guestsPerSecond
 	})
 	if err != nil {
-		if !errors.Is(err, chaterr.ErrUnknownOutcome) {
-			undo()
-		}
 		return nil, err
 	}
 
-	s.logSecurity(ctx, guestCreated, name)
 	a := state.Account{
 		Name:         name,
 		DisplayName:  r.DisplayName,
@@ -72,6 +63,34 @@ func (s accountService) CreateGuest(
 		Account:    toOwnAccount(a),
 		ServerTime: toTimestamp(result.TimeMs),
 	}, nil
+}
+
+// takeGuestAttempt counts an attempt to become a guest against guestsPerSecond.
+func (s *Service) takeGuestAttempt(ctx context.Context) error {
+	if err := s.requireVerifiedAddress(ctx); err != nil {
+		return err
+	}
+	if wait := s.newGuests.Take(s.clientAddressOf(ctx).network); wait > 0 {
+		return s.rejectRegistration(ctx, wait)
+	}
+	return nil
+}
+
+// proposeGuest proposes a command that makes the caller a guest. It counts as a
+// registration of the caller's address.
+func (s *Service) proposeGuest(ctx context.Context, name string, payload proto.Message) (*state.Result, error) {
+	undo, err := s.takeRegistration(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	result, err := s.proposeCommand(ctx, "", payload)
+	if err == nil {
+		s.logSecurity(ctx, guestCreated, name)
+	} else if !errors.Is(err, chaterr.ErrUnknownOutcome) {
+		undo()
+	}
+	return result, err
 }
 
 // requireGuestsAllowed returns ErrRegistrationClosed if the settings allow no

@@ -37,11 +37,18 @@ func callerFromContext(ctx context.Context) state.Actor {
 // account if it has one.
 func (s *Service) withCaller(ctx context.Context, caller state.Actor) (context.Context, error) {
 	ctx = context.WithValue(ctx, callerKey{}, caller)
-	if s.hasIdentity(ctx) {
+	if byApplication(ctx) {
 		return ctx, nil
 	}
 
 	err := s.withView(func(v *state.View) error {
+		if s.options.Authenticator != nil { // then only guests have pools
+			if isGuest, err := v.IsGuest(caller.Account); !isGuest {
+				return err
+			}
+			ctx = context.WithValue(ctx, hostGuestKey{}, true)
+		}
+
 		u, err := v.Usage(caller.Account)
 		if u.Pool != 0 {
 			ctx = context.WithValue(ctx, poolKey{}, u.Pool)

@@ -63,13 +63,18 @@ func (s *Service) userReach() reach {
 }
 
 // callerReach returns the reach of a call. The application and the API for
-// operators reach everybody.
+// operators reach everybody. Anybody can become a guest of the application, so
+// no option widens the reach of such a guest.
 func (s *Service) callerReach(ctx context.Context) reach {
 	_, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller)
-	if isAdminCall || byApplication(ctx) {
+	switch {
+	case isAdminCall, byApplication(ctx):
 		return reachEverybody
+	case isHostGuest(ctx):
+		return reachOwnRooms
+	default:
+		return s.userReach()
 	}
-	return s.userReach()
 }
 
 // seesUser decides whether the caller may know that an account exists. A bot is

@@ -280,7 +280,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		cleanRequest(r)
 
 		err := cmp.Or(c.countSend(), stall)
-		if err == nil && c.needsHook(r) {
+		if err == nil && c.needsHook(ctx, r) {
 			c.hookSends.Add(func() { c.handleHookSend(ctx, call, r) })
 			continue
 		}
@@ -326,9 +326,9 @@ func (c *connectStream) submit(ctx context.Context, commands []*state.Command, c
 
 // needsHook reports whether functions or rules of the application decide about
 // a message before it is sent.
-func (s *Service) needsHook(r *chatpb.SendRequest) bool {
+func (s *Service) needsHook(ctx context.Context, r *chatpb.SendRequest) bool {
 	o := s.options
-	mustCheckRecipient := (o.LookupUser != nil || s.userReach() != reachEverybody) && r.GetTarget().GetUser() != ""
+	mustCheckRecipient := r.GetTarget().GetUser() != "" && (o.LookupUser != nil || s.callerReach(ctx) != reachEverybody)
 	return o.Authorizer != nil || o.BeforeCommit != nil || mustCheckRecipient
 }
 

@@ -21,7 +21,10 @@ import (
 )
 
 // Identity is a user of the application. chat.Identity describes the fields.
-type Identity struct{ ID, DisplayName, AvatarURI string }
+type Identity struct {
+	ID, DisplayName, AvatarURI string
+	Guest                      bool
+}
 
 // A host user is a user whom the application authenticates, either with
 // [Options.Authenticator] or by creating a client within the process. Such a
@@ -70,9 +73,15 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 	user.ID = name
 
 	var a state.Account
+	hasKind := true
 	if err := s.withView(func(v *state.View) (err error) {
 		a, _, err = v.AccountByName(name)
-		if a.ID != 0 && !a.Disabled && !isApplication {
+		if err != nil || a.ID == 0 || a.Disabled || isApplication {
+			return err
+		}
+
+		hasKind, err = hasKindOf(v, a, user)
+		if hasKind {
 			s.renewSession(v, hostActor(a))
 		}
 		return err
@@ -82,11 +91,20 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 
 	// The application itself can read as a disabled user.
 	mayBeDisabled := isApplication && access == accessRead
-	if a.ID == 0 || s.isRegistered(a) || (a.Disabled && !mayBeDisabled) {
+	if a.ID == 0 || !hasKind || s.isRegistered(a) || (a.Disabled && !mayBeDisabled) {
+		if user.Guest {
+			if err := s.takeGuestAttempt(ctx); err != nil {
+				return state.Actor{}, err
+			}
+		}
+
 		// The first calls of a user run one at a time, or each would add a
 		// command to the log.
 		if err := s.firstCalls.Do(ctx, name, func() (err error) {
 			a, err = s.ensureEnabledAccount(ctx, user, !isApplication)
+			if err == nil && !isApplication {
+				a, err = s.ensureKind(ctx, a, user)
+			}
 			return err
 		}); err != nil {
 			return state.Actor{}, err
@@ -248,7 +266,13 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 	change := newRegistration(user)
 	change.LogsIn = authenticated
 	change.Recreates = !s.hasHostUsers() // the account is the application's own
-	_, err = s.proposeCommand(ctx, "", change)
+	if authenticated && user.Guest {
+		change.Network = poolTag(s.clientAddressOf(ctx))
+		_, err = s.proposeGuest(ctx, name, change)
+	} else {
+		_, err = s.proposeCommand(ctx, "", change)
+	}
+
 	if errors.Is(err, chaterr.ErrNoSuchUser) {
 		return a, deletedUserError(name, authenticated)
 	}
@@ -270,6 +294,7 @@ func (s *Service) ensureHostAccount(ctx context.Context, user Identity, authenti
 func newRegistration(user Identity) *state.RegisterAccount {
 	c := &state.RegisterAccount{Name: user.ID, Skeleton: text.Skeleton(user.ID), PasswordHash: auth.NoPassword}
 	c.DisplayName, c.AvatarUri = user.profile()
+	c.Guest = user.Guest
 	return c
 }
 

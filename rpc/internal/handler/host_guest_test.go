@@ -1,0 +1,114 @@
+package handler
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+	"google.golang.org/grpc/peer"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// authenticateAs returns the context of a call of a host user from an address.
+func (h *testHost) authenticateAs(user Identity, ip string) (context.Context, error) {
+	h.options.Authenticator = func(context.Context) (Identity, error) { return user, nil }
+	ctx := peer.NewContext(h.t.Context(), &peer.Peer{Addr: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}})
+	return h.authenticateCall(ctx, chatpb.AccountService_GetOwnAccount_FullMethodName)
+}
+
+// TestHostGuest_SharesLimits: few of a thousand visitors from one address get an
+// account, and those have one pool. The others add nothing to the log.
+func TestHostGuest_SharesLimits(t *testing.T) {
+	for ip, want := range map[string]int{"203.0.113.1": 20, "127.0.0.1": 10 * guestsPerSecond} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newTestHost(t, zap.NewNop())
+			h.passwords.registrations = limit.NewRates[netip.Prefix](20, time.Hour, time.Hour)
+			before := h.Applied()
+			guestsByPool := map[uint64]int{}
+			for i := range 1000 {
+				ctx, err := h.authenticateAs(Identity{ID: fmt.Sprint("v", i), Guest: true}, ip)
+				if err != nil {
+					assert.IsError(t, err, chaterr.ErrRateLimited)
+					continue
+				}
+				guestsByPool[rateKey(ctx).Pool]++
+			}
+
+			returning := must.Get(h.authenticateAs(Identity{ID: "v0", Guest: true}, ip))
+			assert.Equal(t, map[uint64]int{rateKey(returning).Pool: want}, guestsByPool)
+			assert.Equal(t, uint64(want), h.Applied()-before)
+
+			other := must.Get(h.authenticateAs(Identity{ID: "other", Guest: true}, "198.51.100.1"))
+			assert.NotEqual(t, rateKey(returning).Pool, rateKey(other).Pool)
+			assert.Zero(t, rateKey(must.Get(h.authenticateAs(Identity{ID: "ann"}, ip))).Pool)
+		})
+	}
+}
+
+// TestHostGuest_NamedFirst: a guest has the same limits if the application has
+// created the account.
+func TestHostGuest_NamedFirst(t *testing.T) {
+	for _, isKnownAsGuest := range []bool{false, true} {
+		h := newTestHost(t, zap.NewNop())
+		h.options.LookupUser = func(_ context.Context, id string) (Identity, error) {
+			return Identity{ID: id, Guest: isKnownAsGuest}, nil
+		}
+		room := &adminpb.EnsureRoomRequest{Key: "help", Members: []string{"visitor"}}
+		must.Get(hostService{Service: h.Service}.EnsureRoom(t.Context(), room))
+		named := must.Get(h.accountByName("visitor"))
+		assert.Equal(t, isKnownAsGuest, named.Kind == state.Guest)
+
+		ctx := must.Get(h.authenticateAs(Identity{ID: "visitor", Guest: true}, "203.0.113.1"))
+		assert.Equal(t, named.ID, rateKey(ctx).Account)
+		assert.NotZero(t, rateKey(ctx).Pool)
+		assert.Equal(t, reachOwnRooms, h.callerReach(ctx))
+	}
+}
+
+// TestHostGuest_Lifecycle: an expired guest returns with a new account. After a
+// sign-up, the account stays, and the credentials of the guest are void.
+func TestHostGuest_Lifecycle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ip = "203.0.113.1"
+		h := newTestHost(t, zap.NewNop())
+		guest := Identity{ID: "visitor", Guest: true}
+		expireGuests := func() {
+			h.withLock(func() { h.clockOffset += 2 * state.GuestLifetime })
+			must.Do(h.withView(func(v *state.View) error {
+				for _, account := range must.Get(v.ExpiredGuests(time.Now().Add(h.clockOffset).UnixMilli(), 10)) {
+					h.mustPropose(state.Actor{}, &state.ExpireGuest{Account: account})
+				}
+				return nil
+			}))
+		}
+
+		first := callerFromContext(must.Get(h.authenticateAs(guest, ip)))
+		expireGuests()
+		second := callerFromContext(must.Get(h.authenticateAs(guest, ip)))
+		assert.NotEqual(t, first.Account, second.Account)
+		h.mustPropose(second, &state.UpdateAccount{DisplayName: new("Support"), HostUser: true})
+
+		ctx := must.Get(h.authenticateAs(Identity{ID: guest.ID}, ip))
+		assert.NotEqual(t, second.Session, callerFromContext(ctx).Session)
+		assert.Equal(t, reachEverybody, h.callerReach(ctx))
+		_, err := h.authenticateAs(guest, ip)
+		assert.IsError(t, err, chaterr.ErrUnauthenticated)
+
+		expireGuests()
+		a := must.Get(h.accountByName(guest.ID))
+		assert.Equal(t, second.Account, a.ID)
+		assert.Equal(t, "", a.DisplayName)
+	})
+}
