@@ -39,7 +39,12 @@ type ElementProps<T extends Tag> = React.HTMLAttributes<HTMLElementTagNameMap[T]
   };
 
 /** Each of these props receives the detail of an event. */
-const events = { onOpen: "chat-open", onTitle: "chat-title", onUnread: "chat-unread" } as const;
+const events = {
+  onMissingRoom: "chat-missing-room",
+  onOpen: "chat-open",
+  onTitle: "chat-title",
+  onUnread: "chat-unread",
+} as const;
 
 /** Props has the props of all components. Each of them has a selection. */
 interface Props {
@@ -61,6 +66,12 @@ interface Props {
   /** The components that show messages with a type. */
   cards?: Cards;
 
+  /** Whether ChatPopup connects only when its window opens. */
+  lazy?: boolean;
+
+  /** onMissingRoom is called if the user has no room with the roomKey. */
+  onMissingRoom?(detail: HTMLElementEventMap["chat-missing-room"]["detail"]): void;
+
   /** onOpen is called when the user goes to another conversation. */
   onOpen?(detail: HTMLElementEventMap["chat-open"]["detail"]): void;
 
@@ -72,12 +83,13 @@ interface Props {
 }
 
 type ConversationProps = "cards" | "layout" | "hideActions" | "messageActions";
+type RoomProps = ConversationProps | "roomKey" | "onMissingRoom";
 
 /** ChatRoom shows one complete conversation. */
-export const ChatRoom = component<"chat-room", ConversationProps | "roomKey">("chat-room");
+export const ChatRoom = component<"chat-room", RoomProps>("chat-room");
 
 /** ChatPopup shows a button that opens one conversation, or their list. */
-export const ChatPopup = component<"chat-popup", ConversationProps | "roomKey" | "onOpen" | "onUnread">("chat-popup");
+export const ChatPopup = component<"chat-popup", RoomProps | "lazy" | "onOpen" | "onUnread">("chat-popup");
 
 /** ChatRoomList shows and finds the conversations of the user. */
 export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-room-list");
@@ -93,8 +105,8 @@ const useLayoutEffect = globalThis.document ? React.useLayoutEffect : React.useE
 
 function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<ElementProps<T> & Pick<Props, P>> {
   function Component(props: Props & React.HTMLAttributes<HTMLElement>, ref: React.Ref<HTMLElement>) {
-    const { roomKey, hideActions, messageActions, cards, onOpen, onTitle, onUnread, className, hidden, ...rest } =
-      props;
+    const { onMissingRoom, onOpen, onTitle, onUnread, ...values } = props;
+    const { roomKey, hideActions, messageActions, cards, className, hidden, lazy, ...rest } = values;
     const element = React.useRef<HTMLElement>(null);
     React.useImperativeHandle(ref, () => element.current!, []);
 
@@ -107,7 +119,7 @@ function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<Eleme
         return () => target.removeEventListener(type, listener);
       });
       return () => removers.forEach((remove) => remove());
-    }, [onOpen, onTitle, onUnread]);
+    }, [onMissingRoom, onOpen, onTitle, onUnread]);
 
     // React 18 writes each prop of a custom element as a text with its own name.
     useLayoutEffect(() => void Object.assign(element.current!, { messageActions }), [messageActions]);
@@ -116,6 +128,7 @@ function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<Eleme
       "hide-actions": hideActions,
       class: className,
       hidden: hidden || undefined,
+      lazy: lazy || undefined,
     };
 
     // The element would add this attribute, which the HTML of a server must match.
@@ -257,7 +270,7 @@ declare module "react" {
   namespace JSX {
     interface IntrinsicElements {
       "chat-app": ElementProps<"chat-app">;
-      "chat-popup": ElementProps<"chat-popup"> & { "room-key"?: string };
+      "chat-popup": ElementProps<"chat-popup"> & { "room-key"?: string; lazy?: true };
       "chat-room": ElementProps<"chat-room"> & { "room-key"?: string };
       "chat-room-list": ElementProps<"chat-room-list"> & Pick<Props, "for">;
       "chat-unread": ElementProps<"chat-unread"> & { "room-key"?: string };

@@ -6,13 +6,14 @@
  */
 import type { SectionDetail } from "./elements/chatadmin.ts";
 import type { TitleDetail } from "./elements/chatapp.ts";
+import type { MissingRoomDetail } from "./elements/chatroom.ts";
 import type { OpenDetail } from "./rooms/roomlist.ts";
 
 export { registerCard, type Card, type CardRenderer } from "./message/cards.ts";
 export { ChatAdmin, type SectionDetail } from "./elements/chatadmin.ts";
 export { ChatApp, type TitleDetail } from "./elements/chatapp.ts";
 export { ChatPopup } from "./elements/chatpopup.ts";
-export { ChatRoom } from "./elements/chatroom.ts";
+export { ChatRoom, type MissingRoomDetail } from "./elements/chatroom.ts";
 export { ChatRoomList } from "./elements/chatroomlist.ts";
 export { ChatUnread } from "./elements/chatunread.ts";
 export { addStrings, t, type Strings } from "./core/locale.ts";
@@ -24,6 +25,7 @@ export { configure, logout, session, type Configuration } from "./core/session.t
 declare global {
   // The events bubble, so any element and the document can listen for them.
   interface GlobalEventHandlersEventMap {
+    "chat-missing-room": CustomEvent<MissingRoomDetail>;
     "chat-open": CustomEvent<OpenDetail>;
     "chat-section": CustomEvent<SectionDetail>;
     "chat-title": CustomEvent<TitleDetail>;

@@ -29,6 +29,11 @@ export class ChatElement extends LitElement {
     return hostOf(this);
   }
 
+  /** Whether the element starts the session when it enters the page. */
+  protected get needsSession(): boolean {
+    return true;
+  }
+
   protected createRenderRoot(): HTMLElement | DocumentFragment {
     return this;
   }
@@ -36,7 +41,8 @@ export class ChatElement extends LitElement {
   connectedCallback() {
     super.connectedCallback();
     adopt(this.renderRoot, ...(this.constructor as typeof ChatElement).elementStyles);
-    this.#unsubscribe = session.subscribe(() => this.sessionChanged());
+    this.#unsubscribe = session.observe(() => this.sessionChanged());
+    if (this.needsSession) session.start();
   }
 
   disconnectedCallback() {

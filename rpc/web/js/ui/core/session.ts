@@ -123,14 +123,19 @@ class Session {
    * the listener.
    */
   readonly subscribe = (listener: () => void): (() => void) => {
-    this.#listeners.add(listener);
-    if (!this.#isStarted && isBrowser) this.#start();
-    return () => void this.#listeners.delete(listener);
+    this.start();
+    return this.observe(listener);
   };
+
+  /** observe is like subscribe, but does not start the session. */
+  observe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
 
   /** notify lets all elements draw themselves again. */
   readonly notify = () => {
-    if (this.#isPlanned || !this.#isStarted) return;
+    if (this.#isPlanned || !this.#listeners.size || !isBrowser) return;
     this.#isPlanned = true;
     if (document.hidden) setTimeout(this.#flush);
     else requestAnimationFrame(this.#flush);
@@ -236,8 +241,11 @@ class Session {
     await removal;
   }
 
-  #start() {
+  /** start connects to the chat, unless the session has started already. */
+  start() {
+    if (this.#isStarted || !isBrowser) return;
     this.#isStarted = true;
+
     // The script that has imported the elements may be about to call configure.
     setTimeout(() => {
       if (!this.client) void this.#connect();

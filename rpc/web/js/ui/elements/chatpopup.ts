@@ -49,19 +49,27 @@ const styles = css`
  *
  * Without a room, the window lists the conversations of the user. The element
  * shows nothing while nobody is logged in. It fires "chat-unread" and
- * "chat-open" like <chat-unread> and <chat-room-list>.
+ * "chat-open" like <chat-unread> and <chat-room-list>, and "chat-missing-room"
+ * only when its window opens.
  */
 export class ChatPopup extends ChatRoom {
-  static properties = { ...ChatRoom.properties, open: { attribute: false } };
+  static properties = { ...ChatRoom.properties, open: { attribute: false }, lazy: { type: Boolean } };
 
   /** Whether the window is open. The page can set it, too. */
   declare open: boolean;
+
+  /**
+   * Whether the element connects only when its window opens, so that a page view
+   * creates no account. The button then also appears without a user.
+   */
+  declare lazy?: boolean;
 
   static styles = [...ChatRoom.styles, badgeStyles, styles];
 
   #unread = new UnreadCount(this);
   #user = ""; // who has seen the window
   #chosen: Place = { key: "" }; // in the list
+  #owesFocus = false; // the user has opened the window, whose content is not there yet
 
   constructor() {
     super();
@@ -72,11 +80,38 @@ export class ChatPopup extends ChatRoom {
     return !this.roomKey && !this.room;
   }
 
+  protected get needsSession() {
+    return !this.lazy || this.open;
+  }
+
+  protected get showsRoom() {
+    return this.open;
+  }
+
   protected willUpdate(changed: PropertyValues) {
+    if (this.needsSession) session.start();
+    if (this.hasUser) this.#followUser();
     super.willUpdate(changed);
     this.#unread.update();
-    if (!this.hasUser) return;
+  }
 
+  protected updated() {
+    super.updated();
+    if (this.#owesFocus) requestAnimationFrame(() => this.#focusLateContent());
+  }
+
+  /** #focusLateContent focuses a room or a list that has had to load first. */
+  #focusLateContent() {
+    if (!this.#owesFocus || !this.renderRoot.querySelector("chat-composer, chat-rooms")) return;
+
+    this.#owesFocus = false;
+    const focused = this.shadowRoot!.activeElement ?? document.activeElement;
+    const hasMovedOn = !focused?.matches("body, .frame, .launcher, .minimize");
+    if (!hasMovedOn) void this.#focusWindow();
+  }
+
+  /** #followUser closes the window of the previous user. */
+  #followUser() {
     if (this.#user && this.#user !== session.user) {
       this.open = false;
       this.#chosen = { key: "" };
@@ -85,7 +120,7 @@ export class ChatPopup extends ChatRoom {
   }
 
   protected content() {
-    if (!this.hasUser) return nothing;
+    if (!this.hasUser && !this.lazy) return nothing;
     const toggle = () => this.#toggle(!this.open);
     return html`<button type="button" class="launcher" part="launcher" aria-expanded=${!!this.open} @click=${toggle}
         @keydown=${this.#closeByKey}><span class="spoken">${t(this.open ? "closeChat" : "openChat")}</span
@@ -94,8 +129,9 @@ export class ChatPopup extends ChatRoom {
   }
 
   #renderWindow() {
+    const content = this.hasUser && this.listsRooms ? this.#renderInbox() : super.content();
     return html`<div class="window" part="window" role="dialog" aria-label=${t("messages")}
-      @keydown=${this.#closeByKey}>${this.listsRooms ? this.#renderInbox() : super.content()}
+      @keydown=${this.#closeByKey}>${content}
       <button type="button" class="icon minimize" aria-label=${t("closeChat")} @click=${() => this.#toggle(false)}
         >${icon("close")}</button></div>`;
   }
@@ -116,6 +152,7 @@ export class ChatPopup extends ChatRoom {
 
   async #toggle(open: boolean) {
     this.open = open;
+    this.#owesFocus = open;
     await this.updateComplete;
     if (open) await this.#focusWindow();
     else this.renderRoot.querySelector<HTMLElement>(".launcher")?.focus();

@@ -1,4 +1,4 @@
-import type { Mirror } from "chat-client";
+import { reason, type Mirror } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { roomOf } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
@@ -15,12 +15,32 @@ const styles = css`
   chat-conversation { flex: 1; }
 `;
 
+/** MissingRoomDetail is the detail of the event "chat-missing-room". */
+export interface MissingRoomDetail {
+  /** The key for which the user has no room. */
+  key: string;
+
+  /**
+   * waitUntil takes the request that creates the room. The element waits for it,
+   * and offers a retry if the room is still missing. Call it before the listener
+   * returns or awaits.
+   */
+  waitUntil(request: Promise<unknown>): void;
+}
+
+/** Lookup is the search for the room with a key. It is empty while it runs. */
+interface Lookup {
+  id?: string;
+  error?: unknown;
+}
+
 /**
  * ChatRoom is the element chat-room, which shows one complete conversation:
  *
  *     <chat-room room-key="order:4711"></chat-room>
  *
- * It is 560 pixels high, unless the page gives it another height.
+ * It is 560 pixels high, unless the page gives it another height. It fires
+ * "chat-missing-room" if the user has no room with the key.
  */
 export class ChatRoom extends ConversationElement {
   static properties = { roomKey: { attribute: "room-key" }, room: {} };
@@ -36,8 +56,7 @@ export class ChatRoom extends ConversationElement {
 
   static styles = [theme, noticeStyles, styles];
 
-  /** The call that finds the room for the key, and its result. */
-  #lookup?: { id?: string; error?: unknown };
+  #lookup?: Lookup;
 
   /** The place to which the user has gone from the room. */
   #place?: Place;
@@ -51,6 +70,11 @@ export class ChatRoom extends ConversationElement {
     this.requestUpdate();
   }
 
+  /** Whether the user can see the conversation. Only then is its room needed. */
+  protected get showsRoom(): boolean {
+    return true;
+  }
+
   protected willUpdate(changed: PropertyValues) {
     const mirror = this.hasUser ? session.mirror : undefined;
     if (changed.has("roomKey") || changed.has("room") || mirror !== this.#mirror) {
@@ -58,7 +82,8 @@ export class ChatRoom extends ConversationElement {
       this.#place = undefined;
     }
     this.#mirror = mirror;
-    if (!mirror || !this.roomKey || this.room) return;
+    if (!this.showsRoom) this.#lookup = undefined; // the room may be deleted meanwhile
+    if (!mirror || !this.showsRoom || !this.roomKey || this.room) return;
 
     // The application may create the room, or add the user, at a later time.
     const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.roomKey);
@@ -73,12 +98,27 @@ export class ChatRoom extends ConversationElement {
     const lookup = {};
     this.#lookup = lookup;
 
-    const result = await mirror.resolve(key).then(
-      (id) => ({ id }),
-      (error) => ({ error }),
-    );
+    let result = await findRoom(mirror, key);
+    if (lookup !== this.#lookup) return;
+    if (result.error && reason(result.error) === "NO_SUCH_ROOM") {
+      result = (await this.#requestRoom(mirror, key)) ?? result;
+    }
+
     Object.assign(lookup, result);
     this.requestUpdate();
+  }
+
+  /** #requestRoom lets the page create a room. It has no result if none tries. */
+  async #requestRoom(mirror: Mirror, key: string): Promise<Lookup | undefined> {
+    const requests: Promise<unknown>[] = [];
+    const detail: MissingRoomDetail = { key, waitUntil: (request) => void requests.push(request) };
+    this.dispatchEvent(new CustomEvent("chat-missing-room", { detail, bubbles: true, composed: true }));
+    if (!requests.length) return;
+
+    this.requestUpdate(); // a retry replaces the notice of the last failure
+    await Promise.allSettled(requests);
+    const result = await findRoom(mirror, key);
+    return result.id ? result : { error: new Error(t("unreachable")) };
   }
 
   protected content(): unknown {
@@ -100,6 +140,13 @@ export class ChatRoom extends ConversationElement {
   }
 }
 define("chat-room", ChatRoom);
+
+function findRoom(mirror: Mirror, key: string): Promise<Lookup> {
+  return mirror.resolve(key).then(
+    (id) => ({ id }),
+    (error) => ({ error }),
+  );
+}
 
 declare global {
   interface HTMLElementTagNameMap {
