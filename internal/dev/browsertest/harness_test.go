@@ -16,7 +16,7 @@
 //	ann, ben, room := newPair(t)
 //	ben.send(room, "hello")
 //	tab := ann.open(room.tag(), pageOptions{dark: true})
-//	tab.sees("chat-message", "hello")
+//	tab.sees(".row", "hello")
 //	tab.fill("textarea", "hello, ben")
 //	tab.press("ArrowUp")
 //	tab.waitFor(`$("textarea").value === %q`, "hello, ben")
