@@ -284,6 +284,7 @@ func (a adminTest) testOtherUser() {
 	host.expect(`$("h2").textContent`, "Rooms")
 
 	logIn(a.olga)
+	host.sees(".list li", "lobby") // the new session replaces the buttons
 	host.click("nav button", "Accounts")
 	host.sees(".list li", "olga")
 	host.run(`const view = $("chat-admin-view"), { createAccount } = view.admin;
