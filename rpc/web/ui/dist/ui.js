@@ -9,5 +9,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-J25IFAWY.js";
-export * from "./ui/index-SY6NUHHW.js";
+import "./ui/chunk-AGFOW46V.js";
+export * from "./ui/index-UATR5EQE.js";

@@ -1603,7 +1603,8 @@ export const AccountService: GenService<{
    *
    * The account leaves all public and private rooms, as with
    * RoomService.LeaveRoom: another member inherits each room that the account
-   * owns, and a private room without members is deleted.
+   * owns, and a private room without members is deleted. A direct room is
+   * deleted with its last account.
    *
    * The name stays taken for 30 days, unless an operator releases it. For that
    * time, the cluster keeps a hash of the name, also after an erasure. A later
@@ -1654,6 +1655,8 @@ export const AccountService: GenService<{
    * pattern, as BatchGetAccounts does. If the application authenticates the
    * users, the matching members of the caller's rooms follow, oldest account
    * first. An archived room counts if it is among the caller's newest 1,000.
+   *
+   * No pattern matches a disabled account.
    *
    * Callers: users.
    *

@@ -39,8 +39,8 @@ export type ManagedAccount = Message<"raftchat.admin.v1.ManagedAccount"> & {
 
   /**
    * The account has no sessions, and its logins fail with ACCOUNT_DISABLED. Its
-   * data remains, but only its export has its display name, avatar and custom
-   * data.
+   * data remains, but only its export has its avatar, its custom data and a
+   * display name that the user has chosen. Users' searches omit the account.
    *
    * @generated from field: bool disabled = 2;
    */
@@ -588,7 +588,7 @@ export type ListRoomsRequest = Message<"raftchat.admin.v1.ListRoomsRequest"> & {
   pageToken: string;
 
   /**
-   * List only the rooms in which this user has a role, including direct rooms.
+   * List only the rooms in which this user has a role.
    *
    * @generated from field: string user = 4;
    */
@@ -607,8 +607,9 @@ export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*
  */
 export type ListRoomsResponse = Message<"raftchat.admin.v1.ListRoomsResponse"> & {
   /**
-   * If the request names a user, role and peer are set for that user. The other
-   * fields that depend on a user are never set.
+   * If the request names a user, role and peer are set for that user.
+   * Otherwise, other_members has the users of a direct room. The other fields
+   * that depend on a user are never set.
    *
    * @generated from field: repeated raftchat.v1.Room rooms = 1;
    */
@@ -1267,7 +1268,7 @@ export const AdminService: GenService<{
    * raftchat.v1.AccountService.DeleteAccount. A user of the application stays
    * deleted for 30 days, or until HostService.EnsureUser, CreateAccount or
    * ReleaseName: the user's calls fail with UNAUTHENTICATED, and calls that name
-   * the user with NO_SUCH_USER.
+   * the user with NO_SUCH_USER. A guest can return at once, with a new account.
    *
    * A deleted account has no name, so this method cannot erase it later. For
    * that, use DeleteMessagesRequest.erase_deleted_senders with one of its
@@ -1305,8 +1306,8 @@ export const AdminService: GenService<{
     output: typeof ReleaseNameResponseSchema;
   },
   /**
-   * ListRooms lists all public and private rooms, or the rooms of one user,
-   * oldest first.
+   * ListRooms lists all rooms, or the rooms of one user, oldest first. Both
+   * lists include direct rooms.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND).
    *
@@ -1361,9 +1362,11 @@ export const AdminService: GenService<{
     output: typeof SetRoleResponseSchema;
   },
   /**
-   * DeleteRoom deletes a room with its messages and threads.
+   * DeleteRoom deletes any room with its messages, threads and files. An open
+   * report keeps its copies until it is resolved. The users of a deleted direct
+   * room can begin a new one.
    *
-   * Reasons: NO_SUCH_ROOM (NOT_FOUND), DIRECT_ROOM (FAILED_PRECONDITION).
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
    *
    * Retry: safe.
    *
@@ -1403,7 +1406,8 @@ export const AdminService: GenService<{
   /**
    * ResolveReport marks a report as resolved. It has no effect on a report that
    * is already resolved. If the sender of the message is deleted, the report
-   * loses the name, and after an erasure also the copies of this sender.
+   * loses the name, and after an erasure also the copies of this sender. If the
+   * room is deleted, the report loses all copies.
    *
    * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
    * reports again.
