@@ -120,6 +120,26 @@ func TestSupportDesk(t *testing.T) {
 	desk.expectDeleted(rooms, files)
 }
 
+// TestSupportDesk_KeepsOtherRooms: the deletion of a tenant spares a room to
+// which its user is only invited. An empty ID, for which ListRooms returns all
+// rooms, deletes none.
+func TestSupportDesk_KeepsOtherRooms(t *testing.T) {
+	ctx := t.Context()
+	desk := startSupportDesk(t)
+	host := desk.node.Admin()
+	must.Get(host.EnsureRoom(ctx, admin.Room{Key: "acme:all", Members: []string{"u1", "u2"}}))
+	outsider := desk.newUserNamed("u2")
+	must.Get(outsider.OpenDirect(ctx, "u1"))
+	other := must.Get(outsider.CreatePrivateRoom(ctx, "plans", "u1"))
+
+	assert.NoError(t, deleteTenant(ctx, host, "acme", []string{"u1"}))
+	assert.Error(t, deleteTenant(ctx, host, "acme", []string{""}))
+
+	remaining := must.Get(host.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms
+	assert.Equal(t, 1, len(remaining))
+	assert.Equal(t, other.ID, remaining[0].Id)
+}
+
 // TestSupportDesk_FollowsGuides expects each block of Go from the guides in this
 // file.
 func TestSupportDesk_FollowsGuides(t *testing.T) {
@@ -274,7 +294,11 @@ func exportUser(ctx context.Context, node *chat.Node, user string, w io.Writer) 
 // deleteTenant deletes the users of a tenant, their direct and private rooms,
 // and the rooms whose keys begin with its ID and a colon.
 func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
-	isPersonal := func(r *chatpb.Room) bool { return r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC }
+	isPersonal := func(r *chatpb.Room) bool {
+		isMember := r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER // not just invited or banned
+		return isMember && r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC
+	}
+
 	for _, user := range users {
 		// The rooms come first, because a retry finds them through the account.
 		err := deleteRooms(ctx, host, user, isPersonal)
