@@ -109,6 +109,27 @@ func TestBot_FeedbackAfterFailover(t *testing.T) {
 	})
 }
 
+// TestBot_FeedbackAfterStop: a user who stops what a bot streams with its Client
+// sees no failure.
+func TestBot_FeedbackAfterStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answer := func(ctx context.Context, q chat.Question, _ *chat.Answer) error {
+			w := q.Client.Stream(ctx, client.ToRoom(q.Room.ID), client.Draft{})
+			must.Get(io.WriteString(w, "half"))
+			<-ctx.Done()
+			return w.Close()
+		}
+		c := chattest.New(t, 1, withBots(map[string]chat.Bot{"bot": {Answer: answer}}))
+		alice := c.Client("alice")
+		room := roomWith(t, c, "help", "alice", "bot")
+
+		asked := ask(t, alice, room, "one")
+		expectAnswers(t, alice, room, "half (open)")
+		must.Do(alice.Stop(t.Context(), asked.RoomID, asked.Seq+1))
+		expectAnswers(t, alice, room, "half (stopped)")
+	})
+}
+
 // TestBot_LongPause: an answer survives a tool call of 90 s, while the abandoned
 // stream of another writer in the same room ends.
 func TestBot_LongPause(t *testing.T) {

@@ -94,8 +94,11 @@ func (t *term) answer(c *conversation, q *question, f Func) error {
 	}
 	failure = cmp.Or(failure, err)
 
+	// The function may have streamed with its Client, until a member stopped it.
+	hasMessage := a.writer.Receipt().Seq != 0 || errors.Is(failure, client.ErrStreamEnded)
+
 	// After the end of the term, the next leader calls the function again.
-	isUnanswered := failure != nil && termErr == nil && a.writer.Receipt().Seq == 0
+	isUnanswered := failure != nil && termErr == nil && !hasMessage
 	if isUnanswered && t.isAddressed(q) && !errors.Is(err, client.ErrOperationMismatch) {
 		err = t.showFailure(writing, room, draft)
 	}
