@@ -41,10 +41,10 @@ var errLoggedOut = fmt.Errorf("%w: there is no new token; log in again", chaterr
 // [Dial] calls f for the first token, unless [WithToken] supplies it. When a
 // node, an interceptor or a proxy responds with UNAUTHENTICATED, the client
 // calls f again, once for all waiting calls and at most once a second. f must
-// then return a new token, and not the rejected one from a cache. Calls,
-// subscriptions and mirrors continue with it, and fail only if it is rejected,
-// too. A running subscription also outlasts that, unless a node has rejected
-// it. After [Client.Logout] or a login, the client no longer calls f.
+// then return a new token, and not the rejected one from a cache. Calls and
+// subscriptions continue with it, and fail only if it is rejected, too. A
+// running subscription also outlasts that, unless a node has rejected it. After
+// [Client.Logout] or a login, the client no longer calls f.
 //
 // If the user is no longer logged in to the application, f returns "" and no
 // error. Calls and subscriptions then end with [ErrUnauthenticated].
