@@ -48,6 +48,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat"
+	"example.com/chat/internal/base/zaplog"
 	"example.com/chat/rpc/client"
 )
 
@@ -69,7 +70,8 @@ type Options struct {
 	// Transport sends the requests. nil means [http.DefaultTransport].
 	Transport http.RoundTripper
 
-	// Logger receives a warning for each skipped event; nil discards it.
+	// Logger receives a warning for each skipped event. nil writes it to
+	// [log/slog.Default].
 	Logger *zap.Logger
 }
 
@@ -147,7 +149,7 @@ func newSender(o Options) (*sender, error) {
 		return nil, errors.New("want Secrets, because the receiver could not tell our requests from forged ones")
 	}
 
-	o.Logger = cmp.Or(o.Logger, zap.NewNop())
+	o.Logger = cmp.Or(o.Logger, zaplog.NewDefault().Named("chat.webhook"))
 	httpClient := &http.Client{
 		Transport: o.Transport,
 		Timeout:   requestTimeout,
