@@ -79,8 +79,8 @@ func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
 	_ = page.Execute(w, data) // fails if the browser has disconnected
 }
 
-// serveHelp creates the conversation with the assistant. A script calls it, so
-// that no page of the shop waits for chat.
+// serveHelp creates the conversation with the assistant. The popup calls it when
+// it first opens, so a page view stores no room.
 func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
 	u, err := s.currentUser(r.Context())
 	if err == nil {

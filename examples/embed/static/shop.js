@@ -43,8 +43,8 @@ if (document.documentElement.hasAttribute("data-seller")) {
   }
 }
 
-// The popup shows the conversation with the assistant as soon as it exists.
-if (document.querySelector("chat-popup[room-key]")) post("/help").catch(console.error);
+// The conversation with the assistant begins when the buyer opens the popup.
+document.querySelector("chat-popup")?.addEventListener("chat-missing-room", (e) => e.detail.waitUntil(post("/help")));
 
 // The next user of this browser must not find the drafts of the last one.
 document.querySelector("[action='/logout']").addEventListener("submit", logout);

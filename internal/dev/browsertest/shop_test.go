@@ -101,7 +101,6 @@ func TestShop(t *testing.T) {
 	bob.fill("[part=input]", "Does it come with ink?")
 	bob.hasOnce("Does it come with ink?")
 
-	alice.sees("chat-popup >>> [part=badge]", "1")
 	alice.click("button", "Order a book")
 	alice.sees("chat-room > * > .card", "Order 2 is placed")
 	alice.expect(`getComputedStyle($("chat-room >>> [part=frame]")).color === getComputedStyle(document.body).color`, "true")
