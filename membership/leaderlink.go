@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 // leaderLink is what a follower knows about its link to the leader.
@@ -72,14 +73,14 @@ func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 }
 
 func newUnreachableFinding(id, leader string) cluster.Finding {
-	return cluster.Warning(cluster.LeaderUnreachable, id,
+	return finding.Warning(cluster.LeaderUnreachable, id,
 		fmt.Sprintf("%s hears the leader %s, but cannot call it, and sends its clients away", id, leader),
 		fmt.Sprintf("check that connections from %s reach %s: "+
 			"its firewall, address and certificate, and the MTU of the path", id, leader))
 }
 
 func newLagFinding(id string, lag uint64) cluster.Finding {
-	return cluster.Warning(cluster.ServerLags, id,
+	return finding.Warning(cluster.ServerLags, id,
 		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
 		fmt.Sprintf("if the number does not fall, check the CPU, the disk and the network of %s; "+
 			"a wrong MTU lets only small packets pass", id))

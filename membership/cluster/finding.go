@@ -1,11 +1,5 @@
 package cluster
 
-import (
-	"fmt"
-	"strings"
-	"unicode"
-)
-
 // Finding is a problem of a cluster that needs an operator. It disappears from
 // the status when its cause has ended.
 type Finding struct {
@@ -203,21 +197,3 @@ const (
 	// have in its options.
 	SinkMissing Code = "SINK_MISSING"
 )
-
-// Critical returns a finding about a problem that affects clients, or that will
-// affect them after the next failure. id is the node that has the problem, or
-// empty for the whole cluster. text describes the problem, and fix the remedy.
-func Critical(code Code, id, text, fix string) Finding {
-	return Finding{Code: code, Node: id, Critical: true, Text: cleanText(text), Fix: fix}
-}
-
-// Warning is like [Critical], for a finding that is not critical.
-func Warning(code Code, id, text, fix string) Finding {
-	return Finding{Code: code, Node: id, Text: cleanText(text), Fix: fix}
-}
-
-// cleanText makes a text safe for a status and a terminal. It often quotes an
-// error that another program has chosen.
-func cleanText(text string) string {
-	return strings.Join(strings.FieldsFunc(fmt.Sprintf("%.2000s", text), unicode.IsControl), " ")
-}

@@ -15,6 +15,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 // ClusterKey is what the replicated state records about the backup key.
@@ -149,7 +150,7 @@ func (g *KeyGuard) Findings() []cluster.Finding {
 	if err != nil || g.options.Keys.MayReplace(k.Fingerprint) {
 		return nil
 	}
-	f := cluster.Warning(cluster.BackupKeyMissing, g.options.NodeID,
+	f := finding.Warning(cluster.BackupKeyMissing, g.options.NodeID,
 		g.describe(k)+", so it writes no backups and deletes none", keyFix(k))
 	f.Critical = g.options.Leading()
 	return []cluster.Finding{f}

@@ -18,6 +18,7 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -255,13 +256,13 @@ func (u *Uploader) Findings() (findings []cluster.Finding) {
 	if p.Failure == "" {
 		findings = u.findDelay()
 	} else {
-		findings = append(findings, cluster.Critical(cluster.BackupUnusable, "",
+		findings = append(findings, finding.Critical(cluster.BackupUnusable, "",
 			"the present cannot be restored from the continuous backup: "+p.Failure,
 			"write a backup file now, and fix the other findings about the bucket; the leader replaces corrupt "+
 				"objects by a new base, so if that repeats, look for a lifecycle rule or another writer"))
 	}
 	if p.FileProblem != "" {
-		findings = append(findings, cluster.Warning(cluster.FilesMissing, "", p.FileProblem,
+		findings = append(findings, finding.Warning(cluster.FilesMissing, "", p.FileProblem,
 			"copy these objects back from a copy of the bucket, and look for a lifecycle rule or another writer"))
 	}
 	return findings
@@ -271,12 +272,12 @@ func (u *Uploader) Findings() (findings []cluster.Finding) {
 // the node has no bucket, or if old parts cannot expire.
 func (u *Uploader) findDelay() []cluster.Finding {
 	if u.window() > 0 && !u.isOn() {
-		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
 			"the cluster has a backup window, but this node has no bucket, so it cannot continue the backup",
 			"give all nodes the bucket of the cluster")}
 	}
 	if u.progress.hasFoundBackup.Load() {
-		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
 			"the bucket has a continuous backup, but the cluster has no window, so the backup neither continues "+
 				"nor expires, and deleted text and files stay there",
 			"set a backup window to continue the backup, or set the window 0 to delete it")}
@@ -285,7 +286,7 @@ func (u *Uploader) findDelay() []cluster.Finding {
 	status := u.Status()
 	s := u.progress.get()
 	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxFailure {
-		return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "",
+		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
 			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
 				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
 			"check the free disk space of the leader, and that the bucket allows deletions")}
@@ -295,7 +296,7 @@ func (u *Uploader) findDelay() []cluster.Finding {
 	}
 
 	text, fix := u.explainAge(status.Age)
-	return []cluster.Finding{cluster.Warning(cluster.BackupBehind, "", "the continuous backup "+text, fix)}
+	return []cluster.Finding{finding.Warning(cluster.BackupBehind, "", "the continuous backup "+text, fix)}
 }
 
 // explainAge returns what the backup lacks and why, and the next step.

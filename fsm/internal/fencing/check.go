@@ -11,6 +11,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -295,7 +296,7 @@ func (b *Bucket) Findings() []cluster.Finding {
 	case b.replacement != nil:
 		return []cluster.Finding{*b.replacement}
 	case b.failure != nil:
-		return []cluster.Finding{cluster.Critical(cluster.BucketFails, id,
+		return []cluster.Finding{finding.Critical(cluster.BucketFails, id,
 			fmt.Sprintf("%s cannot use its bucket: %.500v", id, b.failure),
 			"check the address of the bucket, the credentials, their permissions and the free space")}
 	case b.mismatch != nil:
@@ -322,9 +323,9 @@ func (b *Bucket) Replaced() error {
 }
 
 func (b *Bucket) setReplacement(s sight) {
-	var finding *cluster.Finding
+	var found *cluster.Finding
 	if s.lease.replaces(s.clusterID) {
-		finding = new(cluster.Critical(cluster.ClusterReplaced, b.options.NodeID,
+		found = new(finding.Critical(cluster.ClusterReplaced, b.options.NodeID,
 			fmt.Sprintf("cluster %q has replaced this cluster and taken its bucket, so %s rejects clients",
 				s.lease.Cluster, b.options.NodeID),
 			"stop the nodes of this cluster, and keep their data directories, which may have newer messages; "+
@@ -332,8 +333,8 @@ func (b *Bucket) setReplacement(s sight) {
 	}
 
 	b.mu.Lock()
-	changed := (finding == nil) != (b.replacement == nil)
-	b.replacement = finding
+	changed := (found == nil) != (b.replacement == nil)
+	b.replacement = found
 	b.mu.Unlock()
 
 	if changed {
@@ -355,16 +356,16 @@ func (b *Bucket) accept(s sight) {
 // reject records why the node must not change the bucket, and returns the error
 // for that.
 func (b *Bucket) reject(s sight) error {
-	finding, err := b.explain(s)
+	found, err := b.explain(s)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mismatch = finding
+	b.mismatch = found
 	b.acceptedAt = time.Time{}
 
-	if finding == nil {
+	if found == nil {
 		return err
 	}
-	return privateError{err, errors.New(finding.Text)}
+	return privateError{err, errors.New(found.Text)}
 }
 
 // explain returns the error for users why the node must not change the bucket,
@@ -374,15 +375,15 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 	l := s.lease
 	h := &b.holder
 	differs := func(reason string) *cluster.Finding {
-		return new(cluster.Critical(cluster.BucketDiffers, id,
+		return new(finding.Critical(cluster.BucketDiffers, id,
 			fmt.Sprintf("the bucket of %s is not the bucket that its cluster uses: %s", id, reason),
 			"give all nodes the same S3 URL or the same shared directory; "+
 				"if the former bucket is lost, let the cluster take this one"))
 	}
 	owned := func(owner string) *cluster.Finding {
-		severity := cluster.Critical
+		severity := finding.Critical
 		if s.isNew() { // as in a drill
-			severity = cluster.Warning
+			severity = finding.Warning
 		}
 		return new(severity(cluster.BucketOfOtherCluster, id,
 			fmt.Sprintf("the bucket of %s %s, so this cluster stores no files and no backup", id, owner),
@@ -393,12 +394,12 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 	waits := s.isEmpty || b.holds(s) || s.isHeir() || (isOwn && l.isGranted())
 	switch {
 	case waits && l.exists() && h.unchangedFor(s.readAt) >= 2*LeaseTime:
-		finding := differs("the leader does not renew the lease in this one")
-		finding.Text += ", unless the leader cannot write to it"
-		finding.Fix = "if the leader reports BUCKET_FAILS, repair that; otherwise " + finding.Fix
-		return finding, errNoLease
+		found := differs("the leader does not renew the lease in this one")
+		found.Text += ", unless the leader cannot write to it"
+		found.Fix = "if the leader reports BUCKET_FAILS, repair that; otherwise " + found.Fix
+		return found, errNoLease
 	case waits && s.isHeir() && b.options.Replica.Leading():
-		return new(cluster.Warning(cluster.BucketOfOtherCluster, id,
+		return new(finding.Warning(cluster.BucketOfOtherCluster, id,
 			fmt.Sprintf("%s cannot tell whether the last owner of the bucket still runs, "+
 				"so files and the backup wait for the end of its lease", id),
 			fmt.Sprintf("wait for %v", LeaseTime))), errNoLease

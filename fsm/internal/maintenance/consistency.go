@@ -14,6 +14,7 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -158,12 +159,12 @@ func (c *ConsistencyCheck) Findings() (findings []cluster.Finding) {
 	own := c.replica.Consistency()
 	// A later leader may have verified the state meanwhile.
 	if mark := c.disputedMark.Load(); mark > own.Verified {
-		findings = append(findings, cluster.Critical(cluster.StatesDiffer, "",
+		findings = append(findings, finding.Critical(cluster.StatesDiffer, "",
 			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", mark),
 			"write a backup of each node, and report this bug"))
 	}
 	if own.Quarantined > 0 {
-		findings = append(findings, cluster.Warning(cluster.CommandOmitted, "",
+		findings = append(findings, finding.Warning(cluster.CommandOmitted, "",
 			fmt.Sprintf("%d commands caused a panic and were skipped, the last one in log entry %d",
 				own.Quarantined, own.QuarantinedAt),
 			"report this bug with the log of that time"))

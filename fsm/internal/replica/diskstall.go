@@ -13,6 +13,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 // A disk operation that is late has lost nothing. So it makes the node unready
@@ -40,7 +41,7 @@ func (r *Replica) DiskFindings() []cluster.Finding {
 	}
 
 	id := r.options.NodeID
-	return []cluster.Finding{cluster.Critical(cluster.DiskHangs, id,
+	return []cluster.Finding{finding.Critical(cluster.DiskHangs, id,
 		fmt.Sprintf("%s sends its clients away: %v", id, stall),
 		fmt.Sprintf("check the volume of %s, and whether the process has free file descriptors; "+
 			"the node continues by itself when the operation ends", r.options.Dir.Path()))}

@@ -10,6 +10,7 @@ import (
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -137,7 +138,7 @@ func (r *Replica) Findings() []cluster.Finding {
 	findings := r.clock.Findings()
 	for _, server := range run.replication.RepeatedSnapshots() {
 		id := nodeinfo.IDOfServer(string(server))
-		findings = append(findings, cluster.Warning(cluster.CatchUpRepeats, id,
+		findings = append(findings, finding.Warning(cluster.CatchUpRepeats, id,
 			fmt.Sprintf("%s needs another snapshot: the leader could not keep all log entries "+
 				"that were written while the node received the last one", id),
 			"give the node a faster network link or disk, or lower the rate of messages until it has caught up"))

@@ -15,6 +15,7 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/tunnel"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/clusterconv"
@@ -133,7 +134,7 @@ func (r *Reporter) diagnoseNode(ctx context.Context) cluster.Status {
 	s := r.Status()
 	s.Findings = append(s.Findings, checkConnections(ctx, s.NodeID, r.servers(), r.connect)...)
 	if dir := r.options.Machine.State.DivergedDir(); dir != "" {
-		s.Findings = append(s.Findings, cluster.Warning(cluster.StateReplaced, s.NodeID,
+		s.Findings = append(s.Findings, finding.Warning(cluster.StateReplaced, s.NodeID,
 			fmt.Sprintf("the state of %s differed from that of the majority; "+
 				"%s may have messages that the cluster has lost", s.NodeID, dir),
 			"check whether a node was started with an old copy of its directory, or else report this bug; "+
@@ -177,7 +178,7 @@ func checkConnections(
 		}
 
 		err = cmp.Or(ctx.Err(), err) // after the timeout, a tunnel may report that it was canceled
-		return []cluster.Finding{cluster.Warning(cluster.AddressWrong, s.ID,
+		return []cluster.Finding{finding.Warning(cluster.AddressWrong, s.ID,
 			fmt.Sprintf("%s cannot reach %s at %s: %s", nodeID, s.ID, s.Address, shortText(err)),
 			"give "+s.ID+" an advertised address that all nodes reach, or let the firewall accept its port")}
 	})
@@ -240,13 +241,13 @@ func collectFindings(
 	for _, f := range all {
 		nobodyReaches := !answered[f.Node] && failedConnections[f.Node] == len(answered)
 		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, nodeinfo.SecretsDiffer) {
-			f = cluster.Warning(cluster.SecretsDiffer, "", f.Text,
+			f = finding.Warning(cluster.SecretsDiffer, "", f.Text,
 				"give all nodes the same secret, and restart those that had another one")
 		} else if nobodyReaches {
 			if slices.ContainsFunc(known, namesUnresponsiveVoters) {
 				continue
 			}
-			f = cluster.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
+			f = finding.Warning(cluster.DeadServer, f.Node, "no server reaches "+f.Node,
 				"start "+f.Node+", or check its network")
 		}
 

@@ -23,6 +23,7 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/handler"
 )
@@ -280,28 +281,28 @@ const lowMemoryTime = 10 * time.Minute
 func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 	o := r.options
 	if o.AcceptsOldSecret {
-		findings = append(findings, cluster.Warning(cluster.OldSecretAccepted, o.NodeID,
+		findings = append(findings, finding.Warning(cluster.OldSecretAccepted, o.NodeID,
 			o.NodeID+" still accepts the old cluster secret",
 			"when all nodes have the new secret, restart it without the old one"))
 	}
 
 	if o.CheckAuthenticator != nil {
 		if err := o.CheckAuthenticator(); err != nil {
-			findings = append(findings, cluster.Warning(cluster.AuthenticatorFails, o.NodeID,
+			findings = append(findings, finding.Warning(cluster.AuthenticatorFails, o.NodeID,
 				fmt.Sprintf("the Authenticator of %s has a fault: %v", o.NodeID, err),
 				"check the identity provider, and this node's way to it"))
 		}
 	}
 
 	if addr, ok := r.handlers.SharedAddress(); ok && !isLocalhost(o.Advertise) {
-		findings = append(findings, cluster.Warning(cluster.ClientsShareAddress, o.NodeID,
+		findings = append(findings, finding.Warning(cluster.ClientsShareAddress, o.NodeID,
 			fmt.Sprintf("the last users have logged in from the same address %s, which is probably that of a proxy; "+
 				"the limits per address do not apply to them", addr),
 			"add this address to the trusted proxies, so that each client behind the proxy has limits of its own"))
 	}
 
 	if s := connlimit.LastShortage(); s != nil && time.Since(s.Time) < lowMemoryTime {
-		findings = append(findings, cluster.Warning(cluster.LowMemory, o.NodeID,
+		findings = append(findings, finding.Warning(cluster.LowMemory, o.NodeID,
 			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
 				o.NodeID, s.Closed, s.Network),
 			"give the process more memory and a higher GOMEMLIMIT, or block this address if it belongs to an attacker"))

@@ -10,6 +10,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -89,7 +90,7 @@ func (s *splitBrain) Record(own ownCluster, other otherCluster) {
 		own.NodeID, own.ID, other.NodeID, other.ID, reason)
 	fix = "Delete nothing before you know which cluster has your data. " + fix
 	if r >= s.reactionLocked() {
-		s.finding = cluster.Critical(cluster.SplitBrain, own.NodeID, text, fix)
+		s.finding = finding.Critical(cluster.SplitBrain, own.NodeID, text, fix)
 		s.reaction = r
 		s.time = time.Now()
 	}

@@ -20,6 +20,7 @@ import (
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -224,7 +225,7 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 	id := r.options.NodeID
 	for _, w := range r.workers {
 		if err := w.failure.Load(); err != nil {
-			findings = append(findings, cluster.Warning(cluster.SinkFails, id,
+			findings = append(findings, finding.Warning(cluster.SinkFails, id,
 				fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
 				fmt.Sprintf("correct the cause; the sink misses events that have waited for %v", w.MaxLag)))
 		}
@@ -234,7 +235,7 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 		for _, b := range *backlogs {
 			if r.findWorker(b.Name) == nil {
 				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
-				findings = append(findings, cluster.Warning(cluster.SinkMissing, id,
+				findings = append(findings, finding.Warning(cluster.SinkMissing, id,
 					fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
 					fmt.Sprintf("start all nodes with this sink; "+
 						"if it was removed on purpose, wait until its events are dropped at %s", end)))

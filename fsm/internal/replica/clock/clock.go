@@ -23,6 +23,7 @@ import (
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
+	"example.com/chat/membership/finding"
 )
 
 const (
@@ -331,14 +332,14 @@ func (c *Clock) Findings() (findings []cluster.Finding) {
 	format := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 	if logTime.Sub(now) > 2*nodeinfo.MaxClockError { // two leaders may err in opposite directions
-		findings = append(findings, cluster.Critical(cluster.LogTimeAhead, "",
+		findings = append(findings, finding.Critical(cluster.LogTimeAhead, "",
 			fmt.Sprintf("the log has the time %s, but the clock of %s has %s: "+
 				"new messages get the time of the log, and changes can fail", format(logTime), id, format(now)),
 			"correct the clocks; if they are right, wait until that time, or stop the clients, write a backup, "+
 				"stop all nodes, and restore the backup with a reset of the time"))
 	}
 	if c.isUnconfirmed(now) {
-		findings = append(findings, cluster.Warning(cluster.ClockUnconfirmed, id,
+		findings = append(findings, finding.Warning(cluster.ClockUnconfirmed, id,
 			fmt.Sprintf("the clock of %s has %s, but had %s before its start or sleep: "+
 				"expired data is deleted only after an hour", id, format(now), format(c.timeBeforePause())),
 			"if the clock is wrong, correct it within this hour; otherwise do nothing"))
