@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -186,9 +187,11 @@ func (v *View) IsAboveQuota(account uint64) bool {
 
 // erasedWith returns the account besides the sender whose erasure deletes a
 // message, or 0. parent is the room of the message or of its thread. All that a
-// bot says in a direct room is about the other user, even without a request.
+// bot says in its own direct room is about the other user, even without a
+// request. The direct room of two others has no such user.
 func (r *reader) erasedWith(parent *fsmpb.Room, m *fsmpb.Message) uint64 {
-	if m.Requester == 0 && parent.GetKind() == DirectRoom && r.isBot(m.Sender) {
+	isOwnDirectRoom := parent.GetKind() == DirectRoom && slices.Contains(parent.Pair, m.Sender)
+	if m.Requester == 0 && isOwnDirectRoom && r.isBot(m.Sender) {
 		return directPeer(parent, m.Sender)
 	}
 	return m.Requester
