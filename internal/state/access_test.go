@@ -358,13 +358,13 @@ func TestAccess_OtherUsers(t *testing.T) {
 	s.allows("met a predecessor", hasMet(s.carol, s.bob, false), s.removeBob, carolJoins)
 	s.check("met through a ban", false, hasMet(s.carol, s.bob, false), s.withRole("carol", RoleBanned))
 	banCarol := s.withRole("carol", RoleBanned)
-	s.check("met a banned stranger", false, hasMet(s.bob, s.carol, false), banCarol)
-	s.denies("met a stranger until the end of the ban", hasMet(s.alice, s.carol, false),
+	s.check("met a banned outsider", false, hasMet(s.bob, s.carol, false), banCarol)
+	s.denies("met an outsider until the end of the ban", hasMet(s.alice, s.carol, false),
 		banCarol, does(s.alice, &SetRole{Room: s.room, Name: "carol", Role: RoleNone, EndBan: true}))
-	s.check("met a stranger whom an operator has banned", false, hasMet(s.alice, s.carol, false),
+	s.check("met an outsider whom an operator has banned", false, hasMet(s.alice, s.carol, false),
 		does(Actor{}, &AdminSetRole{Room: s.room, Name: "carol", Role: RoleBanned}))
 	s.allows("met a banned member", hasMet(s.bob, s.carol, false), carolJoins, banCarol)
-	s.denies("met a stranger until the end of the invitation", hasMet(s.bob, s.carol, false),
+	s.denies("met an outsider until the end of the invitation", hasMet(s.bob, s.carol, false),
 		s.withRole("carol", RoleInvited), carolLeaves)
 	s.grants("met a blocked user", hasMet(s.carol, s.bob, false), blocksUser(s.carol, "bob"))
 	s.allows("met oneself", hasMet(s.carol, s.carol, false))

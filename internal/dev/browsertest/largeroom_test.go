@@ -53,8 +53,8 @@ func (r *largeRoom) setRole(user string, role chatpb.MemberRole) {
 	must.Get(r.site.node.Admin().SetRole(r.site.t.Context(), request))
 }
 
-// sendAsStranger sends a message as a new member, and returns its number.
-func (r *largeRoom) sendAsStranger(d client.Draft) uint64 {
+// sendAsNewcomer sends a message as a new member, and returns its number.
+func (r *largeRoom) sendAsNewcomer(d client.Draft) uint64 {
 	return must.Get(r.site.node.Admin().PostAs(r.site.t.Context(), r.addMember(), client.ToRoom(r.ID), d)).Seq
 }
 
@@ -75,7 +75,7 @@ func (r *largeRoom) causeEvents(tab person) {
 	mentioned := r.addMember()
 	must.Get(r.ben.UpdateRoom(ctx, r.ID, client.RoomUpdate{Topic: &mentioned}))
 	text := "hello @Name of " + mentioned
-	r.sendAsStranger(client.Draft{Text: text, Mentions: []string{mentioned, "ann"}, ReplyTo: old})
+	r.sendAsNewcomer(client.Draft{Text: text, Mentions: []string{mentioned, "ann"}, ReplyTo: old})
 	r.setRole(mentioned, chatpb.MemberRole_MEMBER_ROLE_NONE)
 
 	seq := r.ben.send(r.testRoom, "news")
