@@ -25,6 +25,7 @@ type progressMonitor struct {
 	term, commitIndex, applied uint64    // at the last progress
 	since                      time.Time // time of the last progress
 	termStart                  time.Time
+	lastCheck                  time.Time
 	lastReport                 time.Time
 	doublings                  int // of the timeout
 
@@ -155,4 +156,15 @@ func (monitor *progressMonitor) recordTransfer(at time.Time) {
 	if at.After(monitor.since) {
 		monitor.since = at
 	}
+}
+
+// recordCheck must precede each of the checks, which are an interval apart. A
+// check that comes late shows that the whole process was paused. That time does
+// not count, because it says nothing about the leader's disk or links.
+func (monitor *progressMonitor) recordCheck(now time.Time, interval time.Duration) {
+	pause := now.Sub(monitor.lastCheck) - interval
+	if pause > interval && !monitor.lastCheck.IsZero() {
+		monitor.since = monitor.since.Add(pause)
+	}
+	monitor.lastCheck = now
 }

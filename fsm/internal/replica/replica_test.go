@@ -389,6 +389,21 @@ func TestProgressMonitor(t *testing.T) {
 	}
 }
 
+// A leader whose process was paused has the rest of its timeout afterwards.
+func TestProgressMonitor_Pause(t *testing.T) {
+	r := &fakeProgress{state: raft.Leader, term: 1, last: 11, commit: 10}
+	monitor := &progressMonitor{timeout: 3 * time.Second, raft: r}
+	now := time.Now()
+
+	var stuck []bool
+	for _, after := range []time.Duration{time.Second, time.Minute, time.Second, time.Second} {
+		now = now.Add(after)
+		monitor.recordCheck(now, time.Second)
+		stuck = append(stuck, monitor.stuckFor(now, 0, false) > 0)
+	}
+	assert.Equal(t, []bool{false, false, false, true}, stuck)
+}
+
 // TestReplica_StuckTransfer checks that a leader soon accepts writes again
 // after a leadership transfer that hangs.
 func TestReplica_StuckTransfer(t *testing.T) {

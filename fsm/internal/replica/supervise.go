@@ -53,9 +53,10 @@ func (r *Replica) superviseLoop() {
 // checkProgress makes this node give way if it is a leader for which the
 // cluster waits.
 func (r *Replica) checkProgress(monitor *progressMonitor, run *raftRun) {
-	monitor.raft = run
-	monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
 	now := time.Now()
+	monitor.raft = run
+	monitor.recordCheck(now, r.options.Heartbeat)
+	monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
 
 	pending := r.logWriteStart.Load() != nil || run.unapplied.Load() > 0
 	if d := monitor.stuckFor(now, r.Applied(), pending); d > 0 {
