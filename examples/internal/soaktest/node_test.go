@@ -116,22 +116,35 @@ func echo(_ context.Context, q chat.Question, a *chat.Answer) error {
 type usage struct {
 	ResidentMiB, HeapMiB, Goroutines, Descriptors float64
 
+	// FilesMiB and GoMiB are parts of the resident memory: the mapped files,
+	// such as the program, and all that the Go runtime holds. The rest is from
+	// malloc, which only Pebble calls.
+	FilesMiB, GoMiB float64
+
 	// Stacks counts the goroutines by the functions on their stacks.
 	Stacks map[string]int
 }
 
 func measureUsage() usage {
-	var size, residentPages int
-	must.Get(fmt.Sscan(string(must.Get(os.ReadFile("/proc/self/statm"))), &size, &residentPages))
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(heap)
+	var size, residentPages, filePages float64
+	must.Get(fmt.Sscan(string(must.Get(os.ReadFile("/proc/self/statm"))), &size, &residentPages, &filePages))
+	pageMiB := float64(os.Getpagesize()) / (1 << 20)
+
 	return usage{
-		ResidentMiB: float64(residentPages*os.Getpagesize()) / (1 << 20),
-		HeapMiB:     float64(heap[0].Value.Uint64()) / (1 << 20),
+		ResidentMiB: residentPages * pageMiB,
+		FilesMiB:    filePages * pageMiB,
+		GoMiB:       readMiB("/memory/classes/total:bytes") - readMiB("/memory/classes/heap/released:bytes"),
+		HeapMiB:     readMiB("/gc/heap/live:bytes"),
 		Goroutines:  float64(runtime.NumGoroutine()),
 		Descriptors: float64(len(must.Get(os.ReadDir("/proc/self/fd")))),
 		Stacks:      countStacks(),
 	}
+}
+
+func readMiB(metric string) float64 {
+	samples := []metrics.Sample{{Name: metric}}
+	metrics.Read(samples)
+	return float64(samples[0].Value.Uint64()) / (1 << 20)
 }
 
 func countStacks() map[string]int {

@@ -26,6 +26,9 @@ var resources = []struct {
 	allowance float64
 }{
 	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 20},
+	{"Of it, mapped files", func(u usage) float64 { return u.FilesMiB }, 4},
+	{"Of it, the Go runtime", func(u usage) float64 { return u.GoMiB }, 10},
+	{"Of it, Pebble's caches", func(u usage) float64 { return u.ResidentMiB - u.FilesMiB - u.GoMiB }, 10},
 	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 4},
 	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 60},
 	{"File descriptors", func(u usage) float64 { return u.Descriptors }, 10},
