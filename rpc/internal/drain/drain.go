@@ -26,7 +26,8 @@ import (
 
 const (
 	// closeTimeout limits the drain in Close. Together with the later steps, it
-	// stays below the 30 seconds after which Kubernetes kills a process.
+	// stays below the 30 seconds after which Kubernetes kills a process, unless
+	// [fsm.Machine.FinishBackup] has to retry the upload of the only copy.
 	closeTimeout = 20 * time.Second
 
 	// userTimeout is the time that users have to leave. File transfers end

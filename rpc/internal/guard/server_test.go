@@ -46,7 +46,7 @@ func TestServerOptions(t *testing.T) {
 		if settings[http2.SettingMaxHeaderListSize] != 16<<10 || settings[http2.SettingMaxConcurrentStreams] != 256 {
 			t.Errorf("the node allows %v", settings)
 		}
-		// SECURITY.md states that one connection can hold 341 MiB.
+		// DESIGN.md states that one connection can hold 341 MiB.
 		if window := deaf.settings[http2.SettingInitialWindowSize]; window*256>>20 != 341 {
 			t.Errorf("a stream has a window of %d bytes", window)
 		}

@@ -1,10 +1,18 @@
 // Package presence exchanges short-lived data between the nodes of a cluster:
 // the presence of accounts, and signals such as "typing". This data is not
 // worth a write to disk, so it bypasses the raft log. Each node streams its
-// data directly to every other server.
+// data directly to every other server, so it also works without a leader.
+// Gossip would not do, because its packets are small, unordered and slow.
 //
-// The package checks no permissions. DESIGN.md describes the times and the
-// limits.
+// An account has the highest presence that any node reports. A higher presence
+// takes effect immediately, and a lower one after [ResumeTime] or
+// [FailoverTime]. So a new stream of a node adds to its former stream, and does
+// not replace it: after a quick restart, all its users would appear offline.
+//
+// Each signal goes to all nodes, because reading the members of a room costs
+// more than a frame to a few nodes. The package checks no permissions. The node
+// that receives the call checks the sender, and each event stream checks sender
+// and receiver again just before it sends the signal.
 package presence
 
 import (

@@ -1,6 +1,6 @@
 // Package sink delivers committed events to the sinks of the application. Only
 // the leader delivers, and the position of each sink is part of the replicated
-// state, so that the next leader continues there. DESIGN.md of package
+// state, so that the next leader continues there. MESSAGES.md of package
 // internal/state describes how the events and the positions are stored.
 package sink
 
