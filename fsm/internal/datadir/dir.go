@@ -1,8 +1,16 @@
 // Package datadir opens the data directory of a node. The directory contains
 // the identity of the node and its cluster, the raft log, and the state with
-// its snapshots.
+// its snapshots:
 //
-// DESIGN.md describes the files, and the order in which they are created.
+//	node.json                 the [Identity], and a line with its SHA-256
+//	raft.db, raft.head, log/  the files of package raftlog, with the lock
+//	fsm/                      the state and the snapshots of package store
+//	restore/                  a second state, while the node restores a backup
+//
+// node.json is created last, and each change replaces it with a rename. If it
+// exists without a log, or a log with entries exists without it, the other one
+// was lost, and perhaps a vote too. [Open] rejects such a directory.
+//
 // Package fsm/offline checks and replaces the directories of stopped nodes.
 package datadir
 

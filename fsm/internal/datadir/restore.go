@@ -16,7 +16,7 @@ import (
 )
 
 // restoreDirName is the directory in which a running node prepares the state of
-// a restored cluster. DESIGN.md has the invariant.
+// a restored cluster. DESIGN.md of package restore has the invariant.
 const restoreDirName = "restore"
 
 func (d *Dir) restoreDir() string { return filepath.Join(d.path, restoreDirName) }

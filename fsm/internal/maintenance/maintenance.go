@@ -8,7 +8,8 @@
 //   - [Purge] removes deleted text from these files.
 //
 // The services are clients of the replica: they read the state and propose
-// commands, like the handlers of requests. DESIGN.md describes each of them.
+// commands, like the handlers of requests. DESIGN.md explains when deleted data
+// leaves the state, the bucket and the disks.
 package maintenance
 
 import (

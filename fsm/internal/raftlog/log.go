@@ -1,6 +1,6 @@
 // Package raftlog stores raft's log entries, term and vote on disk. It detects
 // corruption with checksums, and stops the node at the first disk operation
-// that fails or hangs.
+// that fails.
 //
 // A [Log] gives access to the data, also that of a stopped node. A [Storage]
 // adds what a running raft needs. DESIGN.md explains the layers between raft

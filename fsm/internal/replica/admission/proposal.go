@@ -5,7 +5,21 @@
 // delay or crowd out all others. On each node, a [Queue] therefore serves the
 // accounts round-robin and joins their commands into batches, one for each log
 // entry. On the leader, a [Limiter] then rejects the commands of accounts that
-// exceed their rate limits. DESIGN.md gives the reasons for the rules.
+// exceed their rate limits. It counts each command, also one that the state
+// then rejects.
+//
+// Each entry costs an fsync on several nodes. So the commands that arrive while
+// an entry is being committed share the next entry. Only read markers also wait
+// for a timer: they are two thirds of all commands, and no person waits for
+// them.
+//
+// Guests and new accounts cost nothing, so those of one address form a pool,
+// which has one turn and shared rate limits. A bot is the opposite case: all
+// its customers share its account, and one of them could silence it for the
+// others. So the rate limits of a bot count for each room.
+//
+// The quota is a rule of the state. The limit for low disks is here instead,
+// because the log needs space too.
 package admission
 
 import (
