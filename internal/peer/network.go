@@ -1,6 +1,16 @@
 // Package peer carries the traffic between the nodes of a cluster: raft,
 // gossip, and the calls of PeerService. All of it goes through package tunnel,
-// which authenticates and encrypts it. DESIGN.md explains the design.
+// which authenticates and encrypts it.
+//
+//   - [RaftTransport] only carries raft's messages. Package rafttransport
+//     checks them on both sides.
+//   - [GossipTransport] carries those of memberlist. memberlist is not hardened
+//     against malformed input, so it has no port of its own.
+//   - [Calls] has forwarded commands, reads, promises, joins and probes.
+//
+// Log entries, snapshots and backups have no deadline, and continue when their
+// connection breaks. All other traffic fails with its connection, and its
+// sender retries.
 package peer
 
 import (

@@ -132,7 +132,10 @@ func NewRaftTransport(
 	}
 }
 
-// EndBrokenTransfers fails the transfers that wait for a new tunnel.
+// EndBrokenTransfers fails the transfers that wait for a new tunnel, because
+// raft cannot vote while it waits for the rest of a snapshot. If the leader's
+// machine has vanished without a reset, the tunnel is not broken, and the
+// follower votes only after [tunnel.KeepaliveTimeout].
 func (r *RaftTransport) EndBrokenTransfers() { r.bulkLayer.conns.EndBroken() }
 
 // SetHeartbeatHandler does nothing, so that all heartbeats go through Consumer.
