@@ -214,9 +214,10 @@ sizes:
 		echo "| $$name | $$($(GO) version -m $$out | grep -c 'dep.*h1:') | $$plain | $$(mib) |"; \
 	done
 
-# rename changes the path of the Go module to MODULE, and the name of the npm package to NPM. It needs npm and perl.
+# rename changes the path of the Go module to MODULE, and the name of the npm package to NPM. Public comments then link to
+# the documents on GitHub, at MODULE or else at REPOSITORY. It needs npm and perl.
 rename:
-	.ci/rename '$(MODULE)' '$(NPM)'
+	.ci/rename '$(MODULE)' '$(NPM)' '$(REPOSITORY)'
 	git ls-files '*.go' | xargs gofmt -w
 	git ls-files '*go.mod' | xargs -n 1 $(GO) mod edit -fmt
 	cd rpc/web/js && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent format

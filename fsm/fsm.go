@@ -3,8 +3,8 @@
 // any version. The packages bucket and offline below it are for applications.
 //
 // [Storage] is the data directory, with the raft log and the state. [Machine]
-// runs raft on that storage, and uploads the continuous backup. README.md lists
-// the parts.
+// runs raft on that storage, and uploads the continuous backup. fsm/README.md
+// lists the parts.
 package fsm
 
 import (

@@ -2,7 +2,7 @@
 // need this package, because package chat sets it up for them, and its API can
 // change in any version. Their clients are in the packages client and admin.
 //
-// [Server] assembles the parts, which README.md lists. The methods of
+// [Server] assembles the parts, which rpc/README.md lists. The methods of
 // chat.Node document the methods of the same names.
 package rpc
 

@@ -9,7 +9,8 @@
 //	go run ./examples/bench -only chat -n 256 -cpuprofile /tmp/cpu send
 //
 // examples/docs/reference/benchmarks.md has the published figures with their
-// commands. DESIGN.md describes the parts, and how to add a profile.
+// commands. examples/bench/DESIGN.md describes the parts, and how to add a
+// profile.
 package main
 
 import (

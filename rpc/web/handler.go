@@ -3,7 +3,8 @@
 // because they call Handler or Serve of a chat.Node. Its API can change in any
 // version.
 //
-// examples/docs/reference/http.md has the routes, and DESIGN.md how they work.
+// examples/docs/reference/http.md has the routes, and rpc/web/DESIGN.md how
+// they work.
 package web
 
 import (

@@ -15,17 +15,20 @@ import (
 )
 
 // TestRename runs the first step of make rename in a copy of the repository. No
-// file may keep an old name, and a second run must restore all files.
+// file may keep an old name, public comments must link to the documents, and a
+// second run must restore all files.
 func TestRename(t *testing.T) {
 	heavy.Only(t)
 	const npm = "chat-client"
 	// The script rejects names that occur in a file, also in this one.
-	const newModule, newNPM = "a.example/" + "Renamed/v-talk", "@renamed/" + "v-talk"
+	const newModule, newNPM = "github.com/" + "Renamed/v-talk", "@renamed/" + "v-talk"
 
 	dir := t.TempDir()
 	before := map[string]string{}
 	for _, name := range listRepository(t) {
-		if text := readDocument(t, name); name == ".ci/rename" || strings.Contains(text, module) || strings.Contains(text, npm) {
+		text := readDocument(t, name)
+		hasName := strings.Contains(text, module) || strings.Contains(text, npm)
+		if hasName || name == ".ci/rename" || strings.HasSuffix(name, ".md") {
 			before[name] = text
 			writeFile(t, filepath.Join(dir, name), text)
 		}
@@ -56,6 +59,8 @@ func TestRename(t *testing.T) {
 
 	after, err := rename(newModule, newNPM)
 	assert.NoError(t, err)
+	assert.Contains(t, after["options.go"], "https://"+newModule+"/blob/HEAD/examples/docs/reference/hooks.md")
+	assert.Contains(t, after["rpc/rpc.go"], "https://"+newModule+"/blob/HEAD/rpc/README.md")
 	for name, text := range after {
 		if strings.Contains(text, module) || strings.Contains(text, npm) {
 			t.Errorf("%s keeps an old name", name)
