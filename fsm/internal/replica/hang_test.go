@@ -66,7 +66,7 @@ func TestReplica_Hangs(t *testing.T) {
 
 				unblock = hang()
 				synctest.Wait()
-				_ = n.replica.Close() // returns an error about the hanging write
+				_ = n.replica.GuardShutdown(n.replica.Close) // returns an error about the hanging write
 				unblock()
 				m.crash()
 				for _, f := range s.violations {

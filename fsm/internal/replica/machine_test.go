@@ -506,7 +506,7 @@ func (m *machine) shutdown(before func()) {
 		m.sim.net.Reset(m.addr, o.addr)
 	}
 	n.services.Close()
-	_ = n.replica.Close() // fails only after a disk fault
+	_ = n.replica.GuardShutdown(n.replica.Close) // fails only after a disk fault
 	before()
 
 	if err := errors.Join(n.calls.Stop(), n.tunnels.Close()); err != nil {

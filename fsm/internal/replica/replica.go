@@ -151,7 +151,7 @@ type Options struct {
 // watchDisk, the loops of the clock and of the leaderRecord, one for each batch
 // of commands, message to a follower and read in progress, and raft's own.
 // [Replica.Close] waits for them, except for those that hang in a disk
-// operation.
+// operation which the node has given up.
 type Replica struct {
 	options Options
 	log     *zap.Logger
@@ -289,10 +289,9 @@ func (r *Replica) Start() error {
 
 // Close shuts raft down and waits for all goroutines. Commands in flight
 // get a second to be committed. The node remains a server of its cluster. Close
-// can be called before [Replica.Start], and more than once.
-func (r *Replica) Close() error { return r.GuardShutdown(r.close) }
-
-func (r *Replica) close() error {
+// can be called before [Replica.Start], and more than once. It waits for a disk
+// that hangs, unless it runs within [Replica.GuardShutdown].
+func (r *Replica) Close() error {
 	r.mu.Lock()
 	if r.closed {
 		r.mu.Unlock()
