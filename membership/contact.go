@@ -95,11 +95,8 @@ func (m *Membership) reportPlaces(places map[string]string) {
 
 // contactServer calls a server and returns the new state of the contact.
 func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
-	ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
-	defer cancel()
-	s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
-	info, err := m.probeServer(ctx, s)
-	if err != nil || !m.isWorking(s, info) {
+	info, works := m.checkServer(m.ctx, s)
+	if !works {
 		c.unanswered++
 		c.caughtUpSince = time.Time{}
 		c.behindSince = time.Time{}
@@ -127,12 +124,18 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
 	return c
 }
 
-// isWorking reports whether the response to a probe comes from a server that
-// can store entries. A faulty node responds from memory, and must not keep a
+// checkServer calls a server at its newest address, and reports whether it can
+// store entries. A faulty node responds from memory, and must not keep a
 // standby from replacing it. The leader's own faults make it give way instead.
-func (m *Membership) isWorking(s nodeinfo.Server, response nodeinfo.Info) bool {
+func (m *Membership) checkServer(ctx context.Context, s nodeinfo.Server) (info nodeinfo.Info, works bool) {
+	s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
+	info, err := m.probeServer(ctx, s)
+	if err != nil || info.ServerID != s.ServerID {
+		return info, false
+	}
+
 	isSelf := s.ServerID == m.options.Self.ServerID
-	return response.ServerID == s.ServerID && (isSelf || !response.Faulty)
+	return info, isSelf || !info.Faulty
 }
 
 // lacksSpace reports whether the cluster must reject new data. That is the case

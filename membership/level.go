@@ -95,9 +95,8 @@ func (m *Membership) probeLevels(ctx context.Context, servers []nodeinfo.Server)
 			continue
 		}
 		calls.Go(func() {
-			s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
-			info, err := m.probeServer(ctx, s)
-			if err != nil || !m.isWorking(s, info) {
+			info, works := m.checkServer(ctx, s)
+			if !works {
 				return
 			}
 

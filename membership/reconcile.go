@@ -123,9 +123,8 @@ func (m *Membership) confirmQuorum(servers []serverState) error {
 	responses := make(chan bool, len(voters))
 	for _, s := range voters {
 		calls.Go(func() {
-			s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
-			info, err := m.probeServer(ctx, s.Server)
-			responses <- err == nil && m.isWorking(s.Server, info)
+			_, works := m.checkServer(ctx, s.Server)
+			responses <- works
 		})
 	}
 
