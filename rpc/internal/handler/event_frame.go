@@ -72,11 +72,11 @@ func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event)
 	case *chatpb.Event_Message:
 		m, _ := source.Object.(state.Message) // a plain text has no object
 		profiles.addProfiles(kind.Message, source.Account, m.MentionIDs)
-		e.addQuote(profiles)
+		e.event.QuotedMessage = e.readQuote(profiles, profiles.view.Quoted)
 	case *chatpb.Event_MessageChanged:
 		m := source.Object.(state.ChangedMessage)
 		profiles.addProfiles(kind.MessageChanged.Message, m.SenderID, m.MentionIDs)
-		e.addThreadReply(profiles)
+		e.event.ThreadReply = e.readQuote(profiles, profiles.view.ThreadReply)
 	case *chatpb.Event_AccountChanged:
 		s.markID(kind.AccountChanged)
 	}
@@ -85,28 +85,23 @@ func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event)
 	return e
 }
 
-func (e *frameEvent) addQuote(profiles *profileReader) {
-	quoted, ok, _ := profiles.view.Quoted(e.source) // the view keeps the error
+// readQuote returns the second message that an event carries, and records its
+// sender. It returns nil if find has no such message, or if it is too large.
+func (e *frameEvent) readQuote(
+	profiles *profileReader, find func(*state.Event) (state.Message, bool, error),
+) *chatpb.Message {
+	quoted, ok, _ := find(e.source) // the view keeps the error
 	if !ok {
-		return
+		return nil
 	}
 
-	if m := profiles.toMessage(quoted); proto.Size(m) <= maxQuoteBytes {
-		e.event.QuotedMessage = m
-		e.quotedSender = quoted.SenderID
-	}
-}
-
-func (e *frameEvent) addThreadReply(profiles *profileReader) {
-	reply, ok, _ := profiles.view.ThreadReply(e.source) // the view keeps the error
-	if !ok {
-		return
+	m := profiles.toMessage(quoted)
+	if proto.Size(m) > maxQuoteBytes {
+		return nil
 	}
 
-	if m := profiles.toMessage(reply); proto.Size(m) <= maxQuoteBytes {
-		e.event.ThreadReply = m
-		e.quotedSender = reply.SenderID
-	}
+	e.quotedSender = quoted.SenderID
+	return m
 }
 
 // appendVisible appends an event as the user of the stream sees it, if at all.
