@@ -8,7 +8,6 @@ import (
 
 	"example.com/chat/internal/base/background"
 	"example.com/chat/internal/base/chaterr"
-	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
@@ -112,7 +111,7 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 	return rejection == nil, nil
 }
 
-// RemovePushToken removes a push token from all sessions of a user.
+// RemovePushToken removes a push token of a user.
 func (s *Service) RemovePushToken(ctx context.Context, user, token string) error {
 	name, err := s.accountName("user", user)
 	if err := cmp.Or(err, checkSize("token", token, state.MaxPushToken)); err != nil {
@@ -125,15 +124,8 @@ func (s *Service) RemovePushToken(ctx context.Context, user, token string) error
 
 	// The command is idempotent, so it is retried during a change of the
 	// leader.
-	start := time.Now()
-	for {
-		_, err = s.options.Replica.Propose(background.Mark(ctx), c) // the state never rejects it
-		isRetryable := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
-		if !isRetryable || time.Since(start) > pushTokenRetryTime {
-			return err
-		}
-		if !wait.Sleep(ctx, 100*time.Millisecond) {
-			return err
-		}
-	}
+	return retryForLeader(ctx, pushTokenRetryTime, func() error {
+		_, err := s.options.Replica.Propose(background.Mark(ctx), c) // the state never rejects it
+		return err
+	})
 }
