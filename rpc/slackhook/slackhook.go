@@ -26,12 +26,12 @@
 package slackhook
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"path"
 	"regexp"
@@ -73,7 +73,7 @@ var validToken = regexp.MustCompile(`^[\w-]{26,}$`)
 
 type handler struct {
 	client *client.Client
-	logger *zap.Logger
+	logger *zap.Logger // may be nil
 
 	// hooks has the hashes of the tokens as keys, so that the duration of a
 	// lookup tells nothing about a token.
@@ -88,10 +88,10 @@ type route struct {
 // NewHandler returns a handler that sends each request as a message of the user
 // of c. It responds as Slack does: "ok" after the message is committed, and
 // otherwise a status with a word such as "invalid_payload". It logs the reason
-// if a request with a valid token fails; logger may be nil. NewHandler fails if
-// a token is invalid or is used twice.
+// if a request with a valid token fails: to logger, or to [slog.Default] if
+// logger is nil. NewHandler fails if a token is invalid or is used twice.
 func NewHandler(c *client.Client, logger *zap.Logger, hooks ...Hook) (http.Handler, error) {
-	h := &handler{client: c, logger: cmp.Or(logger, zap.NewNop()), hooks: map[[sha256.Size]byte]route{}}
+	h := &handler{client: c, logger: logger, hooks: map[[sha256.Size]byte]route{}}
 	for _, hook := range hooks {
 		key := sha256.Sum256([]byte(hook.Token))
 		if _, isUsed := h.hooks[key]; isUsed || hook.Token == c.Token() || !validToken.MatchString(hook.Token) {
@@ -118,7 +118,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		word = "invalid_method"
 	} else if err := h.send(r.Context(), hook, http.MaxBytesReader(w, r.Body, maxBodyBytes)); err != nil {
 		status, word = answerFor(err)
-		h.logger.Warn("webhook has failed", zap.String("hook", hook.Name), zap.Error(err))
+		h.logFailure(hook.Name, err)
 	}
 
 	if status == http.StatusTooManyRequests {
@@ -127,6 +127,16 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(status)
 	// Tools compare the whole body, so it has no line break.
 	_, _ = io.WriteString(w, word) // fails only if the tool has gone
+}
+
+// logFailure does not use package zaplog, which would link raft into a client.
+func (h *handler) logFailure(hookName string, err error) {
+	const message = "webhook has failed"
+	if h.logger == nil {
+		slog.Warn(message, "hook", hookName, "error", err)
+		return
+	}
+	h.logger.Warn(message, zap.String("hook", hookName), zap.Error(err))
 }
 
 func (h *handler) send(ctx context.Context, hook route, body io.Reader) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -204,6 +205,24 @@ func TestHandler_SlowBodies(t *testing.T) {
 			w.Close()
 		}
 	})
+}
+
+func TestNewHandler_NoLogger(t *testing.T) {
+	var output strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&output) // where the default logger of slog writes
+
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		var err error
+		f.handler, err = NewHandler(f.bot, nil, f.hook)
+		assert.NoError(t, err)
+		f.request("POST", f.hook.Token, strings.NewReader("<xml>"))
+	})
+
+	if want := "webhook has failed hook=ops"; !strings.Contains(output.String(), want) {
+		t.Errorf("got the log %q, want %q in it", &output, want)
+	}
 }
 
 func TestNewHandler_BadTokens(t *testing.T) {
