@@ -175,6 +175,9 @@ func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest)
 // Stream is [Client.PostAs] for a message whose text grows, such as the answer
 // of a language model. An empty sender posts without one. The caller must
 // close the writer, which [client.Client.Stream] describes.
+//
+// On a node that has just started, Stream waits within ctx until the node is
+// ready, unless d has an operation ID. A new ID needs the time of the cluster.
 func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d client.Draft) *client.MessageWriter {
 	if d.OperationID == "" {
 		d.OperationID = newOperationID(ctx, c.conn)

@@ -18,9 +18,9 @@ import (
 //	room, err := admin.New(c).EnsureRoom(ctx, admin.Room{Key: "order:1"})
 //
 // With one of chat.Options.HostKeys as the token, the client can do all that
-// the application can. Only backups and changes of the servers fail with
-// [client.ErrNotAllowed]. With the session of an operator, it has the rights of
-// that account. The nodes must serve chat.Node.RegisterAdmin.
+// the application can. Only backups and changes of the servers or the feature
+// level fail with [client.ErrNotAllowed]. With the session of an operator, it
+// has the rights of that account. The nodes must serve chat.Node.RegisterAdmin.
 func New(c *client.Client) *Client { return newClient(clientConn{c}) }
 
 // clientConn carries calls over a client for users.
