@@ -7,7 +7,7 @@ import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { displayName, renderAvatar, renderName } from "../core/person.ts";
 import { may, parentRoom } from "../core/room.ts";
-import { session } from "../core/session.ts";
+import { session, sleep } from "../core/session.ts";
 
 const maxShown = 6;
 
@@ -173,7 +173,7 @@ async function suggestMembers(key: string, word: string, signal: AbortSignal, sh
   const { client, mirror, user } = session;
   const room = parentRoom(key);
   if (!room) return;
-  await new Promise((resolve) => setTimeout(resolve, searchDelayMs));
+  await sleep(searchDelayMs);
 
   const everyone: Suggestion[] = [];
   if (may(room, "mentionEveryone") && "everyone".startsWith(word.toLowerCase())) {

@@ -68,7 +68,10 @@ const redrawInterval = 60_000;
 /** The milliseconds for which a logout waits for the removal of a push token. */
 const removalTimeout = 3000;
 
-/** sleep waits for some milliseconds. */
+/**
+ * sleep waits for some milliseconds. Unlike the sleep of the client, it does not
+ * end early when the network or the page returns, so it can serve as a timeout.
+ */
 export const sleep = (ms?: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
 
 /** retryDelay returns the milliseconds to wait after a number of failures. */

@@ -6,7 +6,7 @@ import { t } from "../core/locale.ts";
 import { openMenu, separator } from "../widgets/menu.ts";
 import { deviceItem } from "../account/notifications.ts";
 import { downloadData, editProfile, showBlocked } from "../account/privacy.ts";
-import { session } from "../core/session.ts";
+import { session, sleep } from "../core/session.ts";
 import { showSessions } from "../account/sessions.ts";
 
 /** The milliseconds for which a logout waits for ChatApp.beforeLogout. */
@@ -86,6 +86,6 @@ function confirmLogout(from: Element, app: ChatApp) {
 
 async function logOut(app: ChatApp) {
   const hook = (async () => app.beforeLogout?.())().catch(console.error);
-  await Promise.race([hook, new Promise((resolve) => setTimeout(resolve, hookTimeout))]);
+  await Promise.race([hook, sleep(hookTimeout)]);
   await session.logOut();
 }
