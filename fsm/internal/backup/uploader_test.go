@@ -479,7 +479,7 @@ func TestExpiry_EarlierClusters(t *testing.T) {
 }
 
 // A clock that is far ahead for some time deletes nothing early, and its base
-// does not stay for ever.
+// does not stay forever.
 func TestExpiry_WrongClock(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.change(func() { c.clock = 1000 * time.Hour })

@@ -72,7 +72,7 @@ func startCall(ctx context.Context, method string, options ...trace.SpanStartOpt
 func IsRecorded(ctx context.Context) bool { return ctx.Value(tracerKey{}) != nil }
 
 // StartStep begins the span of a step. It does nothing outside of a recorded
-// call, or the span of a subscription would collect steps for ever.
+// call, or the span of a subscription would collect steps forever.
 func StartStep(ctx context.Context, name string) (context.Context, Span) {
 	tracer, ok := ctx.Value(tracerKey{}).(trace.Tracer)
 	if !ok {

@@ -4,7 +4,7 @@ import "testing"
 
 // TestClient_RetriedChangePassword: the retry of a finished change returns the
 // token that the client has. When this session ends later, the client must not
-// retry with the same token for ever.
+// retry with the same token forever.
 func TestClient_RetriedChangePassword(t *testing.T) {
 	pages.enter(t)
 	ann := register(t, "ann")
