@@ -156,14 +156,26 @@ type probeGoal struct{ user, room, key, name, file string }
 // company. It expects the same responses as for names that do not exist, and
 // neither an event nor a notification in that company.
 func TestReach_AllMethods(t *testing.T) {
-	for _, usersStart := range []bool{false, true} {
-		t.Run(fmt.Sprint("UsersStartConversations=", usersStart), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { probeAllMethods(t, usersStart) })
+	// Users read the errors of a hook, which may repeat what the hook has seen.
+	closeRooms := func(_ context.Context, a chat.Action) error {
+		if a.User == "joe" && a.RoomID != "" && a.RoomName != "own" {
+			return fmt.Errorf("%s is closed", a.RoomName)
+		}
+		return nil
+	}
+
+	for name, configure := range map[string]func(*chat.Options){
+		"default":                 func(*chat.Options) {},
+		"UsersStartConversations": func(o *chat.Options) { o.UsersStartConversations = true },
+		"Authorizer":              func(o *chat.Options) { o.Authorizer = closeRooms },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { probeAllMethods(t, configure) })
 		})
 	}
 }
 
-func probeAllMethods(t *testing.T, usersStart bool) {
+func probeAllMethods(t *testing.T, configure func(*chat.Options)) {
 	ctx := t.Context()
 	checkRecipients := func(ctx context.Context, node *chat.Node, events []chat.Event) error {
 		for _, e := range events {
@@ -176,7 +188,7 @@ func probeAllMethods(t *testing.T, usersStart bool) {
 		return nil
 	}
 	c := newCompanies(t, func(o *chat.Options) {
-		o.UsersStartConversations = usersStart
+		configure(o)
 		o.Sinks = map[string]chat.Sink{"push": {Deliver: checkRecipients}}
 	})
 

@@ -175,6 +175,9 @@ func (s *Service) newAction(ctx context.Context, method string, req any) (Action
 		}
 	}
 
+	if err := s.requireKnownRoom(ctx, a.RoomID); err != nil {
+		return a, err
+	}
 	err := s.completeAction(ctx, &a)
 	return a, err
 }

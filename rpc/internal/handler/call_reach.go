@@ -115,6 +115,32 @@ func (s *Service) hideNotMember(ctx context.Context, err error) error {
 	return err
 }
 
+// requireKnownRoom returns ErrNoSuchRoom for a room that is hidden from the
+// caller, or missing. It runs before the hooks, because their errors could
+// reveal the room, or repeat its key. A former member knows the room, and a
+// retry of such a member must get its first result.
+func (s *Service) requireKnownRoom(ctx context.Context, roomID string) error {
+	id, _ := parseRoomID(roomID) // the handler returns the error
+	_, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller)
+	if id == 0 || isAdminCall {
+		return nil
+	}
+
+	account := callerFromContext(ctx).Account
+	return s.withViewOfRooms(ctx, func(v *state.View) error {
+		room, _ := v.Parent(id) // the view keeps the error
+		if knows, err := v.KnowsRoom(account, room); knows || err != nil {
+			return err
+		}
+		if s.callerReach(ctx) != reachEverybody {
+			return chaterr.ErrNoSuchRoom
+		}
+
+		_, err := v.VisibleRoom(account, room)
+		return err
+	})
+}
+
 // checkReach rejects a request that starts a conversation, or names a user,
 // beyond the caller's reach. It runs before the hooks, so that their responses
 // cannot reveal a hidden user either.
