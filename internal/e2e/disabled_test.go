@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/alecthomas/assert/v2"
 
@@ -86,4 +87,19 @@ func TestDisabled_KeepsSuppliedName(t *testing.T) {
 			assert.Equal(t, "Former user", must.Get(c.joe.Accounts(ctx, "u2"))[0].DisplayName)
 		})
 	}
+}
+
+// TestDisabled_IsOffline: the end of a stream usually leaves its user online for
+// a while, because the client may resume. A disabled user cannot.
+func TestDisabled_IsOffline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanies(t, func(*chat.Options) {})
+		must.Get(c.Client("u2").Subscribe(t.Context(), client.SubscribeOptions{}))
+		seen := recordPresence(t, c.joe, "u2")
+		time.Sleep(time.Second)
+
+		must.Get(c.Leader().Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "u2", Disabled: new(true)}))
+		time.Sleep(time.Second)
+		seen.expect([]string{"u2"}, client.Online, client.Offline)
+	})
 }

@@ -138,7 +138,12 @@ func (s *Service) readPresence(v *state.View, viewer *state.Viewer, account uint
 		return visiblePresence{}, err
 	}
 
-	switch p, lastOnlineMS := s.options.Signals.Presence(account); p {
+	p, lastOnlineMS := s.options.Signals.Presence(account)
+	if a.Disabled { // its streams have ended, and cannot resume
+		p = nodeinfo.Offline
+	}
+
+	switch p {
 	case nodeinfo.Online:
 		return visiblePresence{state: chatpb.PresenceState_PRESENCE_STATE_ONLINE}, nil
 	case nodeinfo.Away:
