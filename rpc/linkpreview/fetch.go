@@ -1,6 +1,7 @@
 package linkpreview
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -14,12 +15,17 @@ import (
 	"strings"
 
 	"code.dny.dev/ssrf"
+	"golang.org/x/net/publicsuffix"
 )
 
 const (
 	maxBodyBytes   = 1 << 20 // after decompression
 	maxHeaderBytes = 64 << 10
 	maxRedirects   = 5
+
+	// maxConnBytes limits what a site sends. Empty blocks of gzip decompress to
+	// nothing, and would otherwise occupy a CPU until the timeout.
+	maxConnBytes = maxHeaderBytes + maxBodyBytes
 
 	// Some sites send their title without scripts only to a "bot".
 	userAgent = "Mozilla/5.0 (compatible; link preview bot)"
@@ -60,7 +66,25 @@ func fetchPage(ctx context.Context, dial dialFunc, link *url.URL) (_ page, err e
 		return page{}, errors.New("the link does not lead to HTML")
 	}
 
-	return parsePage(io.LimitReader(response.Body, maxBodyBytes), contentType)
+	p, err := parsePage(io.LimitReader(response.Body, maxBodyBytes), contentType)
+	if err != nil {
+		return page{}, err
+	}
+
+	// A preview shows the host of its link. With an open redirect there, anybody
+	// could put a title beside that host.
+	if author := domainOf(response.Request.URL); author != domainOf(link) {
+		p.title = clean(author+": "+p.title, maxTitleBytes)
+	}
+	return p, nil
+}
+
+// domainOf returns the part of a link's host that its owner has registered, such
+// as example.co.uk. It returns the whole host if there is no such part.
+func domainOf(link *url.URL) string {
+	host := strings.TrimSuffix(link.Hostname(), ".")
+	domain, _ := publicsuffix.EffectiveTLDPlusOne(host) // empty after an error
+	return cmp.Or(domain, host)
 }
 
 // followRedirects requests a link, and returns the first response that is no
@@ -99,13 +123,23 @@ func newTransport(ctx context.Context, dial dialFunc) *http.Transport {
 		MaxResponseHeaderBytes: maxHeaderBytes,
 		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
 			conn, err := dial(ctx, network, address)
-			if err == nil {
-				context.AfterFunc(ctx, func() { _ = conn.Close() }) // it may be closed already
+			if err != nil {
+				return nil, err
 			}
-			return conn, err
+
+			context.AfterFunc(ctx, func() { _ = conn.Close() }) // it may be closed already
+			return limitedConn{conn, io.LimitReader(conn, maxConnBytes)}, nil
 		},
 	}
 }
+
+// limitedConn is a connection that is read through a limit.
+type limitedConn struct {
+	net.Conn
+	limited io.Reader
+}
+
+func (c limitedConn) Read(p []byte) (int, error) { return c.limited.Read(p) }
 
 // describeError returns the reason of a failed fetch for the log. It omits the
 // host name, which is part of a message, and what net/http quotes of a response.

@@ -100,6 +100,15 @@ func TestFetchPage_Responses(t *testing.T) {
 			_ = z.Close()
 		}
 	}
+	emptyBlocks := func(w http.ResponseWriter, _ *http.Request) {
+		const block = "\x00\x00\x00\xff\xff"
+		w.Header().Set("Content-Encoding", "gzip")
+		z := gzip.NewWriter(w)
+		_ = z.Flush()
+		write(w, strings.Repeat(block, 2*maxBodyBytes/len(block)))
+		write(z, title)
+		_ = z.Close()
+	}
 	redirect := func(times int, host string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			assert.Equal(t, "", r.Referer()+r.Header.Get("Cookie"))
@@ -127,6 +136,7 @@ func TestFetchPage_Responses(t *testing.T) {
 		"slow after a title": {stall(title), "found"},
 		"at the limit":       {compress(maxBodyBytes - len(title)), "found"},
 		"gzip bomb":          {compress(maxBodyBytes), "no title"},
+		"empty gzip blocks":  {emptyBlocks, "unexpected EOF"},
 		"redirects":          {redirect(maxRedirects, "http://b.org"), "found"},
 		"too many redirects": {redirect(maxRedirects+1, "http://b.org"), "more than 5"},
 		"credentials":        {redirect(1, "http://ann:secret@b.org"), "credentials"},
@@ -154,6 +164,30 @@ func TestFetchPage_Responses(t *testing.T) {
 				time.Sleep(timeout) // until the handler has ended
 			})
 		})
+	}
+}
+
+// TestFetchPage_OpenRedirect: a preview shows the host of its link, so a site
+// with an open redirect must not lend that host to the title of another site.
+func TestFetchPage_OpenRedirect(t *testing.T) {
+	site := startSite(t, func(w http.ResponseWriter, r *http.Request) {
+		if to := r.FormValue("to"); to != "" {
+			http.Redirect(w, r, "http://"+to, http.StatusFound)
+		}
+		_, _ = io.WriteString(w, "<title>Log in</title>")
+	})
+
+	for to, want := range map[string]string{
+		"www.bank.co.uk":         "Log in",
+		"evil.co.uk":             "evil.co.uk: Log in",
+		"bank.co.uk.evil.com":    "evil.com: Log in",
+		"evil.com.":              "evil.com: Log in",
+		"93.184.216.34":          "93.184.216.34: Log in",
+		"a.org/?to=m.bank.co.uk": "Log in",
+	} {
+		got, err := fetchPage(t.Context(), site.dial, firstLink("http://bank.co.uk/?to="+to))
+		assert.NoError(t, err)
+		assert.Equal(t, want, got.title, to)
 	}
 }
 
