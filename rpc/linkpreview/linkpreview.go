@@ -80,13 +80,16 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 // whether somebody else has sent the same link.
 type cacheKey struct{ user, link string }
 
+// cachedPage has a timer that removes it. Otherwise a quiet node would keep the
+// links of deleted messages and of erased users.
 type cachedPage struct {
 	page
-	fetchTime time.Time
+	expiry *time.Timer
 }
 
 func newPreviewer(hook chat.BeforeCommit, logger *zap.Logger, dial dialFunc) *previewer {
-	cache, _ := lru.New[cacheKey, cachedPage](cacheSize) // fails only for a size below 1
+	stopTimer := func(_ cacheKey, c cachedPage) { c.expiry.Stop() }
+	cache, _ := lru.NewWithEvict(cacheSize, stopTimer) // fails only for a size below 1
 	return &previewer{
 		hook:    hook,
 		log:     cmp.Or(logger, zap.NewNop()),
@@ -150,7 +153,7 @@ func wantsPreview(a chat.Action, d *client.Draft) bool {
 // limits. After a failure, it returns the zero page.
 func (p *previewer) loadPage(ctx context.Context, user string, link *url.URL) page {
 	key := cacheKey{user, link.String()}
-	if cached, ok := p.cache.Get(key); ok && time.Since(cached.fetchTime) < cacheTime {
+	if cached, ok := p.cache.Get(key); ok {
 		return cached.page
 	}
 
@@ -178,6 +181,7 @@ func (p *previewer) loadPage(ctx context.Context, user string, link *url.URL) pa
 		return page{}
 	}
 
-	p.cache.Add(key, cachedPage{fetched, time.Now()})
+	expiry := time.AfterFunc(cacheTime, func() { p.cache.Remove(key) })
+	p.cache.Add(key, cachedPage{fetched, expiry})
 	return fetched
 }

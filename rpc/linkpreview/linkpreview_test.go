@@ -20,6 +20,7 @@ import (
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -107,7 +108,7 @@ func TestWrap(t *testing.T) {
 		// A retry succeeds, although the page has changed meanwhile.
 		draft := client.Draft{Text: "http://a.org/retry", OperationID: ann.NewOperationID()}
 		first := send(draft)
-		time.Sleep(cacheTime)
+		time.Sleep(cacheTime + time.Second)
 		retry := send(draft)
 		assert.Equal(t, first.Seq, retry.Seq)
 		expect(retry, preview("http://a.org/retry", "/retry 3"))
@@ -138,6 +139,43 @@ func TestWrap(t *testing.T) {
 		must.Get(ben.JoinRoom(ctx, "room"))
 		receipt := must.Get(ben.Send(ctx, to, client.Draft{Text: "http://a.org/later"}))
 		expect(must.Get(ben.Messages(ctx, room.ID, receipt.Seq))[0], preview("http://a.org/later", "/later 27"))
+	})
+}
+
+// TestWrap_Erasure expects a preview in the export of its sender, and nothing of
+// it after an erasure: not in the room, the search, or the cache.
+func TestWrap_Erasure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		site := startSite(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprint(w, "<title>clinic</title>") })
+		p := newPreviewer(nil, nil, site.dial)
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.BeforeCommit = p.beforeCommit }))
+		ann := c.Client("ann")
+		ben := c.Client("ben")
+		room := must.Get(ben.CreateRoom(ctx, "room"))
+		must.Get(ann.JoinRoom(ctx, "room"))
+		receipt := must.Get(ann.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "http://a.org/"}))
+		search := func() (matches int) {
+			for _, err := range ben.Search(ctx, "clinic", client.SearchQuery{}) {
+				must.Do(err)
+				matches++
+			}
+			return matches
+		}
+
+		var export strings.Builder
+		must.Do(ann.Export(ctx, &export))
+		assert.Contains(t, export.String(), "clinic")
+		assert.Equal(t, 1, search())
+
+		must.Get(c.Leader().Admin().DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+		time.Sleep(2 * time.Minute)
+		assert.Zero(t, must.Get(ben.Messages(ctx, room.ID, receipt.Seq))[0].Attachments)
+		assert.Equal(t, 0, search())
+
+		c.Leader().Stop() // which makes the hour cheap
+		time.Sleep(cacheTime)
+		assert.Zero(t, p.cache.Keys())
 	})
 }
 
