@@ -46,7 +46,10 @@ for (const [url, method, options, want] of cases) {
   });
 }
 
-test("a call with cookies names its user, so that the node can reject those of another user", async () => {
-  const { headers } = await firstRequest({ endpoints: ["https://node.example"], user: "zoë" }, calls.getOwnAccount);
-  assert.equal(headers.get("Chat-User"), "zo%C3%AB");
+test("a call names its user, so that the node can reject the cookies or the token of another user", async () => {
+  for (const token of [undefined, "secret", () => "secret"]) {
+    const options = { endpoints: ["https://node.example"], user: "zoë", token };
+    const { headers } = await firstRequest(options, calls.getOwnAccount);
+    assert.equal(headers.get("Chat-User"), "zo%C3%AB");
+  }
 });

@@ -57,7 +57,7 @@ export interface Options {
   token?: string | TokenFunction;
 
   /**
-   * The name of the user whom the cookies or the token function authenticate.
+   * The name of the user whom the cookies or the token authenticate.
    *
    * All tabs share the cookies, so a login in another tab can change the user
    * of this page. If the name is set, calls then fail with UNAUTHENTICATED. The

@@ -114,7 +114,7 @@ export class Session {
   headers(token: string, init?: HeadersInit): Headers {
     const h = new Headers(init);
     if (token) h.set("Authorization", `Bearer ${token}`);
-    if (this.user && (!token || this.source)) h.set("Chat-User", encodeURIComponent(this.user));
+    if (this.user) h.set("Chat-User", encodeURIComponent(this.user));
     if (this.#lastIndex && !h.has("Chat-Consistency")) h.set("Chat-Index", String(this.#lastIndex));
     return h;
   }
