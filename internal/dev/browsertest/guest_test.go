@@ -72,6 +72,29 @@ func TestGuest_ChangeOfUser(t *testing.T) {
 	tab.expect(`hasSeen`, "false")
 }
 
+// TestGuest_OldTab: the next user logs in while a tab of the previous user is
+// open. That tab must neither continue, nor remove the files of the next user.
+func TestGuest_OldTab(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(nil))
+	old := s.open(s.newKeyRoom("Room of ada", s.newUserNamed("ada")).tag(),
+		pageOptions{config: `{ user: "ada" }`, script: `document.cookie = "user=ada; path=/"`})
+	old.waitFor(`ui.session.mirror?.state === "live"`)
+
+	tab := s.open(s.newKeyRoom("Room of ben", s.newUserNamed("ben")).tag(),
+		pageOptions{profile: old.profile(), script: `document.cookie = "user=ben; path=/"`})
+	old.waitFor(`ui.session.state === "loggedOut"`)
+
+	tab.willChoose(`new File(["private"], "diary.txt")`)
+	tab.click("button", "Attach files")
+	const hasFile = `Object.values(localStorage).some((text) => text.includes("diary.txt"))`
+	old.waitFor(hasFile)
+
+	old.setHidden(false) // which tries the session again
+	old.waitFor(`ui.session.state === "loggedOut"`)
+	old.expect(hasFile, "true")
+}
+
 // TestGuest_UserChangesDuringUpload: the message of the first user is not sent.
 func TestGuest_UserChangesDuringUpload(t *testing.T) {
 	pages.enter(t)

@@ -38,7 +38,6 @@ export class LocalFiles {
   #known = new Set<string>(); // the URIs that may have to be removed
   #timer?: ReturnType<typeof setTimeout>;
 
-  /** The constructor removes the files of all other users. */
   constructor(user: string, texts: Store, signal: AbortSignal) {
     this.#user = user;
     this.#texts = texts;
@@ -48,7 +47,6 @@ export class LocalFiles {
       if (file.user === user) this.#store(uri);
       else added.delete(uri);
     }
-    for (const other of usersWithTexts()) if (other !== user) markFilesLost(other);
     this.#findStored().catch(() => {});
     addEventListener("storage", (e) => this.#followOtherTab(e), { signal });
   }
@@ -67,6 +65,15 @@ export class LocalFiles {
     const content = contents.get(file) ?? added.get(file.uri)?.content;
     if (content && (await isReadable(content))) return content;
     return (await this.#use((store) => get<Blob>(file.uri, store))) ?? content;
+  }
+
+  /** removeOthers removes the files of all other users. It never fails. */
+  async removeOthers() {
+    for (const user of usersWithTexts()) if (user !== this.#user) markFilesLost(user);
+
+    const users = await listUsers().catch(() => []);
+    if (this.#signal.aborted) return;
+    for (const user of users) if (user !== this.#user) removeStoredFiles(user);
   }
 
   /** isAtRisk reports whether the end of the page would lose a file. */
@@ -112,8 +119,6 @@ export class LocalFiles {
   /** #findStored looks for the files that earlier pages have left. */
   async #findStored() {
     const users = await listUsers();
-    if (this.#signal.aborted) return;
-    for (const user of users) if (user !== this.#user) removeStoredFiles(user);
     if (!users.includes(this.#user)) return;
 
     for (const uri of (await this.#use(keys<string>)) ?? []) this.#known.add(uri);

@@ -77,8 +77,11 @@ export const sleep = (ms?: number) => new Promise<undefined>((resolve) => setTim
 /** retryDelay returns the milliseconds to wait after a number of failures. */
 export const retryDelay = (failures: number) => Math.min(1000 * 2 ** failures, 30_000) * (1 + Math.random() / 2);
 
-/** The channel on which the tabs tell each other who has logged out. */
-const logoutChannel = "chat logout";
+/** The channel on which the tabs send each other a TabMessage. */
+const tabChannel = "chat users";
+
+/** TabMessage says that a user has opened the chat, or else has logged out. */
+type TabMessage = { user: string; isPresent?: boolean };
 
 /**
  * Session is the connection that all elements of a page share. It starts when
@@ -143,7 +146,7 @@ class Session {
   #hasHostAccounts = false;
   #closed = new AbortController(); // ends the work of the last #connect
   #token = ""; // of the stored login that this tab uses
-  #logouts?: BroadcastChannel;
+  #tabs?: BroadcastChannel;
   #closings = 0; // counts the calls of #close
   #confirmation?: Promise<void>; // that has not begun yet
   #reconfiguration?: Promise<void>; // asks for the user of a new configuration
@@ -338,9 +341,9 @@ class Session {
     if (login) writeLogin();
     this.#forget(user);
 
-    const channel = this.#logouts ?? new BroadcastChannel(logoutChannel);
-    channel.postMessage(user);
-    if (!this.#logouts) channel.close();
+    const channel = this.#tabs ?? new BroadcastChannel(tabChannel);
+    channel.postMessage({ user } satisfies TabMessage);
+    if (!this.#tabs) channel.close();
 
     if (!login) return removal;
 
@@ -371,12 +374,20 @@ class Session {
       if (key === loginKey || key === null) this.#followLogin();
     });
 
-    this.#logouts = new BroadcastChannel(logoutChannel);
-    this.#logouts.onmessage = ({ data: user }) => {
-      if (this.#token && readLogin())
-        this.#followLogin(); // which may be a newer login
-      else if (!user || user === this.user) this.#forget(user);
-    };
+    this.#tabs = new BroadcastChannel(tabChannel);
+    this.#tabs.onmessage = ({ data }) => this.#followTab(data);
+  }
+
+  /** #followTab handles a change of the user in another tab. */
+  #followTab({ user, isPresent }: TabMessage) {
+    if (isPresent) {
+      // An open stream outlives its cookie, and would alert the next user.
+      if (this.state === "open" && user !== this.user) void this.confirmUser();
+      return;
+    }
+
+    if (this.#token && readLogin()) return this.#followLogin(); // which may be a newer login
+    if (!user || user === this.user) this.#forget(user);
   }
 
   /** #catchUp looks for the changes that no event reports to a hidden page. */
@@ -441,7 +452,6 @@ class Session {
   #open(user: string, signal: AbortSignal) {
     this.user = user;
     this.storage = localStore(user, signal);
-    void endPushOfOthers(user);
 
     const rescued = this.#rescued?.user === user ? this.#rescued.texts : [];
     for (const [key, text] of rescued) this.storage.setItem(key, this.storage.getItem(key) ?? text);
@@ -453,10 +463,16 @@ class Session {
     const mirror = new Mirror(this.client, { user, storage: this.storage, upload: this.upload });
     const limiter = new DrawLimiter(mirror, this.notify);
     let cluster: string | undefined;
+    let isAccepted = false;
     mirror.subscribe((event) => {
       // A restore may have changed the settings.
       if (cluster && cluster !== mirror.checkpoint?.cluster) void this.#loadSettings();
       cluster = mirror.checkpoint?.cluster;
+      if (!isAccepted && mirror.state !== "loading" && mirror.state !== "ended") {
+        isAccepted = true;
+        this.#displaceOthers();
+      }
+
       files.removeUnusedSoon();
       if (mirror.state === "live") this.#failures = 0;
 
@@ -468,6 +484,17 @@ class Session {
     this.mirror = mirror;
     this.state = "open";
     this.notify();
+  }
+
+  /**
+   * #displaceOthers ends what earlier users have left in this browser. It must
+   * wait until a node has accepted the user. Otherwise an old tab, whose
+   * configuration names an earlier user, would displace the present one.
+   */
+  #displaceOthers() {
+    void this.files.removeOthers();
+    void endPushOfOthers(this.user);
+    this.#tabs?.postMessage({ user: this.user, isPresent: true } satisfies TabMessage);
   }
 
   /**
