@@ -39,10 +39,13 @@ func (r *Replica) startRaft() error {
 
 	done := make(chan error, 1)
 	go func() {
-		err := errors.New("raft did not start")
+		var err error
 		defer func() {
 			if p := recover(); p != nil {
 				err = fmt.Errorf("%w: %v", chaterr.ErrCorrupt, p)
+			}
+			if err == nil && run.Raft == nil { // the storage has ended the goroutine
+				err = errors.New("raft did not start")
 			}
 			done <- err
 		}()
