@@ -2,11 +2,15 @@ package replica
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
+	"go.uber.org/zap/zaptest/observer"
 
 	"example.com/chat/internal/dev/must"
 )
@@ -78,13 +82,20 @@ func TestReplica_Hangs(t *testing.T) {
 }
 
 // TestReplica_LeaderLogHangs checks that a leader whose log hangs gives way
-// after StallTimeout, however long DiskTimeout is.
+// after StallTimeout, however long DiskTimeout is, and even if its logger hangs.
 func TestReplica_LeaderLogHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
 		s.configure = func(o *Options) {
 			o.StallTimeout = 3 * time.Second
 			o.DiskTimeout = time.Hour
+			core, _ := observer.New(zap.ErrorLevel)
+			o.Logger = zap.New(core, zap.Hooks(func(e zapcore.Entry) error {
+				if strings.HasSuffix(e.Message, "stepping down") {
+					time.Sleep(10 * time.Second)
+				}
+				return nil
+			}))
 		}
 		s.run()
 		l := startLoad(s, 0)

@@ -102,7 +102,9 @@ func (run *raftRun) followersHad(entry *raft.Log, at time.Time) bool {
 	return confirmed > voters/2
 }
 
-// stepDown makes the leader give way, if there is another voter.
+// stepDown makes the leader give way, if there is another voter. Raft keeps a
+// node whose disk hangs in the state of a leader, so stepDown runs again while
+// that lasts. That also gives an election that has failed another chance.
 func (r *Replica) stepDown(run *raftRun, message string, faultyFor time.Duration) {
 	servers, _, _ := r.Servers() // none after raft was shut down
 	isOtherVoter := func(s nodeinfo.Server) bool { return s.Voter && s.ServerID != r.options.ServerID }
@@ -110,9 +112,10 @@ func (r *Replica) stepDown(run *raftRun, message string, faultyFor time.Duration
 		return
 	}
 
-	r.log.Error(message, zap.Duration("for", faultyFor))
 	r.RecordFailedLeadership()
 	run.transport.Mute(stepDownHeartbeats * r.options.Heartbeat)
+	// This comes last, because the logger may write to the disk that hangs.
+	r.log.Error(message, zap.Duration("for", faultyFor))
 }
 
 // stepDownHeartbeats is the time, in heartbeat timeouts, that the other voters
