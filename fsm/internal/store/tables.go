@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -32,10 +31,10 @@ func sendTable(w io.Writer, f vfs.File, size int64) error {
 	for err == nil {
 		err = t.forward()
 	}
-	if errors.Is(err, io.EOF) {
-		return nil
+	if t.bufOffset < size { // a short file or a closed stream also gives io.EOF
+		return err
 	}
-	return err
+	return nil
 }
 
 // validateBlocks reads all blocks of a table, in file order, and verifies their

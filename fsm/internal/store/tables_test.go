@@ -95,20 +95,20 @@ func TestSendTable_Corrupt(t *testing.T) {
 	}
 }
 
-// An error of the writer does not count as corruption.
+// An error of the writer counts neither as corruption nor, if it is the io.EOF
+// of a closed stream, as the end of the table.
 func TestSendTable_WriteError(t *testing.T) {
 	b := buildTable(t, 5000, 300)
 	for accepted := range 1 + len(b)/copyBufferSize {
-		errWriter := errors.New("writer is full")
 		n := 0
 		w := writerFunc(func(p []byte) (int, error) {
 			n += len(p)
 			if n > accepted*copyBufferSize {
-				return 0, errWriter
+				return 0, io.EOF
 			}
 			return len(p), nil
 		})
-		if err := sendTableBytes(t, b, w); !errors.Is(err, errWriter) || errors.Is(err, chaterr.ErrCorrupt) {
+		if err := sendTableBytes(t, b, w); !errors.Is(err, io.EOF) || errors.Is(err, chaterr.ErrCorrupt) {
 			t.Errorf("error after %d parts: %v", accepted, err)
 		}
 	}
