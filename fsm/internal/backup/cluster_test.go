@@ -87,8 +87,9 @@ func (c *fakeCluster) stop() {
 
 func (c *fakeCluster) startNode() *fakeNode {
 	n := &fakeNode{Memory: c.bucket, cluster: c}
+	keys := NewKeyGuard(KeyGuardOptions{Read: func() (ClusterKey, error) { return ClusterKey{}, nil }})
 	n.uploader = NewUploader(Options{
-		Bucket:     n,
+		Bucket:     keys.Bucket(n),
 		Replica:    n,
 		State:      n,
 		Logger:     zap.NewNop(),

@@ -24,8 +24,8 @@ func isEncryptedKey(key string) bool { return strings.HasPrefix(key, Prefix) }
 
 // WithKeys returns a bucket that decrypts the objects of backups, and encrypts
 // them with the current key. Its Open fails with chaterr.ErrBackupKey if keys
-// lacks the key of an object, and with chaterr.ErrCorrupt if the object is not
-// authentic.
+// lacks the key of an object, with chaterr.ErrCorrupt if the object is not
+// authentic, and with chaterr.ErrUpgradeNeeded if its format is unknown.
 func WithKeys(b bucket.Bucket, keys backupkey.Ring) bucket.Bucket { return keyedBucket{b, keys} }
 
 type keyedBucket struct {
@@ -58,6 +58,9 @@ func (b keyedBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, e
 	if err == nil {
 		data, err = decryptObject(b.keys, key, data)
 	}
+	if err == nil {
+		err = checkFormat(key, data)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +68,7 @@ func (b keyedBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, e
 }
 
 // decryptObject returns the object inside an encrypted one. Corrupt data and
-// unknown formats stay as they are, for getObject to reject.
+// unknown formats stay as they are.
 func decryptObject(keys backupkey.Ring, key string, data []byte) ([]byte, error) {
 	body, intact := cutChecksum(key, data)
 	switch {

@@ -197,12 +197,12 @@ func (b guardedBucket) Put(ctx context.Context, key string, r io.Reader, size in
 	return keyedBucket{b.OwnedBucket, b.guard.options.Keys}.putWith(ctx, k.Fingerprint, key, r, size)
 }
 
-// Open also reports a wrong key as corruption. A node reads only the newest
-// base and the log after it, where such an object is forged, and a new base
-// helps.
+// Open also reports a wrong key and an unknown format as corruption. A node reads
+// only the newest base and the log after it, and knows each format of its
+// cluster's level. So such an object is forged, and a new base helps.
 func (b guardedBucket) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
 	r, err := WithKeys(b.OwnedBucket, b.guard.options.Keys).Open(ctx, key)
-	if errors.Is(err, chaterr.ErrBackupKey) {
+	if errors.Is(err, chaterr.ErrBackupKey) || errors.Is(err, chaterr.ErrUpgradeNeeded) {
 		err = fmt.Errorf("%w: %w", chaterr.ErrCorrupt, err)
 	}
 	return r, err

@@ -112,15 +112,27 @@ func getObject(ctx context.Context, b bucket.Bucket, key string) ([]byte, error)
 		return nil, fmt.Errorf("read object %s: %w", key, err)
 	}
 
+	if err := checkFormat(key, data); err != nil {
+		return nil, fmt.Errorf("read object %s: %w", key, err)
+	}
 	data, intact := cutChecksum(key, data)
 	if !intact {
 		return nil, newCorruption(key, "does not match its checksum")
 	}
-	if magic := data[:len(objectMagic)]; string(magic) != objectMagic {
-		return nil, fmt.Errorf("object %s has the format %q, this binary knows %q: %w",
-			key, magic, objectMagic, chaterr.ErrUpgradeNeeded)
-	}
 	return data[len(objectMagic):], nil
+}
+
+// checkFormat fails with [chaterr.ErrUpgradeNeeded] if an object is intact, but
+// has an unknown format.
+func checkFormat(key string, data []byte) error {
+	if bytes.HasPrefix(data, []byte(objectMagic)) {
+		return nil
+	}
+	if _, intact := cutChecksum(key, data); !intact {
+		return nil
+	}
+	return fmt.Errorf("it has the format %q, this binary knows %q: %w",
+		data[:len(objectMagic)], objectMagic, chaterr.ErrUpgradeNeeded)
 }
 
 // cutChecksum returns an object without its checksum, if that is correct.

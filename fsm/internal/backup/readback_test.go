@@ -64,6 +64,9 @@ func TestReadBack_Corruption(t *testing.T) {
 		"missing log":      func(c *fakeCluster) { remove(c, c.keys("log")[1]) },
 		"missing last log": func(c *fakeCluster) { remove(c, slices.Max(c.keys("log"))) },
 		"truncated log":    func(c *fakeCluster) { c.put(c.keys("log")[1], []byte(objectMagic)) },
+		"unknown format": func(c *fakeCluster) {
+			must.Do(putObject(c.t.Context(), c.bucket, slices.Max(c.keys("log")), []byte("chatbak2")))
+		},
 		"forged log": func(c *fakeCluster) {
 			c.forge(3)
 			c.truncate()
