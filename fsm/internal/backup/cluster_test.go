@@ -36,6 +36,9 @@ type fakeCluster struct {
 	id     string
 	bucket *buckettest.Memory
 
+	// onProposal replaces each proposal, unless it is nil.
+	onProposal func() error
+
 	mu       sync.Mutex // guards the fields below
 	nodes    []*fakeNode
 	leader   *fakeNode
@@ -46,6 +49,7 @@ type fakeCluster struct {
 	files    []state.StoredFile
 	window   state.BackupWindow
 	isOwner  bool
+	isAlone  bool          // each node takes itself for the only server
 	newLease bool          // which allows no deletions yet
 	reverses bool          // the order of listings
 	clock    time.Duration // how far the clock is ahead, without effect on expiry
@@ -262,7 +266,6 @@ func (n *fakeNode) Leading() bool {
 }
 func (n *fakeNode) Term() uint64                                  { return locked(n.cluster, func() uint64 { return n.cluster.term }) }
 func (n *fakeNode) LastIndex() uint64                             { return n.cluster.applied() }
-func (n *fakeNode) IsAlone() bool                                 { return false }
 func (n *fakeNode) Err() error                                    { return nil }
 func (n *fakeNode) Done() <-chan struct{}                         { return nil }
 func (n *fakeNode) Applied() uint64                               { return n.cluster.applied() }
@@ -277,6 +280,9 @@ func (n *fakeNode) BackupWindow() state.BackupWindow {
 }
 
 func (n *fakeNode) ProposeInternal(_ context.Context, c proto.Message) (*state.Result, error) {
+	if f := n.cluster.onProposal; f != nil {
+		return nil, f()
+	}
 	n.cluster.setWindow(time.Duration(c.(*state.ExtendBackupWindow).WindowMs) * time.Millisecond)
 	return &state.Result{}, nil
 }
@@ -288,6 +294,8 @@ func (n *fakeNode) Committed() uint64 {
 func (n *fakeNode) MayDelete() bool {
 	return !locked(n.cluster, func() bool { return n.cluster.newLease })
 }
+
+func (n *fakeNode) IsAlone() bool { return locked(n.cluster, func() bool { return n.cluster.isAlone }) }
 
 func (n *fakeNode) lowDisk() bool { return locked(n.cluster, func() bool { return n.cluster.lowDisk }) }
 

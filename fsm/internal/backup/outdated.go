@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -20,15 +21,18 @@ const maxSkipped = 1 << 20
 // an old copy of its directory. uploaded is an entry that the backup has, or 0.
 //
 // The length of the log is not enough, because each start adds an entry, and so
-// do the users who chat while the bucket is unreachable. So IsOutdated also
-// compares the time in the key of the newest object with the node's entries.
+// do the users who chat while the bucket is unreachable. The node uploads nothing
+// before it has passed this check, so only the length at its start counts. For
+// the entries of earlier starts, IsOutdated compares the time in the key of the
+// newest object.
 func (u *Uploader) IsOutdated(ctx context.Context, b bucket.Bucket, clusterID string, uploaded uint64) (bool, error) {
 	r := u.options.Replica
-	if uploaded > r.LastIndex() {
+	last := cmp.Or(u.lastAtStart.Load(), r.LastIndex())
+	if uploaded > last {
 		return true, nil
 	}
 
-	newest, err := LogEnd(ctx, b, clusterID, r.LastIndex())
+	newest, err := LogEnd(ctx, b, clusterID, last)
 	switch {
 	case err != nil:
 		return false, err
@@ -36,7 +40,7 @@ func (u *Uploader) IsOutdated(ctx context.Context, b bucket.Bucket, clusterID st
 		return false, nil
 	case newest.Last < uploaded: // a later base has replaced that log
 		return false, nil
-	case newest.Last > r.LastIndex():
+	case newest.Last > last:
 		return true, nil
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -106,6 +107,10 @@ type Uploader struct {
 	progress *progress
 	isFirst  bool // the node has started without knowing of a window
 
+	// lastAtStart is the last entry of the log at Start. It is 0 unless the node
+	// was the only server then.
+	lastAtStart atomic.Uint64
+
 	mu         sync.Mutex // orders Start and Close, and guards cancel
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
@@ -124,6 +129,10 @@ func (u *Uploader) Start(ctx context.Context) {
 	defer u.mu.Unlock()
 	if u.cancel != nil || u.options.Bucket.Exists() != nil {
 		return
+	}
+
+	if u.options.Bucket.IsAlone() {
+		u.lastAtStart.Store(u.options.Replica.LastIndex())
 	}
 
 	ctx, u.cancel = context.WithCancel(ctx)

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
@@ -366,6 +368,44 @@ func TestUploader_LostEntries(t *testing.T) {
 		if len(c.bases()) != 2 {
 			t.Errorf("got the bases %+v, want a second one", c.bases())
 		}
+	})
+}
+
+// A node serves during an outage of the bucket, until its log is longer than the
+// backup, and is truncated. It is outdated if it has started with an old disk.
+func TestUploader_OutdatedAfterOutage(t *testing.T) {
+	for _, lost := range []int{0, 1} {
+		withCluster(t, func(t *testing.T, c *fakeCluster) {
+			c.work(5 * time.Second)
+			c.stop()
+			c.entries = c.entries[:len(c.entries)-lost]
+			c.isAlone = true
+
+			c.bucket.Fail(errDown)
+			c.restart()
+			c.work(5 * time.Second)
+			c.truncate()
+
+			isOutdated := must.Get(c.nodes[0].uploader.IsOutdated(t.Context(), c.contents(), c.id, 0))
+			assert.Equal(t, lost > 0, isOutdated)
+		})
+	}
+}
+
+// A forged object must not make a single server fill its log.
+func TestUploader_TooManyLostEntries(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.stop()
+		c.isAlone = true
+		c.forge(c.applied() + maxSkipped + 1)
+		c.onProposal = func() error {
+			t.Error("the node skips the entries")
+			return errDown
+		}
+
+		c.restart()
+		time.Sleep(maxAge + 2*time.Second)
+		c.expectUnusable("old copies")
 	})
 }
 
