@@ -196,8 +196,11 @@ func TestOneProcess_ShortLife(t *testing.T) {
 		p.bucket.Heal()
 
 		p.Restart()
-		assert.NoError(t, p.shutDown())
-		assert.True(t, p.startEmpty())
+		for range 3 {
+			assert.NoError(t, p.shutDown())
+			assert.True(t, p.startEmpty())
+			p.send(1)
+		}
 		expectNotes(t, p.alice, p.notes...)
 	})
 }

@@ -151,12 +151,23 @@ func (u *Uploader) Drain(ctx context.Context) error {
 	u.progress.draining.Store(true)
 
 	applied := u.options.Replica.Applied()
-	for u.canUploadMore(applied) {
-		if !wait.Sleep(ctx, pollInterval/10) {
-			break
-		}
+	u.awaitUpload(ctx, applied)
+
+	// The first upload of a single server adds an entry, for the mark of the
+	// bucket. Without that entry, the shutdown would not count as clean.
+	if u.options.Bucket.IsAlone() {
+		u.awaitUpload(ctx, u.options.Replica.Applied())
 	}
 	return u.checkComplete(applied)
+}
+
+// awaitUpload waits while canUploadMore is true, or until ctx ends.
+func (u *Uploader) awaitUpload(ctx context.Context, applied uint64) {
+	for u.canUploadMore(applied) {
+		if !wait.Sleep(ctx, pollInterval/10) {
+			return
+		}
+	}
 }
 
 // canUploadMore reports whether the backup lacks something up to an entry that
