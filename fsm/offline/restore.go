@@ -62,6 +62,8 @@ type RestoreOptions struct {
 
 	// replacesData lets the restore move the directory of the same node aside.
 	replacesData bool
+	// isComplete says that the restored state has every change of the old cluster.
+	isComplete bool
 }
 
 // takeTimeout limits how long a restore tries to take the bucket.
@@ -206,6 +208,7 @@ func (o RestoreOptions) restore(
 		addr:        nodeinfo.NormalizeAddress(o.Advertise),
 		endSessions: endSessions,
 		resetTime:   o.ResetTime,
+		isComplete:  o.isComplete,
 		fillState:   func(f *store.FSM) (term uint64, err error) { return 0, fill(f) },
 	}
 	newDir, err := c.createDir(dir)
@@ -275,6 +278,7 @@ type newCluster struct {
 	nodeID, addr string
 	endSessions  bool // end all sessions of the old cluster
 	resetTime    bool // see RestoreOptions.ResetTime
+	isComplete   bool // see state.NewCluster
 
 	// copyState copies the files of the old state machine to stateDir, before
 	// the new state machine is opened there. It may be nil.
@@ -332,6 +336,7 @@ func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 		EndSessions: c.endSessions,
 		NowMS:       time.Now().UnixMilli(),
 		KeepTime:    !c.resetTime,
+		IsComplete:  c.isComplete,
 	}
 	stateTerm, err := restore.Reset(f, cluster, d.BootstrapNodes())
 	if err != nil {

@@ -121,10 +121,12 @@ var errNoBucket = errors.New("the bucket is nil: want the bucket of the cluster"
 func (o RestoreOptions) restoreFrom(
 	ctx context.Context, c *restore.Catalog, timeMS int64, dir string, ended fencing.Lease,
 ) (r Restored, err error) {
-	if _, _, err := c.Find(ctx, timeMS); err != nil { // before a directory exists
+	h, _, err := c.Find(ctx, timeMS) // before a directory exists
+	if err != nil {
 		return r, err
 	}
 
+	o.isComplete = timeMS == backup.Never && c.IsComplete(h)
 	endSessions := timeMS != backup.Never
 	r.NewClusterID, err = o.restore(ctx, dir, ended, endSessions, func(f *store.FSM) error {
 		loaded, err := c.Load(ctx, f, timeMS)

@@ -521,12 +521,23 @@ func TestOneProcess_SinkGaps(t *testing.T) {
 	}
 
 	withOneProcess(t, func(t *testing.T, p *oneProcess) {
-		for want, stop := range []func(){p.Stop, p.Kill} {
-			stop()
-			p.startEmpty()
-			p.send(1)
-			time.Sleep(5 * time.Second)
-			assert.Equal(t, int32(want), gaps.Load())
+		withOption := func() { p.startEmpty() }
+		withTool := func() {
+			p.Options.DataDir = t.TempDir() + "/restored"
+			o := offline.RestoreOptions{Bucket: p.bucket, NodeID: p.Name, DataDir: p.Options.DataDir, Advertise: p.Addr}
+			o.TakeBucket = true
+			must.Get(offline.RestoreAt(t.Context(), time.Time{}, o))
+			p.Restart()
+		}
+
+		for _, restore := range []func(){withOption, withTool} {
+			for want, stop := range []func(){p.Stop, p.Kill} {
+				stop()
+				restore()
+				p.send(1)
+				time.Sleep(5 * time.Second)
+				assert.Equal(t, int32(want), gaps.Swap(0))
+			}
 		}
 	}, withSinks(map[string]chat.Sink{"gaps": {Deliver: countGaps}}))
 }

@@ -228,6 +228,10 @@ func (c *Catalog) Find(ctx context.Context, timeMS int64) (*History, backup.Chai
 	return h, s, nil
 }
 
+// IsComplete reports whether a cluster has shut down with all its changes in the
+// backup.
+func (c *Catalog) IsComplete(h *History) bool { return h.ClusterID == c.Owner && c.End.TimeMS == never }
+
 // IsReplaced reports whether another cluster has taken the bucket from a
 // cluster.
 func (c *Catalog) IsReplaced(h *History) bool { return c.Owner != "" && c.Owner != h.ClusterID }
