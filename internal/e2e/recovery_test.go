@@ -3,7 +3,9 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"errors"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -281,6 +283,11 @@ func TestRecovery_WrongJump(t *testing.T) {
 		wall.jump(-72 * time.Hour)
 		c.Until("the status has the finding", func() bool { return findingText(n, "LOG_TIME_AHEAD") != "" })
 		must.Get(sendToSelf(t, alice, "corrected"))
+
+		// The time of the log stands still, so the URL of a file must not use it.
+		file := must.Get(alice.Upload(ctx, strings.NewReader("text"), client.UploadOptions{}))
+		expiry := must.Get(alice.FileURLs(ctx, file.URI))[file.URI].ExpireTime
+		assert.True(t, time.Until(expiry) <= 20*time.Minute, "the URL expires at %v", expiry)
 
 		var backup bytes.Buffer
 		must.Do(n.Admin().Backup(ctx, &backup))

@@ -109,12 +109,13 @@ func (s *Service) authenticateFileURL(ctx context.Context, uri, token string) (c
 	}
 
 	grant, ok := parseFileGrant(token, key)
+	_, now := s.options.Replica.Clock()
 	switch {
 	case err != nil:
 		return nil, err
 	case !ok:
 		return nil, chaterr.ErrNoSuchFile
-	case s.options.Replica.Now().After(grant.expiry):
+	case now.After(grant.expiry):
 		return nil, errURLExpired
 	}
 	return s.withCaller(context.WithValue(ctx, fileGrantKey{}, grant), grant.caller)
@@ -180,9 +181,10 @@ func (s *Service) newFileGrant(ctx context.Context, f state.File) fileGrant {
 		asksAuthorizer = s.authorizeDownload(ctx, f, s.authorizeWithoutValues) == nil
 	}
 
+	_, now := s.options.Replica.Clock()
 	return fileGrant{
 		caller:         callerFromContext(ctx),
-		expiry:         s.options.Replica.Now().Truncate(urlPeriod).Add(2 * urlPeriod),
+		expiry:         now.Truncate(urlPeriod).Add(2 * urlPeriod),
 		asksAuthorizer: asksAuthorizer,
 	}
 }

@@ -185,6 +185,8 @@ func (r *fakeReplica) waitRead(ctx context.Context, index uint64) error {
 
 func (r *fakeReplica) Now() time.Time { return time.Now() }
 
+func (r *fakeReplica) Clock() (wall, now time.Time) { return time.Now(), time.Now() }
+
 func (r *fakeReplica) LeaderlessFor() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -112,6 +112,10 @@ type Replica interface {
 	// wrong.
 	Now() time.Time
 
+	// Clock returns the clock of this machine, and the time of the cluster.
+	// Unlike Now, that time does not stand still while the log is far ahead.
+	Clock() (wall, now time.Time)
+
 	// LeaderlessFor returns how long this node has been without a leader, or 0
 	// if the node knows a leader.
 	LeaderlessFor() time.Duration
