@@ -149,6 +149,28 @@ func TestRecovery_LongDiskStall(t *testing.T) {
 	})
 }
 
+// TestRecovery_FailedVoter: a node that has failed still responds to probes, but
+// a standby takes its vote.
+func TestRecovery_FailedVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		c.Add(nil)
+		c.WaitStable()
+		leader := c.Leader()
+		failed := c.Others(leader)[0]
+
+		failed.Options.Test.Disk.SetWriteFault(func() error { return errors.New("input/output error") })
+		must.Get(sendToSelf(t, c.Client("alice", leader), "fails on one node"))
+		<-failed.Done()
+
+		time.Sleep(90 * time.Second)
+		for _, s := range leader.Status().Servers {
+			assert.Equal(t, s.ID != failed.Name, s.Role == cluster.Voter, "the vote of %s", s.ID)
+		}
+		failed.Kill()
+	})
+}
+
 // TestRecovery_CloseAfterDiskStall: a shutdown is clean as soon as the disk has
 // responded.
 func TestRecovery_CloseAfterDiskStall(t *testing.T) {
@@ -327,7 +349,7 @@ func readNote(t *testing.T, page *client.Client, level client.Consistency, note 
 }
 
 // TestRecovery_Logout: a token that was logged out reads nothing at a node whose
-// last flush has the session.
+// last flush has the session, not even the addresses of the servers.
 func TestRecovery_Logout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
@@ -348,7 +370,9 @@ func TestRecovery_Logout(t *testing.T) {
 		}
 		for range 2 { // a graceful restart does not make up for the crash
 			n.Restart()
-			assert.IsError(t, readNote(t, reloadPage(t, c, n, token), client.Local, note), client.ErrNoLeader)
+			page := reloadPage(t, c, n, token)
+			assert.IsError(t, readNote(t, page, client.Local, note), client.ErrNoLeader)
+			assert.Zero(t, must.Get(page.Status(t.Context())).Servers)
 			n.Stop()
 		}
 	})

@@ -185,6 +185,24 @@ func TestUploader_DrainRetries(t *testing.T) {
 	})
 }
 
+// A shutdown does not wait for the backoff of a base that has failed.
+func TestUploader_DrainWritesBase(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		c.stop()
+		c.apply("message")
+		c.truncate()
+		c.lowDisk = true
+		c.restart()
+		time.Sleep(16 * time.Second) // a pause of several seconds has just begun
+
+		c.change(func() { c.lowDisk = false })
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		assert.NoError(t, c.nodes[0].uploader.Drain(ctx))
+		assert.Equal(t, c.applied(), newestBase(c.bases()).Index)
+	})
+}
+
 func TestUploader_DrainGivesUp(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *fakeCluster) {
 		c.bucket.Hang()

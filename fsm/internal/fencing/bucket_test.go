@@ -15,6 +15,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/membership/cluster"
 )
 
@@ -53,6 +54,27 @@ func (b withTenure) Delete(ctx context.Context, key string) error { return b.del
 // newNode returns the leader of a new cluster. It does not call Run.
 func newNode(t *testing.T, host bucket.Bucket) *Bucket {
 	return newCluster(t, "a", host, 1).newBucket(0)
+}
+
+// A single server stores no object of the backup before it knows that its disk
+// is current. Files have random keys, so they need not wait.
+func TestBucket_MayBeOutdated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := newCluster(t, "a", buckettest.NewMemory(), 1)
+		c.backup = nodeinfo.Backup{Window: time.Hour, Position: 7}
+		want(t, put(ctx, c.newBucket(0), baseKey), nil)
+
+		restarted := c.newBucket(0)
+		failure := errors.New("cannot list the backup")
+		restarted.CompareWith(func(context.Context, bucket.Bucket, string, uint64) (bool, error) { return false, failure })
+		want(t, put(ctx, restarted, "file"), nil)
+		want(t, put(ctx, restarted, baseKey), chaterr.ErrBucketUnavailable)
+
+		failure = nil
+		time.Sleep(checkTime)
+		want(t, put(ctx, restarted, baseKey), nil)
+	})
 }
 
 func TestBucket_None(t *testing.T) {
