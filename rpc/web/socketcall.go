@@ -298,9 +298,9 @@ func encodeFailure(id uint32, err error) []byte {
 	return data
 }
 
-// encodeSocketResponse returns a whole WebSocket message, so that it needs one
-// write. The message is a SocketResponse with m in a field of its oneof.
-// Encoding the fields here saves a copy of m.
+// encodeSocketResponse returns the frames of a WebSocket message, so that each
+// socket can write them without a copy. The message is a SocketResponse with m
+// in a field of its oneof. Encoding the fields here saves a copy of m.
 func encodeSocketResponse(id uint32, field protowire.Number, m proto.Message, index uint64) ([]byte, error) {
 	fields := make([]byte, 0, 32)
 	if id != 0 {
@@ -315,6 +315,10 @@ func encodeSocketResponse(id uint32, field protowire.Number, m proto.Message, in
 	size := proto.Size(m)
 	fields = protowire.AppendTag(fields, field, protowire.BytesType)
 	fields = protowire.AppendVarint(fields, uint64(size))
-	data := append(newMessage(ws.OpBinary, len(fields)+size), fields...)
-	return proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(data, m)
+	header := newMessage(ws.OpBinary, len(fields)+size)
+	data, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(append(header, fields...), m)
+	if err != nil || len(data) <= pingBytes {
+		return data, err
+	}
+	return fragment(data[len(header):]), nil
 }

@@ -282,8 +282,24 @@ func newMessage(op ws.OpCode, size int) []byte {
 	return buffer.Bytes()
 }
 
-// write writes a whole message, and drops the connection if that fails. If
-// first is not nil, it runs when no other message can precede this one.
+// fragment returns a large binary message as several frames, because a ping
+// cannot interrupt a frame. Each frame but the last has exactly pingBytes.
+func fragment(payload []byte) []byte {
+	const partBytes = pingBytes - 4 // the header of such a frame has four bytes
+
+	frames := bytes.NewBuffer(make([]byte, 0, len(payload)+(len(payload)/partBytes+1)*ws.MaxHeaderSize))
+	for op := ws.OpBinary; len(payload) > 0; op = ws.OpContinuation {
+		n := min(len(payload), partBytes)
+		_ = ws.WriteHeader(frames, ws.Header{Fin: n == len(payload), OpCode: op, Length: int64(n)}) // a Buffer cannot fail
+		frames.Write(payload[:n])
+		payload = payload[n:]
+	}
+	return frames.Bytes()
+}
+
+// write writes a whole message, and drops the connection if that fails. A
+// message of more than pingBytes must be from fragment. If first is not nil, it
+// runs when no other message can precede this one.
 func (c *socketConn) write(data []byte, first func()) error {
 	c.writeSlot <- struct{}{}
 	defer func() { <-c.writeSlot }()
@@ -307,37 +323,11 @@ func (c *socketConn) writeLocked(data []byte) error {
 		c.hurry()
 	}
 
-	var err error
-	if len(data) > pingBytes {
-		err = c.writeFragments(data)
-	} else {
-		err = c.writeFrame(data)
-	}
-	if err != nil {
-		c.drop()
-	}
-	return err
-}
-
-// writeFragments writes a large message as several frames, because a ping
-// cannot interrupt a frame.
-func (c *socketConn) writeFragments(data []byte) error {
-	whole, err := ws.ReadHeader(bytes.NewReader(data))
-	if err != nil {
-		return err
-	}
-	payload := data[ws.HeaderSize(whole):]
-
-	frame := bytes.NewBuffer(make([]byte, 0, pingBytes))
-	for op := whole.OpCode; len(payload) > 0; op = ws.OpContinuation {
-		n := min(len(payload), pingBytes-ws.MaxHeaderSize)
-		frame.Reset()
-		_ = ws.WriteHeader(frame, ws.Header{Fin: n == len(payload), OpCode: op, Length: int64(n)}) // a Buffer cannot fail
-		frame.Write(payload[:n])
-		if err := c.writeFrame(frame.Bytes()); err != nil {
+	for frame := range slices.Chunk(data, pingBytes) {
+		if err := c.writeFrame(frame); err != nil {
+			c.drop()
 			return err
 		}
-		payload = payload[n:]
 	}
 	return nil
 }

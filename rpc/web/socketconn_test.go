@@ -5,16 +5,18 @@ import (
 	"bytes"
 	"net"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
-	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
+	"example.com/chat/rpc/chatpb"
 )
 
 // pingedSocket is a socket whose node reads until an error.
@@ -86,7 +88,7 @@ func TestSocketConn_Backlog(t *testing.T) {
 				want := bytes.Repeat([]byte("0123456789"), tt.size/10+1)[:tt.size]
 				go func() {
 					for range tt.messages {
-						_ = s.write(append(newMessage(ws.OpBinary, len(want)), want...), nil) // the client notices a failure
+						_ = s.write(fragment(want), nil) // the client notices a failure
 					}
 				}()
 				for range tt.messages {
@@ -100,6 +102,24 @@ func TestSocketConn_Backlog(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A response arrives unchanged, however its end and the pings fall.
+func TestSocketConn_Fragments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openPingedSocket(t, simnet.New(0), nil)
+		for _, limit := range []int{pingBytes, 2 * pingBytes} {
+			for size := limit - 24; size <= limit; size++ {
+				want := strings.Repeat("x", size)
+				data := must.Get(encodeSocketResponse(0, frameField, &chatpb.SubscribeResponse{Cursor: want}, 0))
+				go func() { _ = s.write(data, nil) }() // the client notices a failure
+
+				var got chatpb.SocketResponse
+				assert.NoError(t, proto.Unmarshal(must.Get(wsutil.ReadServerBinary(s.client)), &got))
+				assert.True(t, got.GetFrame().GetCursor() == want, "a cursor of %d bytes has changed", size)
+			}
+		}
+	})
 }
 
 // The time in which the node does not read is no silence of the client.
@@ -136,7 +156,7 @@ func TestSocketConn_SilentWhileWriting(t *testing.T) {
 		start := time.Now()
 
 		time.Sleep(45 * time.Second)
-		assert.Error(t, s.write(append(newMessage(ws.OpBinary, 1<<20), make([]byte, 1<<20)...), nil))
+		assert.Error(t, s.write(fragment(make([]byte, 1<<20)), nil))
 		assert.IsError(t, <-s.ended, os.ErrDeadlineExceeded)
 		assert.Equal(t, 50*time.Second, time.Since(start))
 	})
