@@ -2,10 +2,16 @@ package web
 
 import (
 	"net"
+	"net/http"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+	"github.com/gobwas/ws"
 	"golang.org/x/sys/unix"
+
+	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/internal/guard"
 )
 
 // TestSplit_UserTimeout expects that the kernel ends a connection whose peer
@@ -22,19 +28,56 @@ func TestSplit_UserTimeout(t *testing.T) {
 	}
 	conn, err := forHTTP.Accept()
 	assert.NoError(t, err)
-
-	raw, err := conn.(*replayConn).Conn.(*net.TCPConn).SyscallConn()
-	assert.NoError(t, err)
-	var timeout int
-	var optionErr error
-	err = raw.Control(func(fd uintptr) {
-		timeout, optionErr = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
-	})
-	if err != nil || optionErr != nil || timeout != 45_000 {
-		t.Errorf("the timeout is %d ms, %v, %v", timeout, err, optionErr)
-	}
+	assert.Equal(t, 45_000, readUserTimeout(t, conn.(*replayConn).Conn))
 
 	for _, c := range []interface{ Close() error }{client, conn, forGRPC, forHTTP} {
 		assert.NoError(t, c.Close())
 	}
+}
+
+// TestUpgrade_UserTimeout expects that a WebSocket has no such timeout, which
+// would end it behind a proxy whose client is slow.
+func TestUpgrade_UserTimeout(t *testing.T) {
+	l := reportingListener{must.Get(net.Listen("tcp", "127.0.0.1:0")), make(chan net.Conn, 1)}
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections()))
+	sockets := make(chan *socketConn, 1)
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sockets <- upgrade(w, r, guard.SlowCalls{})
+	})}
+	go func() { _ = server.Serve(forHTTP) }() // ends with Close
+
+	client, _, _, err := ws.Dial(t.Context(), "ws://"+l.Addr().String())
+	assert.NoError(t, err)
+	socket := <-sockets
+	assert.Equal(t, 0, readUserTimeout(t, <-l.accepted))
+
+	for _, c := range []interface{ Close() error }{client, socket.conn, server, forGRPC} {
+		assert.NoError(t, c.Close())
+	}
+}
+
+// reportingListener also sends each connection to a channel.
+type reportingListener struct {
+	net.Listener
+	accepted chan net.Conn
+}
+
+func (l reportingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err == nil {
+		l.accepted <- conn
+	}
+	return conn, err
+}
+
+// readUserTimeout returns TCP_USER_TIMEOUT in milliseconds.
+func readUserTimeout(t *testing.T, conn net.Conn) (timeout int) {
+	t.Helper()
+	var optionErr error
+	err := must.Get(conn.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
+		timeout, optionErr = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
+	})
+	assert.NoError(t, err)
+	assert.NoError(t, optionErr)
+	return timeout
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
 )
 
@@ -84,4 +86,46 @@ func TestVanishedClient(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The ping of gRPC waits behind a backlog, so the node can take a client on a
+// slow link for one that has vanished. The Go client must still get each event
+// once, and its calls must succeed meanwhile.
+func TestSlowClient_GRPC(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const addr = "n1.sim:9443"
+		h := startHost(t, testOptions{})
+		l := h.network.Listen(addr)
+		go func() { _ = h.nodes[0].Serve(l) }() // ends with the node
+
+		alice := h.login("alice")
+		token := strings.TrimPrefix(h.login("bob")[1], "Bearer ")
+		bob := must.Get(client.Dial(t.Context(), []string{addr}, client.WithDialer(h.network.Dialer("phone")),
+			client.WithToken(token), client.WithTrustedNetwork(), client.WithoutDiscovery()))
+		defer func() { _ = bob.Close() }() // never fails
+		events := must.Get(bob.Subscribe(t.Context(), client.SubscribeOptions{}))
+
+		const messages = 200 // which take 133 s
+		h.network.SetBandwidth("phone", addr, 48_000)
+		for range messages {
+			h.send(alice, "bob", strings.Repeat("x", 4000))
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		for seq := uint64(1); seq <= messages; {
+			e, err := events.Next(ctx)
+			assert.NoError(t, err, "message %d", seq)
+			if e.Kind != client.MessageSent {
+				continue
+			}
+
+			assert.Equal(t, seq, e.Message.Seq)
+			if seq%50 == 0 {
+				_, err := bob.Room(t.Context(), e.RoomID)
+				assert.NoError(t, err)
+			}
+			seq++
+		}
+	})
 }
