@@ -1,7 +1,12 @@
 package client
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"log"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,26 +19,48 @@ import (
 // TestDial_WebServer dials the port of an http.Server. It expects quick advice,
 // unless another endpoint may still be a node.
 func TestDial_WebServer(t *testing.T) {
-	for _, hasHTTP2 := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			network := simnet.New(time.Millisecond)
-			server := &http.Server{Handler: http.NewServeMux(), Protocols: new(http.Protocols)}
-			server.Protocols.SetHTTP1(true)
-			server.Protocols.SetUnencryptedHTTP2(hasHTTP2)
-			listener := network.Listen("web:8080")
-			go func() { _ = server.Serve(listener) }() // ends with Close
-			dialer := WithDialer(network.Dialer("client"))
+	// gRPC has another text for each of these, and may change it.
+	for name, tt := range map[string]struct {
+		hasHTTP2 bool
+		alpn     []string // nil without TLS
+	}{
+		"HTTP1":            {},
+		"HTTP2":            {hasHTTP2: true},
+		"TLS with HTTP1":   {alpn: []string{"http/1.1"}},
+		"TLS with HTTP2":   {hasHTTP2: true, alpn: []string{"h2", "http/1.1"}},
+		"TLS without ALPN": {alpn: []string{}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := simnet.New(time.Millisecond)
+				config := &http.Server{Handler: http.NewServeMux(), Protocols: new(http.Protocols), ErrorLog: log.New(io.Discard, "", 0)}
+				config.Protocols.SetHTTP1(true)
+				config.Protocols.SetHTTP2(tt.hasHTTP2)
+				config.Protocols.SetUnencryptedHTTP2(tt.hasHTTP2)
 
-			start := time.Now()
-			_, err := Dial(t.Context(), []string{"web:8080"}, dialer)
-			assert.IsError(t, err, errNeedsGRPC)
-			assert.True(t, time.Since(start) < 5*time.Second)
+				server := &httptest.Server{Listener: network.Listen("web:8080"), Config: config}
+				options := []Option{WithDialer(network.Dialer("client"))}
+				if tt.alpn == nil {
+					server.Start()
+				} else {
+					server.TLS = &tls.Config{NextProtos: tt.alpn}
+					server.StartTLS()
+					roots := x509.NewCertPool()
+					roots.AddCert(server.Certificate())
+					options = append(options, WithTLS(&tls.Config{RootCAs: roots, ServerName: "example.com"}))
+				}
 
-			_, err = Dial(t.Context(), []string{"web:8080", "down:8001"}, dialer)
-			assert.IsError(t, err, ErrNoLeader)
+				start := time.Now()
+				_, err := Dial(t.Context(), []string{"web:8080"}, options...)
+				assert.IsError(t, err, errNeedsGRPC)
+				assert.True(t, time.Since(start) < 5*time.Second)
 
-			assert.NoError(t, server.Close())
-			time.Sleep(time.Minute) // for the connections of the server
+				_, err = Dial(t.Context(), []string{"web:8080", "down:8001"}, options...)
+				assert.IsError(t, err, ErrNoLeader)
+
+				server.Close()
+				time.Sleep(time.Minute) // for the connections of the server
+			})
 		})
 	}
 }
