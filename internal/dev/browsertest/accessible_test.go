@@ -108,7 +108,7 @@ func newRichRoom(t *testing.T) (ann, ben testUser, room testRoom) {
 
 // TestAccessible_Demo: axe-core finds nothing in the pages of the demo.
 func TestAccessible_Demo(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	page := openURL(t, "alice", demoURL(t)+"/chat/?as=alice", pageOptions{})
 	page.sees("chat-composer textarea", "")
 	page.checkAccessible("page")

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // startServer runs a program for Node.js until stop is called or the test ends.
@@ -114,9 +116,10 @@ func TestBackend(t *testing.T) {
 
 	ann.waitFor(`sockets.some((s) => s.readyState === WebSocket.OPEN)`)
 	ann.run(`globalThis.closes = 0; for (const s of sockets) s.addEventListener("close", () => closes++)`)
-	for i := range 10 {
+	deployments := heavy.Choose(2, 10)
+	for i := range deployments {
 		stop()
-		if i == 9 {
+		if i == deployments-1 {
 			ask() // while the backend is down
 		}
 		stop = deploy("15m")
@@ -129,6 +132,7 @@ func TestBackend(t *testing.T) {
 	ann.reload()
 	ann.hasOnce("The order is placed.")
 	questions = 0 // the page has placed another order
+	rejectionTime := time.Now().Add(15 * time.Second)
 
 	ann.run(`const canvas = new OffscreenCanvas(64, 64);
 	  canvas.getContext("2d").fillRect(0, 0, 32, 32);
@@ -142,7 +146,7 @@ func TestBackend(t *testing.T) {
 		restart()
 		if i == 0 {
 			ann.waitFor(`$$(".row img").some((image) => image.naturalWidth > 0)`)
-			time.Sleep(15 * time.Second) // until the nodes reject the first token
+			time.Sleep(time.Until(rejectionTime)) // until the nodes reject the first token
 		}
 	}
 

@@ -50,7 +50,7 @@ func readEvents(t *testing.T, tab context.Context, text string) {
 // connection closes while messages arrive. Each other tab gets all messages
 // once and in order, and one of them has the new connection.
 func TestTabs_Shared(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	const n = 200
 	var tabs []context.Context
@@ -105,7 +105,7 @@ func TestTabs_Shared(t *testing.T) {
 // do in the background. Another tab takes over the connection, and the first
 // tab has all messages after its return.
 func TestTabs_Frozen(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	tabs := []context.Context{openClient(t, p, "carol"), openClient(t, p, "carol")}
 	for _, tab := range tabs {
@@ -130,7 +130,7 @@ func TestTabs_Frozen(t *testing.T) {
 // TestTabs_SessionEnds: when a session ends, the events end in all tabs that
 // use it.
 func TestTabs_SessionEnds(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	first := openClient(t, p, "")
 	token := eval[string](t, first, `(async () => {
@@ -203,7 +203,7 @@ func TestClient_LeaderDies(t *testing.T) {
 // TestEventSource: a page without a library gets the events with the cookies of
 // the application, also those that it has missed while it was disconnected.
 func TestEventSource(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	tab := openClient(t, p, "carol")
 	bob := openClient(t, p, "bob")

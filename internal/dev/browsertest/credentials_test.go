@@ -6,7 +6,7 @@ import "testing"
 // token that the client has. When this session ends later, the client must not
 // retry with the same token forever.
 func TestClient_RetriedChangePassword(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	ann := register(t, "ann")
 	got := eval[string](t, ann, `(async () => {
 	  const request = { operationId: chat.newOperationId(), oldPassword: "correct horse", newPassword: "another horse" };

@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"github.com/chromedp/cdproto/input"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/client"
 )
@@ -29,6 +30,10 @@ func TestFrameworks(t *testing.T) {
 		{"Vue", "vue.js", []string{"vue@3.5.48"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "React 18" {
+				heavy.OnlyLong(t)
+			}
+
 			dir := t.TempDir()
 			assert.NoError(t, os.CopyFS(dir, os.DirFS("testdata/spa")))
 			assert.NoError(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte(`{ "type": "module" }`), 0o600))

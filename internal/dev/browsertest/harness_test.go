@@ -63,7 +63,9 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 )
 
@@ -146,9 +148,7 @@ func runTests(m *testing.M) (code int, err error) {
 	if sharedHost.host != nil {
 		err = sharedHost.stop()
 	}
-	calmErr := calmDemo.stop()
-	faultyErr := faultyDemo.stop()
-	return code, errors.Join(err, calmErr, faultyErr)
+	return code, errors.Join(err, clients.err, faults.err)
 }
 
 // build builds a program of the repository, unless file is current. It omits
@@ -171,9 +171,19 @@ type profile struct{ context.Context }
 func newProfile(t *testing.T) profile {
 	t.Helper()
 	needBrowser(t)
-	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
-	t.Cleanup(cancel)
-	assert.NoError(t, chromedp.Do(ctx))
+
+	// WithNewBrowserContext would also open a window, which costs a process.
+	connection := chromedp.FromContext(browser).Browser
+	created, err := cdp.Call(browser, connection, target.CreateBrowserContext, target.CreateBrowserContextParams{})
+	assert.NoError(t, err)
+	id := created.BrowserContextID
+
+	ctx, cancel := chromedp.NewContext(browser, chromedp.WithExistingBrowserContext(id))
+	t.Cleanup(func() {
+		cancel()
+		_, err := cdp.Call(browser, connection, target.DisposeBrowserContext, target.DisposeBrowserContextParams{BrowserContextID: id})
+		assert.NoError(t, err)
+	})
 	return profile{ctx}
 }
 

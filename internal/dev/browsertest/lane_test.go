@@ -9,44 +9,55 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// lane is a group of tests that run one at a time. Many tests mostly wait for
-// timeouts, so the lanes run side by side.
+// lane is a group of tests of which only one or two run at a time. Many tests
+// mostly wait for timeouts, so the lanes run side by side.
 type lane struct {
-	demo *demo
-	mu   sync.Mutex // held by the running test
+	slots     chan struct{} // each running test holds one
+	remaining atomic.Int32  // tests that have entered and not ended
+	demo      *demo         // nil if the tests need none
+
+	// err is from the demo. It fails no single test, because a retry of that
+	// test would hide a lost message.
+	err error
 }
 
 var (
-	calmDemo, faultyDemo demo
+	// pages is for tests that keep a processor busy.
+	pages = lane{slots: make(chan struct{}, 1)}
 
-	// pages is for tests that keep a processor busy, and for those that depend
-	// on the state of the demo's users alice, bob and dave.
-	pages = lane{demo: &calmDemo}
+	// waits is for tests that wait, or have servers of their own.
+	waits = lane{slots: make(chan struct{}, 2)}
 
-	// waits is for tests that wait, or have servers of their own. Of the demo's
-	// users they need only carol, and bob to send her messages.
-	waits = lane{demo: &calmDemo}
+	// clients is for tests that use the demo and its users.
+	clients = lane{slots: make(chan struct{}, 1), demo: &demo{}}
 
 	// faults is for tests that kill or stop the nodes of their demo.
-	faults = lane{demo: &faultyDemo}
+	faults = lane{slots: make(chan struct{}, 1), demo: &demo{}}
 
 	lanes sync.Map // of the running tests, by name
 )
 
-// enter waits until the other tests have left the lane.
+// enter waits until the lane has room for the test. The load of a demo takes a
+// third of a processor, so the last test of the lane stops the demo.
 func (l *lane) enter(t *testing.T) {
-	t.Parallel()
-	l.mu.Lock()
+	l.remaining.Add(1)
+	t.Parallel() // returns when all tests have entered their lanes
+	l.slots <- struct{}{}
+	lanes.Store(t.Name(), l)
+
 	start := time.Now()
 	t.Cleanup(func() {
+		defer func() { <-l.slots }()
 		t.Logf("%.1f s in its lane", time.Since(start).Seconds()) // go test also counts the wait
-		l.mu.Unlock()
+		if l.remaining.Add(-1) == 0 && l.demo != nil {
+			l.err = errors.Join(l.err, l.demo.stop())
+		}
 	})
-	lanes.Store(t.Name(), l)
 }
 
 // demoURL returns the address of the demo for a test, without a slash at the
@@ -55,8 +66,8 @@ func demoURL(t *testing.T) string {
 	t.Helper()
 	name, _, _ := strings.Cut(t.Name(), "/")
 	l, ok := lanes.Load(name)
-	if !ok {
-		t.Fatal("the test is in no lane; begin it with pages.enter(t)")
+	if !ok || l.(*lane).demo == nil {
+		t.Fatal("the test has no demo; begin it with clients.enter(t)")
 	}
 
 	d := l.(*lane).demo
@@ -110,8 +121,10 @@ func (d *demo) start(program string) error {
 	}
 }
 
-// stop returns an error if the demo has lost or duplicated a message.
+// stop returns an error if the demo has lost or duplicated a message. With
+// -count, the next round starts the demo again.
 func (d *demo) stop() error {
+	defer func() { *d = demo{} }()
 	if d.cmd == nil {
 		return nil
 	}

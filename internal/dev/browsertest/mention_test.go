@@ -15,7 +15,7 @@ import (
 // TestMirror_WaitsForMentions: a message is in the outbox before its mentions
 // are known, and a later message does not overtake it.
 func TestMirror_WaitsForMentions(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, _, texts := openMirror(t)
 	eval[any](t, tab, `mirror.send(roomId, { text: "@bob" }, new Promise((resolve) => (globalThis.found = resolve)));
 	  mirror.send(roomId, { text: "later" }, Promise.reject(new Error()))`)

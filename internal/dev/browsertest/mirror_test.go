@@ -42,7 +42,7 @@ func openMirror(t *testing.T) (tab, other context.Context, texts string) {
 // between. No event contains that message, and the user's only event has a role
 // other than MEMBER.
 func TestMirror_JoinedAgain(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, other, texts := openMirror(t)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
 	waitFor(t, tab, texts+` === "one,two"`)
@@ -61,7 +61,7 @@ func TestMirror_JoinedAgain(t *testing.T) {
 // TestMirror_Quoted: a new message replies to one that the mirror does not
 // hold. The mirror loads it, and tells the page.
 func TestMirror_Quoted(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, other, texts := openMirror(t)
 	if got := eval[string](t, tab, texts); got != "two" {
 		t.Fatalf("the mirror has the messages %q, want only the last one", got)
@@ -81,7 +81,7 @@ func TestMirror_Quoted(t *testing.T) {
 // TestMirror_Counts: the mirror has the unread counts of the node after each
 // kind of change, also at the limit of the counts.
 func TestMirror_Counts(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, other, _ := openMirror(t)
 
 	const edit = `await bob.messages.updateMessage({ roomId, seq: %dn, text: "edited", mentions: %s })`
@@ -119,7 +119,7 @@ func TestMirror_Counts(t *testing.T) {
 // after a new message, with an edit for which it has received no event. A
 // watched room stays readable, and pages add the older rooms.
 func TestMirror_Archive(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, other, texts := openMirror(t)
 	const isListed = `mirror.rooms.some((r) => r.key === roomId)`
 	const archive = `alice.rooms.archiveRoom({ roomId }).then(() => 0)`
@@ -149,7 +149,7 @@ func TestMirror_Archive(t *testing.T) {
 // TestMirror_RoomChanged: a new topic needs no call, and leaves the loaded
 // messages in the mirror.
 func TestMirror_RoomChanged(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab, other, texts := openMirror(t)
 	eval[any](t, tab, `mirror.loadEarlier(roomId)`)
 	waitFor(t, tab, texts+` === "one,two"`)

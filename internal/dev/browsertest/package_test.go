@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,7 +28,7 @@ const session: { user: string; token: string; endpoints: string[] } = JSON.parse
 const chat = new Client(session);
 const closed = new AbortController();
 const onLive = async () => {
-  const { receipt } = await chat.messages.send({ target: toUser("dave"), text: "from Node.js" });
+  const { receipt } = await chat.messages.send({ target: toUser(session.user), text: "from Node.js" });
   if (!receipt?.seq) throw new Error("the receipt has no number");
 };
 for await (const event of chat.events({ onLive, signal: closed.signal })) {
@@ -75,7 +76,9 @@ declare module "expo-notifications" {
 // compiles, and runs in Node.js with and without a bundler.
 func TestPackage(t *testing.T) {
 	waits.enter(t)
-	carol := eval[string](t, newProfile(t).openTab(t, "/chat/session.json"), `fetch("/chat/session.json?as=carol").then((r) => r.text())`)
+	s := sharedSite(t)
+	carol := s.newUser("carol")
+	session := fmt.Sprintf(`{"user": %q, "token": %q, "endpoints": [%q]}`, carol.name, carol.token, s.url+"/chat")
 
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -96,7 +99,7 @@ func TestPackage(t *testing.T) {
 	runCommand(t, dir, "node_modules/.bin/esbuild", "program.ts", "--bundle", "--format=esm", "--outfile=bundle.js")
 
 	for _, file := range []string{"program.js", "bundle.js"} {
-		if got := runCommand(t, dir, "node", file, carol); got != "from Node.js" {
+		if got := runCommand(t, dir, "node", file, session); got != "from Node.js" {
 			t.Errorf("%s: got %q", file, got)
 		}
 	}

@@ -37,7 +37,7 @@ func registerPair(t *testing.T) (ann, ben person, room string) {
 // receives only its own, also after the tab with the connection has closed. The
 // user is away only while all tabs are hidden.
 func TestTabs_Presence(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	ann, ben, room := registerPair(t)
 	dave := person{openClient(t, newProfile(t), "dave"), t, "dave"}
 	dave.run(`await chat.rooms.joinRoom({ room: { case: "name", value: "room-%s" } })`, ann.name)
@@ -86,7 +86,7 @@ func TestTabs_Presence(t *testing.T) {
 // TestClient_NewToken: the events and the calls of a client continue after a
 // new password or a second login has replaced its token.
 func TestClient_NewToken(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	ann := register(t, "ann")
 	ann.run(`globalThis.texts = [];
 	  await new Promise(async (onLive) => {

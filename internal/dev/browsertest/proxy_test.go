@@ -22,7 +22,7 @@ import (
 // with pages of HTML for a while, and behind one that holds each response back
 // until it is complete. Neither proxy passes a WebSocket on.
 func TestClient_Proxy(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	statuses := []int{502, 404, 403, 200, 500}
 	var streams atomic.Int32
 	for name, change := range map[string]func(*http.Response) error{

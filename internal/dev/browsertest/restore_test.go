@@ -32,6 +32,7 @@ func startRestorableSite(t *testing.T, changes ...func(*chat.Options)) *restorab
 	withBackup := func(o *chat.Options) {
 		o.BackupWindow = time.Hour
 		o.Restore = true
+		o.Test.PrivateBucket = false // the next node gets the bucket
 	}
 	s := &restorableSite{testSite: testSite{newHost(), t}, changes: append(changes, withBackup)}
 	s.endpoints = []string{"/chat"}

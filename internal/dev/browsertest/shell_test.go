@@ -78,7 +78,7 @@ func TestShell(t *testing.T) {
 // TestDemo: both chats of the demo show the conversation under the policy of
 // the page, whose nodes have other origins, and a button lets the people chat.
 func TestDemo(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	tab := openURL(t, "visitor", demoURL(t)+"/", pageOptions{})
 	const inBoth = `frames.length === 2 && [0, 1].every((i) => frames[i].$find && ((w) => %s)(frames[i]))`
 	tab.waitFor(inBoth, `["table", "chat-code", ".quote", ".reactions", ".replies"].every((s) => w.$(s))`)

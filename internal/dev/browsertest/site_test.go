@@ -24,6 +24,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -110,6 +111,7 @@ func startHost(dir string, changes ...func(*chat.Options)) (*host, error) {
 		Bucket:          files,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1, RegistrationsPerHour: -1},
 		Web:             chat.WebOptions{Admin: true},
+		Test:            &testknobs.Knobs{PrivateBucket: true, CheapHashes: true},
 	}
 	for _, change := range changes {
 		change(&o)

@@ -32,7 +32,7 @@ func (a person) waitForSocket(send func()) {
 // TestSocket_Page: one socket carries the events, the calls and the signals of
 // the page, whose content security policy names nodes on other origins.
 func TestSocket_Page(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	s := demoSite(t)
 	user := s.newUser("ann")
 	ann := openLoggedIn(t, user.name, user.token, demoURL(t)+"/chat/#"+s.newRoom(user).ID)
@@ -80,7 +80,7 @@ func TestSocket_Cookie(t *testing.T) {
 // HTTP. When the obstacle is gone, it moves to a socket. Each message arrives
 // once.
 func TestSocket_Fallback(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	first := openClient(t, p, "carol")
 	token := eval[string](t, first, `chat.token`)

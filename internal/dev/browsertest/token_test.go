@@ -9,7 +9,7 @@ import (
 // TestTabs_TokenFunction: a tab whose token function fails does not keep the
 // connection from a tab whose function works.
 func TestTabs_TokenFunction(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	const connect = `const session = await (await fetch("/chat/session.json?as=carol")).json();
 	  globalThis.chat = new Client({ ...session, token: () => %s })`
@@ -26,7 +26,7 @@ func TestTabs_TokenFunction(t *testing.T) {
 // TestTabs_Denied: a tab takes over the connection while a proxy denies access.
 // Its subscription has been running, so it waits for the end of the denial.
 func TestTabs_Denied(t *testing.T) {
-	waits.enter(t)
+	clients.enter(t)
 	p := newProfile(t)
 	first := openClient(t, p, "carol")
 	second := person{openClient(t, p, "carol"), t, "carol"}
@@ -52,7 +52,7 @@ func TestTabs_Denied(t *testing.T) {
 // TestClient_CompleteRequests: the client does not abort a request that has its
 // answer. The tools of a browser may show that request as failed.
 func TestClient_CompleteRequests(t *testing.T) {
-	pages.enter(t)
+	clients.enter(t)
 	alice := person{openClient(t, newProfile(t), "alice"), t, "alice"}
 	alice.run(`const request = fetch;
 	  globalThis.signals = [];
