@@ -188,7 +188,12 @@ func TestRestore_Loss(t *testing.T) {
 	editor.write("textarea", "an edit")
 	thread.sees(".row.root", "lost")
 	open.openMenu("lost", "Reply")
+	plain := ann.open("") // a client without a mirror
+	readEvents(t, plain, "")
 	s.stopNode()
+
+	plain.run(`globalThis.call = chat.messages.deleteMessages({ roomId: %q, seqs: [%dn] }, { timeoutMs: 120_000 })
+	  .then(() => "done", reason)`, room.ID, seq)
 
 	open.say("a reply")
 	open.openMenu("lost", "Reply")
@@ -215,6 +220,7 @@ func TestRestore_Loss(t *testing.T) {
 	s.redial(ben).send(room, "newer")
 	s.publish()
 
+	plain.expect(`call`, "OTHER_CLUSTER")
 	open.expect(`calls`, "OTHER_CLUSTER,OTHER_CLUSTER,OTHER_CLUSTER,OTHER_CLUSTER")
 	open.hasOnce("new")
 	open.hasOnce("a reply")

@@ -1,7 +1,8 @@
 import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
-import { indexOf } from "../base/cursor.ts";
+import { clusterOf, indexOf } from "../base/cursor.ts";
 import { reason } from "../base/errors.ts";
 import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import type { Checkpoint } from "./checkpoint.ts";
 import type { TokenSource } from "./renewal.ts";
 
 /** Session is the state that all calls of a client share. */
@@ -14,6 +15,9 @@ export class Session {
 
   /** The push token that the last call of UpdateSession has stored, or "". */
   pushToken = "";
+
+  /** The ID of the cluster, or "" until a frame has told it. */
+  cluster = "";
 
   #token = "";
   #login = new AbortController();
@@ -67,6 +71,14 @@ export class Session {
    */
   get time(): number {
     return Date.now() + this.#clockOffset;
+  }
+
+  /**
+   * The checkpoint of a call that begins now, in a client without a mirror. The
+   * call cannot mean a message that is newer than the call itself.
+   */
+  get checkpoint(): Checkpoint | undefined {
+    return this.cluster ? { cluster: this.cluster, time: this.time } : undefined;
   }
 
   /**
@@ -132,6 +144,7 @@ export class Session {
    * compares the time in the frame with the clock of this device.
    */
   updateFromFrame(frame: SubscribeResponse) {
+    this.cluster = clusterOf(frame.cursor);
     this.updateIndex(indexOf(frame.cursor));
     this.updateClock(frame.serverTime);
   }

@@ -110,7 +110,7 @@ export class FailoverTransport implements Transport {
     if (method.name === "Logout") init = { ...init, pushToken };
     if (method.name === "UpdateSession") init = { ...init, oldPushToken: oldPushToken || this.session.pushToken };
 
-    const checkpoint = context?.get(checkpointKey) ?? [...this.trackers][0]?.checkpoint;
+    const checkpoint = context?.get(checkpointKey) ?? [...this.trackers][0]?.checkpoint ?? this.session.checkpoint;
     const call = this.#call(method, signal, timeoutMs, header, init, checkpoint);
     call.catch((err) => {
       const { roomId, room, target } = init as Record<string, any>;
@@ -171,6 +171,7 @@ export class FailoverTransport implements Transport {
         cluster = errorMetadata(err).cluster;
       }
 
+      if (this.session.cluster) this.session.cluster = cluster;
       for (const t of this.trackers) if (t.checkpoint.cluster !== cluster) t.replaced.abort();
       const isSafe = !changesState || (await hasSurvived(this, checkpoint, request as object, { signal, timeoutMs }));
       if (!isSafe) throw new ChatError("OTHER_CLUSTER", "the message was lost in a restore of the cluster");
