@@ -3,6 +3,7 @@ package state
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -13,7 +14,7 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	if m.PinTimeMs != 0 {
 		keys = append(keys, pinnedKey(room, seq))
 	}
-	if len(m.Attachments) > 0 {
+	if slices.ContainsFunc(m.Attachments, countsAsFile) {
 		keys = append(keys, attachmentsKey(room, seq))
 	}
 	if m.StreamState == StreamOpen {
@@ -39,6 +40,12 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 		}
 	}
 	return keys
+}
+
+// countsAsFile reports whether an attachment is more than a link preview, as
+// client.Attachment.IsLinkPreview defines it.
+func countsAsFile(a *fsmpb.Attachment) bool {
+	return a.MediaType != "text/x-link-preview" || strings.HasPrefix(a.Uri, FileScheme)
 }
 
 // countEntries returns the number of entries with a prefix, but not more than

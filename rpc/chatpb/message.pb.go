@@ -88,7 +88,7 @@ const (
 	MessageFilter_MESSAGE_FILTER_UNSPECIFIED MessageFilter = 0
 	// Pinned messages, of which a room has at most 100.
 	MessageFilter_MESSAGE_FILTER_PINNED MessageFilter = 1
-	// Messages with attachments.
+	// Messages with attachments other than link previews.
 	MessageFilter_MESSAGE_FILTER_FILES MessageFilter = 2
 	// Messages that mention the caller by name. A mention of everyone does not
 	// count.

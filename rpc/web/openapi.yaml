@@ -4402,7 +4402,7 @@ definitions:
 
        - MESSAGE_FILTER_UNSPECIFIED: All messages.
        - MESSAGE_FILTER_PINNED: Pinned messages, of which a room has at most 100.
-       - MESSAGE_FILTER_FILES: Messages with attachments.
+       - MESSAGE_FILTER_FILES: Messages with attachments other than link previews.
        - MESSAGE_FILTER_MENTIONS: Messages that mention the caller by name. A mention of everyone does not
       count.
   MessageId:

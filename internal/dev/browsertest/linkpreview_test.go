@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 )
 
@@ -21,6 +23,13 @@ func TestLinkPreview(t *testing.T) {
 	send(ben, "long", "https://"+strings.Repeat("bank.com.", 20)+"evil.org/", strings.Repeat("W", 256), "")
 	send(ben, "script", "javascript:alert(1)", "Click", "")
 	send(ann, "see https://shop.example/returns", "https://shop.example/returns", "Returns", "Within 30 days.")
+
+	var files []string
+	for m, err := range ann.History(t.Context(), client.ToRoom(room.ID), client.Query{Filter: client.MessagesWithFiles}) {
+		assert.NoError(t, err)
+		files = append(files, m.Text)
+	}
+	assert.Equal(t, nil, files, "previews are no files")
 
 	tab := ann.openRoom(room, pageOptions{phone: true})
 	tab.sees(`.link-preview[href="https://shop.example/returns"]`, "Within 30 days.")

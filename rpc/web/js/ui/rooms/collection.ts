@@ -3,6 +3,7 @@ import { html } from "lit";
 import { define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
+import { withoutLinkPreview } from "../media/linkpreview.ts";
 import { openPanel } from "../widgets/panel.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { ResultList, type Result } from "./results.ts";
@@ -51,7 +52,8 @@ class Collection extends ResultList {
     if (kind.case === "messageChanged") m = kind.value.message;
     if (m?.roomId !== this.roomId) return false;
 
-    const belongs = { pinned: m.pinTime, files: m.attachments.length, mentions: m.mentions.includes(session.user) };
+    const files = withoutLinkPreview(m.attachments).length;
+    const belongs = { pinned: m.pinTime, files, mentions: m.mentions.includes(session.user) };
     return this.kind !== "saved" && !!belongs[this.kind];
   }
 

@@ -1723,7 +1723,7 @@ export enum MessageFilter {
   PINNED = 1,
 
   /**
-   * Messages with attachments.
+   * Messages with attachments other than link previews.
    *
    * @generated from enum value: MESSAGE_FILTER_FILES = 2;
    */
