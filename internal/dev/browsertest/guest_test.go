@@ -184,6 +184,14 @@ func TestGuest_Actions(t *testing.T) {
 	tab.press("Escape")
 	tab.say("still here")
 	tab.hasOnce("still here")
+
+	app := ann.open(fmt.Sprintf(`<chat-app room=%q hide-actions="pin save"></chat-app>`, room.ID))
+	app.click("button.title", "")
+	app.sees("chat-details button", "Files")
+	app.misses("chat-details button", "Pinned")
+	app.click(".account", "")
+	app.sees(".menu button", "Blocked")
+	app.misses(".menu button", "Saved")
 }
 
 // TestGuest_Inbox: the newest message is first among many orders, and the list

@@ -3,6 +3,7 @@ import type { ChatApp } from "./chatapp.ts";
 import { showSaved } from "../rooms/collection.ts";
 import { ask, type Field } from "../widgets/dialog.ts";
 import { t } from "../core/locale.ts";
+import { offers } from "../message/actions.ts";
 import { openMenu, separator } from "../widgets/menu.ts";
 import { deviceItem } from "../account/notifications.ts";
 import { downloadData, editProfile, showBlocked } from "../account/privacy.ts";
@@ -20,7 +21,7 @@ export function openAccountMenu(from: HTMLElement, app: ChatApp) {
   const { hasOwnLogin } = session;
   const hasPassword = hasOwnLogin && !mayBeGuest();
   openMenu(from, [
-    { label: t("menuSaved"), run: () => showSaved(from) },
+    offers(from, "save") && { label: t("menuSaved"), run: () => showSaved(from) },
     { label: t("menuProfile"), run: () => editProfile(from) },
     { label: t("menuBlocked"), run: () => showBlocked(from) },
     { label: t("menuDownload"), run: () => downloadData(from) },

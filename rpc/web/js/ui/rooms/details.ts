@@ -1,5 +1,6 @@
 import { MemberRole, RoomKind, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
+import { offers } from "../message/actions.ts";
 import { collections, showCollection } from "./collection.ts";
 import { ask } from "../widgets/dialog.ts";
 import { ChatElement, define } from "../core/element.ts";
@@ -59,7 +60,8 @@ class Details extends ChatElement {
 
     const root = this.getRootNode();
     const back = () => showDetails(root, room.id);
-    const lists = (["pinned", "files", "mentions"] as const).map((kind) => ({
+    const kinds = (["pinned", "files", "mentions"] as const).filter((kind) => kind !== "pinned" || offers(this, "pin"));
+    const lists = kinds.map((kind) => ({
       icon: collections[kind].sign,
       label: t(collections[kind].title),
       run: () => showCollection(root, kind, room.id, back),
