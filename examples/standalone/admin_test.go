@@ -197,11 +197,13 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	dir := t.TempDir()
 	file, err := bot.Upload(t.Context(), strings.NewReader(content), client.UploadOptions{Name: "a.txt"})
 	t.must(file, err)
-	receipt, err := bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Attachments: []client.Attachment{file}})
+	preview := client.Attachment{URI: "https://a.example/", MediaType: client.LinkPreviewType, Name: "Bank", Data: "Log in"}
+	receipt, err := bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Attachments: []client.Attachment{file, preview}})
 	t.must(receipt, err)
 	t.must(nil, alice.Report(t.Context(), room.ID, receipt.Seq, "spam"))
 	t.must(nil, bot.Delete(t.Context(), room.ID, receipt.Seq))
-	report = t.want("list-reports", `\[file a.txt, 781 KiB\]\n  admin download-report (\d+) saves`)
+	report = t.want("list-reports",
+		`\[file a.txt, 781 KiB\] \[attachment https://a.example/, Bank, Log in\]\n  admin download-report (\d+) saves`)
 	path := t.want("download-report "+report+" "+dir, `^saved (.*a.txt)\n$`)
 	if saved, err := os.ReadFile(path); string(saved) != content {
 		t.Errorf("the saved file has %d bytes, %v", len(saved), err)

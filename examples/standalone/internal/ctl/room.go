@@ -241,7 +241,9 @@ func describeMessage(m *chatpb.Message) string {
 		if client.IsStoredFile(file.Uri) {
 			words = append(words, "[file "+file.Name+", "+cli.FormatSize(int64(file.SizeBytes))+"]")
 		} else {
-			words = append(words, "[attachment "+file.Uri+"]")
+			// A link preview has its title and its description in these fields.
+			texts := slices.DeleteFunc([]string{file.Uri, file.Name, file.Data}, func(text string) bool { return text == "" })
+			words = append(words, "[attachment "+strings.Join(texts, ", ")+"]")
 		}
 	}
 	return strings.Join(words, " ")
