@@ -122,7 +122,8 @@ func (l *listener) continueAfterRestore() {
 
 	l.prompt.setReconnecting(false)
 	l.out.print(map[string]any{"connection": "restored"},
-		"the cluster was restored from a backup; the history has the messages that you may have missed")
+		"the cluster was restored from a backup; the numbers above may now name other messages, "+
+			"and the history has the messages that you may have missed")
 }
 
 // reportConnection shows whether the subscription is live or interrupted. In a
