@@ -4,19 +4,19 @@ import { describe, test } from "node:test";
 import { ErrorInfoSchema, RetryInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SendRequestSchema } from "../gen/raftchat/v1/message_pb.ts";
-import { Client, reason, toUser } from "../index.ts";
+import { atCheckpoint, Client, reason, toUser } from "../index.ts";
 
 const respond = (status, type, body) => () => new Response(body, { status, headers: { "Content-Type": type } });
 const page = (status, text) => respond(status, "text/html", text);
 const sent = respond(200, "application/proto", "");
 
 /** reject returns the error of a node, with an optional delay for a retry. */
-function reject(reason, seconds) {
+function reject(reason, seconds, metadata) {
   const detail = (schema, fields) => ({
     type: schema.typeName,
     value: Buffer.from(toBinary(schema, create(schema, fields))).toString("base64"),
   });
-  const details = [detail(ErrorInfoSchema, { reason, domain: "chat" })];
+  const details = [detail(ErrorInfoSchema, { reason, domain: "chat", metadata })];
   if (seconds) details.push(detail(RetryInfoSchema, { retryDelay: { seconds } }));
   return respond(500, "application/json", JSON.stringify({ code: "internal", message: `text of ${reason}`, details }));
 }
@@ -100,4 +100,17 @@ test("a subscription whose stream expires stays live, and with its node", async 
   for await (const _ of chat.events({ signal: closed.signal, onLive: (live) => states.push(live) }));
   assert.equal(new Set(hosts).size, 1);
   assert.deepEqual(states, [true]);
+});
+
+test("a call ends behind a proxy that alternates between two clusters", async () => {
+  let attempts = 0;
+  const fetch = async (_, { headers }) => {
+    if (++attempts > 100) return sent();
+    const cluster = headers.get("Chat-Cluster") === "a" ? "b" : "a";
+    return reject("OTHER_CLUSTER", 0n, { cluster })();
+  };
+
+  const { accounts } = new Client({ endpoints: ["https://node.example"], fetch });
+  const call = accounts.getOwnAccount({}, atCheckpoint({ cluster: "a", time: 0 }));
+  assert.equal(await call.catch(reason), "OTHER_CLUSTER");
 });

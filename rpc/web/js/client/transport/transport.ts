@@ -35,6 +35,12 @@ export const responseTimeout = 2_000;
 export const maxResponseTimeout = 10_000;
 const minOverloadDelay = 200;
 
+/**
+ * A call follows only a few restores. Otherwise it would never end behind a
+ * proxy that alternates between the nodes of two clusters.
+ */
+const maxClusterChanges = 5;
+
 /** Each retry after BUCKET_UNAVAILABLE sends a whole file again, so they are few. */
 const maxBucketRetries = 3;
 const bucketRetryDelay = 1000;
@@ -161,13 +167,15 @@ export class FailoverTransport implements Transport {
     // After a restore, the call continues in the new cluster, unless it would
     // change another message there.
     const { token } = this.session;
-    for (let { cluster } = checkpoint; ; ) {
+    let { cluster } = checkpoint;
+    for (let changes = 0; ; changes++) {
       const headers = new Headers(header);
       headers.set("Chat-Cluster", cluster);
       try {
         return await this.#send({ ...call, header: headers, token }, method, request, size);
       } catch (err) {
-        if (reason(err) !== "OTHER_CLUSTER" || !errorMetadata(err).cluster) throw err;
+        const namesCluster = reason(err) === "OTHER_CLUSTER" && errorMetadata(err).cluster;
+        if (!namesCluster || changes === maxClusterChanges) throw err;
         cluster = errorMetadata(err).cluster;
       }
 
