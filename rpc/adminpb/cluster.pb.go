@@ -438,8 +438,9 @@ type Server struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node ID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The host and port at which other nodes reach the server. Empty if another
-	// node has taken the address, and the server has not reported a new address.
+	// The host:port or the URL at which other nodes reach the server. Empty if
+	// another node has taken the address, and the server has not reported a new
+	// address.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// Whether the server votes.
 	Role ServerRole `protobuf:"varint,3,opt,name=role,proto3,enum=raftchat.admin.v1.ServerRole" json:"role,omitempty"`

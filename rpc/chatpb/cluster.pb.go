@@ -556,7 +556,7 @@ type Server struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node ID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The host and port at which other nodes reach the server, or empty.
+	// The host:port or the URL at which other nodes reach the server, or empty.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// Whether the server counts towards the quorum.
 	Voter bool `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`

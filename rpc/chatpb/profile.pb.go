@@ -32,7 +32,7 @@ const (
 	AccountKind_ACCOUNT_KIND_PERSON AccountKind = 1
 	// A person who has not registered, see CreateGuest.
 	AccountKind_ACCOUNT_KIND_GUEST AccountKind = 2
-	// A program. Only operators create such accounts.
+	// A program. Only the application and operators create such accounts.
 	AccountKind_ACCOUNT_KIND_BOT AccountKind = 3
 )
 

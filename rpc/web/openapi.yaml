@@ -3038,7 +3038,7 @@ definitions:
       PERSON.
        - ACCOUNT_KIND_PERSON: A person who has registered, or a user of the application.
        - ACCOUNT_KIND_GUEST: A person who has not registered, see CreateGuest.
-       - ACCOUNT_KIND_BOT: A program. Only operators create such accounts.
+       - ACCOUNT_KIND_BOT: A program. Only the application and operators create such accounts.
   AppendMessageRequest:
     type: object
     properties:
@@ -5290,7 +5290,8 @@ definitions:
         description: The node ID.
       address:
         type: string
-        description: The host and port at which other nodes reach the server, or empty.
+        description: The host:port or the URL at which other nodes reach the server,
+          or empty.
       voter:
         type: boolean
         description: Whether the server counts towards the quorum.
