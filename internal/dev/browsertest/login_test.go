@@ -1,6 +1,9 @@
 package browsertest
 
 import (
+	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
@@ -234,4 +237,33 @@ func TestLogin_HostCookies(t *testing.T) {
 	s.open("", pageOptions{profile: tab.profile(), script: `localStorage.cart = 1; ui.logout()`})
 	tab.sees("chat-app", "Log in to chat")
 	tab.waitFor(`Object.keys(localStorage).join() === "cart"`)
+}
+
+// TestLogin_CookieFailsForAWhile: many middlewares treat a failure of their
+// database as a missing login. The chat continues by itself after that failure.
+func TestLogin_CookieFailsForAWhile(t *testing.T) {
+	waits.enter(t)
+	var isDown atomic.Bool
+	s := startSite(t, hostUsers(nil), func(o *chat.Options) {
+		authenticate := o.Authenticator
+		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+			if isDown.Load() {
+				return chat.Identity{}, errors.New("log in to the shop")
+			}
+			return authenticate(ctx)
+		}
+	})
+	ann := s.newUserNamed("u1")
+	room := s.newKeyRoom("Order 1", ann)
+	tab := s.open(room.tag(), pageOptions{script: `document.cookie = "user=u1"`})
+	tab.waitFor(`ui.session.mirror?.state === "live"`)
+
+	isDown.Store(true)
+	_, err := s.node.Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: ann.name, EndSessions: true})
+	assert.NoError(t, err)
+	tab.sees("chat-room", "Log in to chat")
+
+	room.post(client.Draft{Text: "shipped"})
+	isDown.Store(false)
+	tab.sees(".row", "shipped")
 }

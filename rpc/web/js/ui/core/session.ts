@@ -60,6 +60,12 @@ const maxCallTime = 35_000;
 const checksAfterLogout = [1000, 4000, 15_000];
 
 /**
+ * The number of times that a page tries a rejected cookie again, which takes
+ * about ten minutes.
+ */
+const maxCookieRetries = 20;
+
+/**
  * The milliseconds after which a quiet page is drawn again. Only that makes the
  * mirror replace old profiles, such as that of a renamed or erased account.
  */
@@ -185,6 +191,18 @@ class Session {
    */
   get hasFailed(): boolean {
     return this.state === "loggedOut" && !!this.error && reason(this.error) !== "UNAUTHENTICATED" && !this.needsLogin;
+  }
+
+  /**
+   * Whether the session tries to start again by itself. It also does so for a
+   * cookie that has worked, because many middlewares treat a failure of their
+   * database as a missing login.
+   */
+  get #mayRecover() {
+    if (this.hasFailed) return true;
+
+    const usesCookie = !this.#token && !this.#configuration.token && !this.needsLogin;
+    return usesCookie && !!this.user && !!this.error && this.#failures < maxCookieRetries;
   }
 
   get #usesLogins() {
@@ -569,7 +587,7 @@ class Session {
     this.state = state;
     this.error = error;
     this.notify();
-    if (this.hasFailed && this.client) void this.#recover();
+    if (this.#mayRecover && this.client) void this.#recover();
   }
 
   /**
@@ -578,8 +596,10 @@ class Session {
    */
   async #recover() {
     const closings = this.#closings;
-    const isNeeded = () => closings === this.#closings && this.hasFailed;
-    const isRejected = (err: unknown) => reason(err) !== "UNAUTHENTICATED";
+    const isNeeded = () => closings === this.#closings && this.#mayRecover;
+
+    // A failed session whose login has ended starts again, to say so.
+    const isRejected = (err: unknown) => !this.hasFailed || reason(err) !== "UNAUTHENTICATED";
 
     while (isNeeded()) {
       await sleep(retryDelay(++this.#failures));
