@@ -155,6 +155,23 @@ func TestRoom_RejectionLanguage(t *testing.T) {
 	tab.sees(".row.failed [role=alert]", "Bitte bleiben Sie freundlich")
 }
 
+// TestRoom_AnnouncementsExpire: the log for screen readers has copies of the
+// messages, which must not outlast a deletion for long.
+func TestRoom_AnnouncementsExpire(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	tab := ann.openRoom(room)
+	tab.sees(".beginning", "")
+	tab.run(`const start = setTimeout;
+	  globalThis.minutes = [];
+	  globalThis.setTimeout = (f, ms) => (ms === 60_000 ? void minutes.push(f) : start(f, ms))`)
+
+	ben.send(room, "my address")
+	tab.sees(".announcer", "my address")
+	tab.run(`for (const expire of minutes) expire()`)
+	tab.expect(`$$(".announcer p").length`, "0")
+}
+
 // TestRoom_Messages: a user does everything with the messages of a room.
 func TestRoom_Messages(t *testing.T) {
 	pages.enter(t)
@@ -178,7 +195,7 @@ func TestRoom_Messages(t *testing.T) {
 	tab.sees(".row:not(.pending) .quote", "the plan")
 	assert.NoError(t, ben.MarkRead(t.Context(), room.ID, plan+2))
 	tab.sees(".receipt", "Read by")
-	tab.expect(`$$(".announcer p").length`, "2")
+	tab.expect(`$$(".announcer p").length <= 2`, "true")
 
 	_, err := ben.React(t.Context(), room.ID, plan, "❤")
 	assert.NoError(t, err)

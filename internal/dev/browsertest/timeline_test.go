@@ -298,7 +298,7 @@ func TestTimeline_History(t *testing.T) {
 		t.Errorf("the page had %d elements, want at most 6000", most)
 	}
 
-	tab.expect(`$$(".announcer p").length`, fmt.Sprint(samples))
+	tab.expect(fmt.Sprintf(`$$(".announcer p").length <= %d`, samples), "true")
 	tab.expect(`$(".rows").childNodes.length - 3 * $(".rows").children.length`, "1") // Lit has two comments for a row
 	tab.focus(".scroll", "")
 	tab.press("End")

@@ -10,6 +10,12 @@ import { session } from "../core/session.ts";
 const maxLines = 20;
 
 /**
+ * The milliseconds for which a line stays in the log. A line is a copy, which
+ * does not follow the deletion of its message or of its sender.
+ */
+const lineLifetime = 60_000;
+
+/**
  * prepareAnnouncer returns the log that screen readers watch in the shadow root
  * of a node. They notice only a log that exists before its first line.
  */
@@ -65,5 +71,6 @@ async function speak(from: Node, m: Message, room: string, text: string) {
   const line = document.createElement("p");
   log.append(line);
   line.textContent = sentences.filter(Boolean).join("\n");
+  setTimeout(() => line.remove(), lineLifetime);
   if (log.childElementCount > maxLines) log.firstElementChild!.remove();
 }
