@@ -180,9 +180,17 @@ func (s hostService) proposeWithAccounts(
 
 	result, err := s.proposeCommand(ctx, operationID, payload)
 	if errors.Is(err, chaterr.ErrNoSuchUser) && unknown != "" {
-		err = fmt.Errorf("%w: %q; correct the name, or create the user first", err, unknown)
+		err = s.explainUnknownUser(err, unknown)
 	}
 	return result, err
+}
+
+// explainUnknownUser adds the user and the next step to an ErrNoSuchUser.
+func (s hostService) explainUnknownUser(err error, name string) error {
+	if isDeleted, _ := s.isDeletedHostUser(name); isDeleted { // a failure only makes the text less exact
+		return fmt.Errorf("%w: %q was deleted; omit the user, or call EnsureUser to create a new account", err, name)
+	}
+	return fmt.Errorf("%w: %q; correct the name, or create the user first", err, name)
 }
 
 func (s hostService) FindRoom(ctx context.Context, r *adminpb.FindRoomRequest) (*adminpb.FindRoomResponse, error) {

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
@@ -59,6 +60,24 @@ func TestHostUser_EraseDeleted(t *testing.T) {
 	if a, _ := h.findHostAccount("alice"); err != nil || a.ID != 0 {
 		t.Errorf("got the account %d, %v", a.ID, err)
 	}
+}
+
+// TestHostUser_DeletedMember: the error must not advise the application to
+// create a user without saying that the application has deleted that user.
+func TestHostUser_DeletedMember(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	h.options.LookupUser = func(_ context.Context, id string) (Identity, error) { return Identity{ID: id}, nil }
+	ensureRoom := func() error {
+		r := &adminpb.EnsureRoomRequest{OperationId: newOperationID(), Key: "order:1", Members: []string{"ann"}}
+		_, err := hostService{Service: h.Service}.EnsureRoom(t.Context(), r)
+		return err
+	}
+	assert.NoError(t, ensureRoom())
+
+	h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "ann"})
+	err := ensureRoom()
+	assert.IsError(t, err, chaterr.ErrNoSuchUser)
+	assert.Contains(t, err.Error(), `"ann" was deleted; omit the user`)
 }
 
 // TestHostUser_LateRetry: the retry of an EnsureUser must not undo a deletion,
