@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-CS52URHF.js";
-export * from "./ui/index-IZBDS4RS.js";
+import "./ui/chunk-RNYAAOEF.js";
+export * from "./ui/index-245H4UKQ.js";

@@ -321,7 +321,7 @@ export type Server = Message<"raftchat.v1.Server"> & {
   id: string;
 
   /**
-   * The host and port at which other nodes reach the server, or empty.
+   * The host:port or the URL at which other nodes reach the server, or empty.
    *
    * @generated from field: string address = 2;
    */

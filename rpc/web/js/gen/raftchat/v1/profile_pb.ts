@@ -102,7 +102,7 @@ export enum AccountKind {
   GUEST = 2,
 
   /**
-   * A program. Only operators create such accounts.
+   * A program. Only the application and operators create such accounts.
    *
    * @generated from enum value: ACCOUNT_KIND_BOT = 3;
    */

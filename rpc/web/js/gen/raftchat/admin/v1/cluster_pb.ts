@@ -230,8 +230,9 @@ export type Server = Message<"raftchat.admin.v1.Server"> & {
   id: string;
 
   /**
-   * The host and port at which other nodes reach the server. Empty if another
-   * node has taken the address, and the server has not reported a new address.
+   * The host:port or the URL at which other nodes reach the server. Empty if
+   * another node has taken the address, and the server has not reported a new
+   * address.
    *
    * @generated from field: string address = 2;
    */

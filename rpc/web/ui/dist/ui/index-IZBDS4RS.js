@@ -1,1 +1,0 @@
-import{Ua as g,Va as h,Wa as i,Xa as j,Ya as k,Za as l,q as a,r as b,s as c,u as d,va as f,w as e}from"./chunk-CS52URHF.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
