@@ -222,9 +222,22 @@ func (v *Verifier) Verify(token string) (chat.Identity, error) {
 	user, err := v.userOf(claims, v.isFromProvider(parsed))
 	if err == nil {
 		expiry, _ := claims.GetExpirationTime() // findKeys has checked it
+		v.forgetExpired()
 		v.verified.Add(hash, verifiedToken{user, expiry.Time, keys})
 	}
 	return user, err
+}
+
+// forgetExpired removes the least recently used tokens if they have expired.
+// Otherwise short-lived tokens would fill the cache, and take about 20 MiB.
+func (v *Verifier) forgetExpired() {
+	for {
+		hash, t, ok := v.verified.GetOldest()
+		if !ok || time.Now().Before(t.expiry) {
+			return
+		}
+		v.verified.Remove(hash)
+	}
 }
 
 func (v *Verifier) isFromProvider(t *jwt.Token) bool {

@@ -164,6 +164,10 @@ func TestVerify(t *testing.T) {
 		time.Sleep(16 * time.Second)
 		_, err := v.Verify(token)
 		assert.IsError(t, err, jwt.ErrTokenExpired)
+
+		time.Sleep(time.Hour)
+		must.Get(v.Verify(own.sign(nil)))
+		assert.Equal(t, 1, v.verified.Len(), "expired tokens are still remembered")
 	})
 }
 
