@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // TestRun checks that the program prints a link that works, and ends without an
 // error.
 func TestRun(t *testing.T) {
+	heavy.OrRace(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	r, w := io.Pipe()

@@ -185,6 +185,7 @@ func TestDemoPage(t *testing.T) {
 // port, that it rejects pages of unknown origins, and that it stops quickly
 // although a browser receives events.
 func TestRunNode_Web(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	ports, err := demo.FreePorts(randomPort(), 2)
 	assert.NoError(t, err)

@@ -138,6 +138,7 @@ func TestBackupKey_RollingRestart(t *testing.T) {
 
 // A cluster without a continuous backup remembers its key, too.
 func TestBackupKey_File(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.BackupKey = firstKey }))

@@ -67,6 +67,7 @@ func copyBucket(t *testing.T, from *buckettest.Memory) *buckettest.Memory {
 // claim that bucket when it becomes the leader. A node without one is reported
 // by the leader.
 func TestBucket_Differs(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		expectBucketFindings(t, c, cluster.BucketDiffers)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/rpc/chattest"
@@ -18,6 +19,7 @@ import (
 // TestCrowd_Failover: the leader dies while the events of a crowded room wait in
 // a pause. Its watchers receive each message once and in order elsewhere.
 func TestCrowd_Failover(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		c := chattest.Start(t, 3)

@@ -274,6 +274,7 @@ func hasFinding(s cluster.Status, code, node string) bool {
 // receives no entries or cannot forward changes. It expects that the follower
 // is not ready, and that a finding of the leader names it.
 func TestReady_OnlyHeartbeats(t *testing.T) {
+	heavy.OrRace(t)
 	for code, tolerated := range map[string]int{"SERVER_LAGS": 0, "LEADER_UNREACHABLE": 1} {
 		t.Run(code, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

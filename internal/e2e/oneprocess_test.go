@@ -287,6 +287,7 @@ func TestOneProcess_ToolWritesBase(t *testing.T) {
 // changes nothing. That holds however recent the snapshot is, and however often
 // the node restarts.
 func TestOneProcess_OldDisk(t *testing.T) {
+	heavy.OrRace(t)
 	for name, continueOriginal := range map[string]func(*oneProcess){
 		"the lease knows": func(p *oneProcess) {
 			p.send(20)
@@ -374,6 +375,7 @@ func TestOneProcess_OldDiskInOutage(t *testing.T) {
 // An old disk that has served during an outage has the only copy of these
 // messages. One that has never served loses nothing.
 func TestOneProcess_RejectedAfterServing(t *testing.T) {
+	heavy.OrRace(t)
 	withOneProcess(t, func(t *testing.T, p *oneProcess) {
 		p.Kill()
 		old := p.copyDisk()

@@ -110,6 +110,7 @@ func TestQuota_Flood(t *testing.T) {
 // must have the rate limit and the quota of two accounts, and must not hinder a
 // guest from another address.
 func TestQuota_Pools(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		const quota = 256 << 10
 		const rate = 16 << 10

@@ -16,6 +16,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/offline"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -59,6 +60,7 @@ func TestRecovery_SlowLeader(t *testing.T) {
 
 // TestRecovery_AllDisksSlow: the leader stays if no quorum is faster without it.
 func TestRecovery_AllDisksSlow(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		leader := c.Leader()
@@ -128,6 +130,7 @@ func TestRecovery_DiskStall(t *testing.T) {
 // TestRecovery_LongDiskStall: a leader whose disk hangs stops acting as one, a
 // standby takes its vote, and it returns by itself.
 func TestRecovery_LongDiskStall(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		standby := c.Add(nil)
@@ -152,6 +155,7 @@ func TestRecovery_LongDiskStall(t *testing.T) {
 // TestRecovery_FailedVoter: a node that has failed still responds to probes, but
 // a standby takes its vote.
 func TestRecovery_FailedVoter(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		c.Add(nil)
@@ -189,6 +193,7 @@ func TestRecovery_CloseAfterDiskStall(t *testing.T) {
 // TestRecovery_CloseWhileDiskHangs closes a leader before and after its write is
 // overdue.
 func TestRecovery_CloseWhileDiskHangs(t *testing.T) {
+	heavy.OrRace(t)
 	for _, nodes := range []int{1, 3} {
 		for _, hangsFor := range []time.Duration{time.Second, 15 * time.Second} {
 			synctest.Test(t, func(t *testing.T) {
@@ -254,6 +259,7 @@ func TestRecovery_Sleep(t *testing.T) {
 // TestRecovery_FollowerClock: the clock of one follower is wrong from its start,
 // and so is that of its application and its clients.
 func TestRecovery_FollowerClock(t *testing.T) {
+	heavy.OrRace(t)
 	for _, ahead := range []time.Duration{10 * time.Minute, -72 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx := t.Context()
@@ -407,6 +413,7 @@ func TestRecovery_OldEvents(t *testing.T) {
 // although the log ends with an entry that is not committed. After a crash, they
 // do not.
 func TestRecovery_LocalReadWithoutQuorum(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		n := c.Leader()

@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -18,6 +19,7 @@ import (
 // TestSink_PostsOnce has a sink that greets a new member, and then fails. Its
 // retries add no second greeting, not even on another leader.
 func TestSink_PostsOnce(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		var duplicates atomic.Int32
 		greet := func(ctx context.Context, node *chat.Node, events []chat.Event) error {

@@ -157,6 +157,7 @@ func TestSplitBrain_SeedsAreMembers(t *testing.T) {
 // directory is down. It expects that the empty nodes wait for this bootstrap
 // node instead of forming a cluster.
 func TestSplitBrain_AddedNodesWiped(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		for _, n := range c.Nodes {

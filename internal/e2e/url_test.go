@@ -205,6 +205,7 @@ func TestURL_ClosedUnlessAdvertised(t *testing.T) {
 // The nodes need no listener after they are ready: they replicate, drain, and
 // change the leader a minute after all HTTP servers have stopped.
 func TestURL_ServersStopFirst(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newURLCluster(t)
 		for _, id := range urlNodeIDs {
@@ -231,6 +232,7 @@ func TestURL_ServersStopFirst(t *testing.T) {
 // A node that the others cannot reach names the cause itself, both before and
 // after it has joined its cluster.
 func TestURL_OwnURLBlocked(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newURLCluster(t)
 		c.start("n1", c.options("n1"))

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // middleware calls the handler next in its own way.
@@ -140,6 +141,7 @@ func slowBody(d time.Duration) io.Reader {
 // TestMiddleware: scripts, files, events and sockets behind each kind of
 // middleware.
 func TestMiddleware(t *testing.T) {
+	heavy.OrRace(t)
 	cases := []struct {
 		name                string
 		middleware          middleware

@@ -15,12 +15,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // TestHandler_ClosesConnWhenStalled: behind a TCP load balancer, a browser
 // reaches another node only with a new connection. So a node that is cut off
 // closes the connection, but not during an election.
 func TestHandler_ClosesConnWhenStalled(t *testing.T) {
+	heavy.OrRace(t)
 	for _, version := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			h := startHost(t, testOptions{nodes: 3})

@@ -14,6 +14,7 @@ import (
 	"time"
 	"weak"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/web"
 )
 
@@ -89,6 +90,7 @@ func countKeptConns(t *testing.T, newServer func(http.Handler) *http.Server, ver
 // connection that is closed already. An unauthenticated client could therefore
 // exhaust the memory if a timer kept such connections.
 func TestServer_FreesClosedConns(t *testing.T) {
+	heavy.OrRace(t)
 	for name, newServer := range map[string]func(http.Handler) *http.Server{
 		"NewServer":               web.NewServer,
 		"a server without limits": func(h http.Handler) *http.Server { return &http.Server{Handler: h} },
@@ -115,6 +117,7 @@ func TestServer_IdleTimeoutKeepsConns(t *testing.T) {
 // TestServer_Idle: a connection ends two minutes after its last request, but
 // not during an event stream.
 func TestServer_Idle(t *testing.T) {
+	heavy.OrRace(t)
 	for version := 1; version <= 2; version++ {
 		synctest.Test(t, func(t *testing.T) {
 			var opened atomic.Int32

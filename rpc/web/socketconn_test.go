@@ -14,6 +14,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/chatpb"
@@ -73,6 +74,7 @@ func (r hookedReader) Read(p []byte) (int, error) {
 // A ping waits behind a backlog, which the buffers of the network have accepted
 // at once. A client that reads this backlog must keep its socket.
 func TestSocketConn_Backlog(t *testing.T) {
+	heavy.OrRace(t)
 	for name, tt := range map[string]struct{ bitsPerSecond, messages, size int }{
 		"slow link, small messages": {8000, 2000, 100},
 		"slow link, large message":  {8000, 1, 200 << 10},

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // testStream is a response with events. next returns its next frame, or "" and
@@ -207,6 +208,7 @@ func TestHandler_Limits(t *testing.T) {
 // has no WriteTimeout. Their requests end 30 s after the first write that does
 // not succeed.
 func TestHandler_Unread(t *testing.T) {
+	heavy.OrRace(t)
 	for version := 1; version <= 2; version++ {
 		t.Run(fmt.Sprint("HTTP", version), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

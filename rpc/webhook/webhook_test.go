@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chatpb"
@@ -231,6 +232,7 @@ func TestDeliver_HostileResponse(t *testing.T) {
 // A receiver rejects everything, also across a failover. Afterwards it gets all
 // events in order, except for several in a row that are too large.
 func TestDeliver_PoisonEvents(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		repair := time.Now().Add(10 * time.Second)
 		p := newProxy(func(body string) int {
@@ -379,6 +381,7 @@ func TestDeliver_Flood(t *testing.T) {
 // Events between poison events survive an outage at any moment, and broken
 // instances behind a load balancer.
 func TestDeliver_FaultDuringFlood(t *testing.T) {
+	heavy.OrRace(t)
 	var events []chat.Event
 	for _, text := range []string{"poison", "a", "poison", "b", "poison", "c"} {
 		events = append(events, newEvent("eve", text))

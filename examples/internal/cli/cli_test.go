@@ -236,6 +236,7 @@ func TestRun_Commands(t *testing.T) {
 // TestRun_Interactive executes several commands from a pipe. The client must
 // also print new messages, even after a failed login.
 func TestRun_Interactive(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	addr := startNode(t)
 	r, w, err := os.Pipe()
@@ -385,6 +386,7 @@ func TestRun_Flags(t *testing.T) {
 // TestRun_SessionOfOtherCluster: the saved token goes only to an address of its
 // cluster, and only with TLS if the login had TLS.
 func TestRun_SessionOfOtherCluster(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	addr := startNode(t)
 	file := filepath.Join(t.TempDir(), "s")

@@ -41,6 +41,7 @@ func openTerminal(t *testing.T) (keyboard, tty *os.File) {
 // at the password prompt ends the program, and that the terminal then echoes
 // again.
 func TestRun_Interrupted(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	addr := startNode(t)
 	keyboard, tty := openTerminal(t)
@@ -202,6 +203,7 @@ func registerBob(t *testing.T, addr string) func(args ...string) string {
 // user is typing, that completion, history and the prompt work, and that
 // passwords are not visible.
 func TestRun_Terminal(t *testing.T) {
+	heavy.OrRace(t)
 	node := startRelay(t)
 	u := startTerminal(t, node.addr)
 	bob := registerBob(t, node.addr)

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership/cluster"
@@ -101,6 +102,7 @@ func TestWindow_EarlierState(t *testing.T) {
 // Whoever can write to a bucket of files must not make the cluster upload its
 // messages there.
 func TestWindow_Forged(t *testing.T) {
+	heavy.OrRace(t)
 	for key, content := range map[string]string{
 		windowKey: `{"nanoseconds": 9000000000000000000}`,
 		Base{ClusterID: "other", Start: time.UnixMilli(1), Random: "x", Time: time.UnixMilli(1), Size: 1}.doneKey(): "",

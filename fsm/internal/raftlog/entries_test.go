@@ -15,6 +15,7 @@ import (
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // The fields of entries are the same after the store was closed and opened
@@ -107,6 +108,7 @@ func TestEntryStore_LongLog(t *testing.T) {
 // Stores that receive the same entries do not all begin their segments at the
 // same entries.
 func TestEntryStore_Segments(t *testing.T) {
+	heavy.OrRace(t)
 	segments := map[string]int{}
 	for range 8 {
 		synctest.Test(t, func(t *testing.T) {

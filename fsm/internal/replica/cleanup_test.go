@@ -100,6 +100,7 @@ func TestCleanup_FasterThanSenders(t *testing.T) {
 // A pass that other work has delayed does not make the leader omit the next
 // one.
 func TestCleanup_PassAfterDelayedPass(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, l := newRetentionSim(t)
 		l.sendTogether(r, 1)

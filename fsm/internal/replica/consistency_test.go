@@ -45,6 +45,7 @@ func (m *machine) corruptState(room uint64) {
 // TestCompareStates checks that equal states are verified, also on a node that
 // was away, and that an idle cluster writes no consistency checks.
 func TestCompareStates(t *testing.T) {
+	heavy.OrRace(t)
 	runSimulation(t, func(s *simulation, l *clientLoad) {
 		t := s.t
 		f := s.followers()[0]

@@ -18,6 +18,7 @@ import (
 	"example.com/chat/fsm/internal/replica/admission"
 	"example.com/chat/internal/base/background"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/internal/state/fsmpb"
@@ -160,6 +161,7 @@ func commandWithoutRights() *state.Command {
 // it, and no command may precede its level in the log, at which all nodes would
 // fail.
 func TestSim_Level(t *testing.T) {
+	heavy.OrRace(t)
 	for seed := range uint64(max(*seeds/5, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			var supported atomic.Bool

@@ -57,6 +57,7 @@ func (m *machine) logBytes() uint64 {
 // The size of the log is limited on every node, also if a large number of
 // entries may stay. A follower that needs deleted entries receives a snapshot.
 func TestReplica_LogBytes(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newLimitedSim(t, 3)
 		leader := s.leader()

@@ -152,6 +152,7 @@ func (s *simulation) installCount() (count int) {
 // A leader keeps its term although its servers end each connection after
 // seconds.
 func TestTransfer_ShortConnections(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, func(s *simulation) { s.serverOptions = []grpc.ServerOption{shortConnections} })
 		leader := s.leader()
@@ -254,6 +255,7 @@ func TestTransfer_LeaderDies(t *testing.T) {
 // The leader does not keep a longer log for a follower that has died during the
 // transfer of a snapshot.
 func TestTransfer_FollowerDies(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, nil)
 		leader, follower := leaveBehind(s, l, 1, true)
@@ -304,6 +306,7 @@ func (c *smallPacketConn) Write(p []byte) (int, error) {
 // and the next one has a new connection. So the follower continues soon after
 // the link has healed, however long that took.
 func TestTransfer_NoProgress(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		const maxAttempt = 14 * time.Second
 		link := &smallPacketLink{}
@@ -330,6 +333,7 @@ func TestTransfer_NoProgress(t *testing.T) {
 // A follower that catches up does not hide that the leader cannot commit with
 // the other follower. If that one is down, the leader waits for the transfer.
 func TestTransfer_StuckLeader(t *testing.T) {
+	heavy.OrRace(t)
 	for name, otherIsDown := range map[string]bool{"the other follower receives no entries": false, "the other follower is down": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -402,6 +406,7 @@ func TestTransfer_ManyEntries(t *testing.T) {
 // The leader reports a follower that needs another snapshot, until it has
 // caught up.
 func TestTransfer_Repeats(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, func(s *simulation) {
 			s.configure = func(o *Options) {

@@ -449,6 +449,7 @@ func TestUpstream_StaleEntries(t *testing.T) {
 // whose disk hangs remains the leader, even while it shuts down. Only closing
 // its transport helps, as Replica.Fail does.
 func TestUpstream_DiskHang(t *testing.T) {
+	heavy.OrRace(t)
 	for remedy, want := range map[string]bool{"nothing": false, "shutdown": false, "cut": true} {
 		t.Run(remedy, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

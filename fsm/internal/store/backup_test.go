@@ -20,6 +20,7 @@ import (
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 )
 
@@ -153,6 +154,7 @@ func TestBackup_Corrupt(t *testing.T) {
 // Pebble does not report failed writes (see diskfs.OpenPebble), but an
 // incomplete state must not count as restored.
 func TestBackup_ReceiverDiskFails(t *testing.T) {
+	heavy.OrRace(t)
 	_, backup := newBackup(t, 200) // more than the memtables hold
 	disk := errorfs.Wrap(memdisk.New().Files(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite && isTable(op.Path) {

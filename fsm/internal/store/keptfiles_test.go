@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/heavy"
 )
 
 // readRest returns the stream of the newest snapshot for a receiver with a list
@@ -48,6 +49,7 @@ func (f *testFSM) checkNothingKept() {
 
 // The receiver gets the state of the sender, whatever it has kept.
 func TestKeptFiles(t *testing.T) {
+	heavy.OrRace(t)
 	logs := makeLog(t, 60)
 	newSenderAt := func(t *testing.T, entries int) *testFSM {
 		f := newTestFSM(t)

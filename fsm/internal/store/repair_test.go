@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 )
 
@@ -101,6 +102,7 @@ func TestRepair_Crash(t *testing.T) {
 
 // A stream that is truncated or corrupt anywhere leaves no files.
 func TestImport_Corrupt(t *testing.T) {
+	heavy.OrRace(t)
 	_, good, logs := newDivergedFSM(t)
 	_, stream := good.readStream(good.takeSnapshot(logs[23]))
 	fsm := newTestFSM(t)

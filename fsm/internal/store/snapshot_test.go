@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -83,6 +84,7 @@ func snapshotUnderLoad(t *testing.T, fsm *testFSM, logs []*raft.Log, snapshots i
 // without data and for one with a part of the log. Entries that the snapshot
 // already contains are skipped.
 func TestSnapshot_UnderLoad(t *testing.T) {
+	heavy.OrRace(t)
 	logs := makeLog(t, 500)
 	leader := newTestFSM(t)
 	metas, streams := snapshotUnderLoad(t, leader, logs, 3)
@@ -240,6 +242,7 @@ func (s *blockedTables) Create(name string, c vfs.DiskWriteCategory) (vfs.File, 
 // A snapshot that was installed from a stream can be sent to other nodes, and
 // the state can be the source of new snapshots.
 func TestSnapshot_Forwarded(t *testing.T) {
+	heavy.OrRace(t)
 	logs := makeLog(t, 120)
 	fsm1 := newTestFSM(t)
 	fsm2 := newTestFSM(t)

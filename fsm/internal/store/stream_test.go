@@ -181,6 +181,7 @@ func encodeManifestBytes(data []byte) []byte {
 // Pebble does not use, announces too many bytes, or has a state that does not
 // match the manifest.
 func TestStream_Forged(t *testing.T) {
+	heavy.OrRace(t)
 	from, meta, _ := newSender(t)
 	snap, _ := from.snapshots.newest()
 	type files = map[string][]byte

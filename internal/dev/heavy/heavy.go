@@ -43,7 +43,7 @@ func OnlyLong(t testing.TB) {
 	}
 }
 
-// OrRace is Only for tests of some seconds that also run with the race
+// OrRace is Only for tests of half a second or more that also run with the race
 // detector.
 func OrRace(t testing.TB) {
 	t.Helper()

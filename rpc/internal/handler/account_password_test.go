@@ -66,6 +66,7 @@ func login(ctx context.Context, conn *grpc.ClientConn, name, password string) er
 // address, to which no rate limit applies. Logins from another address succeed
 // in less than a second.
 func TestHashing_Fair(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		h, checks := newPasswordHost(t)
 		attacker := h.connectFrom("10.0.0.1:1")

@@ -11,6 +11,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -30,6 +31,7 @@ func (h *testHost) runAfterAuthentication(f func()) {
 // caller has lost access. The thief of a token could otherwise queue calls, and
 // read the messages that are sent after the logout.
 func TestAccess_EndsDuringCall(t *testing.T) {
+	heavy.OrRace(t)
 	for _, isHostUser := range []bool{false, true} {
 		for c := range secretCalls(t) {
 			thief := c.newSession(c.alice.Account)

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/guard"
@@ -270,6 +271,7 @@ func TestConnect_CloseSendTimeout(t *testing.T) {
 // TestConnect_Burst: a caller that sends many times maxInFlight in a burst gets
 // an outcome for each send, even if it reads slowly.
 func TestConnect_Burst(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
@@ -302,6 +304,7 @@ func TestConnect_Burst(t *testing.T) {
 // also on new streams. Without a pause, the rejections would occupy all CPUs,
 // and the cluster would lose its leader. Other accounts do not wait.
 func TestConnect_Failures(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		invalid := make([]*chatpb.SendRequest, 1000)

@@ -72,6 +72,7 @@ func (w *watcher) find(text string) *chatpb.Event {
 // pause, and streams share frames of many events. Without, each command has its
 // own frames. Each user must receive the same events in both runs.
 func TestFrames_SameEvents(t *testing.T) {
+	heavy.OrRace(t)
 	for seed := range heavy.Choose[uint64](4, 200) {
 		alone := runRandomRooms(t, seed, false)
 		crowded := runRandomRooms(t, seed, true)
@@ -301,6 +302,7 @@ func TestFrames_ErasedSender(t *testing.T) {
 
 // TestFrames_StuckWatcher: a watcher who does not read delays nobody.
 func TestFrames_StuckWatcher(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice := h.watch(h.newUser("alice"), "")

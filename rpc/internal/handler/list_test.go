@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
@@ -42,6 +43,7 @@ func (c *readCounter) Err() error {
 // even if few of the records are results. The reads end when the context of the
 // call ends. All pages together have all results, and some pages are empty.
 func TestLists_Limit(t *testing.T) {
+	heavy.OrRace(t)
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
 	const count = 2*maxExaminedRecords + 100
@@ -210,6 +212,7 @@ func TestReads_Cancelled(t *testing.T) {
 // conversation that the caller can read. It needs as many reads for a user with
 // thousands of conversations as for one without an archive.
 func TestListRooms_LastMessages(t *testing.T) {
+	heavy.OrRace(t)
 	var reads []int
 	h := newTestHost(t, zap.NewNop())
 	for _, rooms := range []int{state.MaxActiveRooms, 2500} {

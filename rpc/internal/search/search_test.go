@@ -241,6 +241,7 @@ func TestSearch_ExtensionLimit(t *testing.T) {
 }
 
 func TestSearch_GroupsOfRooms(t *testing.T) {
+	heavy.OrRace(t)
 	s := newTestState(t)
 	var rooms []uint64
 	for i := range groupSize + 1 {
