@@ -26,8 +26,7 @@ type program map[string]string
 // snippetPages are the how-to guides whose blocks of Go continue the program of
 // the tutorial.
 var snippetPages = []string{
-	"go-client", "grpc-server", "hooks", "interceptors", "own-port", "shutdown", "sinks", "stream-answers", "testing",
-	"backend", "tokens", "webhooks", "oneprocess",
+	"embed", "go-client", "hooks", "sinks", "stream-answers", "backend", "tokens", "webhooks", "oneprocess",
 }
 
 // readSnippets returns the blocks of Go in the snippetPages.
