@@ -23,20 +23,21 @@ import (
 // program has the content of each file of a program.
 type program map[string]string
 
-// snippetPages are the how-to guides whose blocks of Go continue the program of
-// the tutorial.
+// snippetPages are the pages whose blocks of Go continue the program of the
+// tutorial.
 var snippetPages = []string{
-	"embed", "go-client", "hooks", "sinks", "stream-answers", "backend", "tokens", "webhooks", "oneprocess",
+	"howto/embed", "howto/go-client", "howto/sinks", "howto/stream-answers", "howto/backend", "howto/tokens",
+	"howto/webhooks", "howto/oneprocess", "reference/hooks",
 }
 
 // readSnippets returns the blocks of Go in the snippetPages.
 func readSnippets(t *testing.T) (snippets []block) {
 	t.Helper()
 	for _, page := range snippetPages {
-		blocks := readBlocks(t, "examples/docs/howto/"+page+".md")
+		blocks := readBlocks(t, "examples/docs/"+page+".md")
 		blocks = slices.DeleteFunc(blocks, func(b block) bool { return b.language != "go" })
 		if len(blocks) == 0 {
-			t.Errorf("howto/%s.md has no block of Go", page)
+			t.Errorf("%s.md has no block of Go", page)
 		}
 		snippets = append(snippets, blocks...)
 	}
