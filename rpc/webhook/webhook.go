@@ -25,7 +25,7 @@
 //
 // An event that always gets 4xx is skipped and logged, but only while the
 // receiver accepts others. So a receiver that rejects everything loses nothing.
-// examples/docs/howto/webhooks.md has the details.
+// examples/docs/howto/events.md has the details.
 package webhook
 
 import (

@@ -26,8 +26,8 @@ type program map[string]string
 // snippetPages are the pages whose blocks of Go continue the program of the
 // tutorial.
 var snippetPages = []string{
-	"howto/embed", "howto/go-client", "howto/sinks", "howto/stream-answers", "howto/backend", "howto/tokens",
-	"howto/webhooks", "howto/oneprocess", "reference/hooks",
+	"howto/embed", "howto/go-client", "howto/events", "howto/stream-answers", "howto/backend", "howto/tokens",
+	"howto/oneprocess", "reference/hooks",
 }
 
 // readSnippets returns the blocks of Go in the snippetPages.
