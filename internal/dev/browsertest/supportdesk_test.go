@@ -27,7 +27,7 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// TestSupportDesk follows the guides visitors.md and offboarding.md. A visitor
+// TestSupportDesk follows the guides visitors.md and users.md. A visitor
 // opens the popup, a slow bot answers and then fails, an employee takes over and
 // leaves, and the tenant is deleted.
 func TestSupportDesk(t *testing.T) {
@@ -142,7 +142,7 @@ func TestSupportDesk_KeepsOtherRooms(t *testing.T) {
 // file.
 func TestSupportDesk_FollowsGuides(t *testing.T) {
 	source := string(must.Get(os.ReadFile("supportdesk_test.go")))
-	for _, guide := range []string{"visitors", "offboarding"} {
+	for _, guide := range []string{"visitors", "users"} {
 		for _, block := range readGuide(t, guide, "go") {
 			assert.True(t, strings.Contains(source, block), "%s.md has other code:\n%s", guide, block)
 		}
