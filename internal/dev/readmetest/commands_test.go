@@ -111,7 +111,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// runCurl runs the commands of howto/curl.md, which send a file to bob. It
+// runCurl runs the commands of reference/http.md that send a file to bob. It
 // uses a single node, which has a bucket without a flag.
 func (s *shell) runCurl() {
 	s.t.Helper()
@@ -127,7 +127,7 @@ call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "pas
 call Register alice; call Register bob
 TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 `
-	for _, b := range readBlocks(s.t, "examples/docs/howto/curl.md") {
+	for _, b := range readBlocks(s.t, "examples/docs/reference/http.md") {
 		if b.language == "sh" && strings.Contains(b.text, "$API") {
 			script += b.text
 		}
