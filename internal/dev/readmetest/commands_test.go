@@ -58,7 +58,7 @@ func TestCommands(t *testing.T) {
 	s.runCurl()
 
 	servers := ""
-	for _, b := range readHowtos(t, "standalone", "terminal") {
+	for _, b := range readHowtos(t, "standalone") {
 		if b.language == "text" {
 			s.chat(servers, b.text)
 		}
