@@ -4,7 +4,7 @@
 //
 // Each tool prints text for people or, with --json, one object per line. Its
 // errors end with the next step of the operator. The guide for these tools is
-// examples/docs/howto/tools.md.
+// examples/docs/howto/troubleshoot.md.
 package ctl
 
 import (
