@@ -44,7 +44,7 @@ func TestIndex_CommonTopics(t *testing.T) {
 	for topic, want := range map[string]string{
 		"use your own users":     "examples/docs/tutorial.md#use-your-own-users",
 		"replace a node":         "examples/docs/howto/servers.md",
-		"point-in-time recovery": "examples/docs/howto/restore.md",
+		"point-in-time recovery": "examples/docs/howto/emergency.md#a-wrong-deletion",
 		"all metrics":            "examples/docs/reference/metrics.md",
 		"delivery guarantees":    "examples/docs/reference/guarantees.md#delivery",
 	} {
