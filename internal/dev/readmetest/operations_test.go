@@ -21,7 +21,7 @@ const findings = "examples/docs/reference/findings.md"
 // commands of each page continue with the cluster of the previous page.
 var operatorPages = []string{
 	"troubleshoot", "servers", "upgrade", "bucket", "backup", "emergency",
-	"secret", "tls", "import", "accounts", "moderate", "monitor", "capacity",
+	"tls", "import", "accounts", "moderate", "monitor", "capacity",
 }
 
 // readHowtos returns the blocks of the how-to pages with these names.
