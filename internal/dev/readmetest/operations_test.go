@@ -20,8 +20,7 @@ const findings = "examples/docs/reference/findings.md"
 // operatorPages are the how-to pages with the tasks of an operator. The
 // commands of each page continue with the cluster of the previous page.
 var operatorPages = []string{
-	"troubleshoot", "servers", "upgrade", "bucket", "backup", "emergency",
-	"tls", "import", "accounts", "moderate", "monitor", "capacity",
+	"troubleshoot", "servers", "upgrade", "bucket", "backup", "emergency", "tls", "import", "admin", "monitor",
 }
 
 // readHowtos returns the blocks of the how-to pages with these names.
