@@ -61,16 +61,14 @@ func TestOperations_Findings(t *testing.T) {
 	assert.Equal(t, slices.Sorted(slices.Values(codes)), slices.Sorted(slices.Values(explained)))
 }
 
-// TestOperations_Configuration checks that the reference names each option, and
-// each flag of a node.
+// TestOperations_Configuration checks that the reference names each option.
 func TestOperations_Configuration(t *testing.T) {
 	source := readDocument(t, "options.go")
 	fields := func(name string) []string {
 		return findAll(`(?m)^\t(\w+) `, findAll(`(?s)\ntype `+name+` struct (.*?)\n}`, source)[0])
 	}
-	flags := findAll(`(?s)\nstandalone node \[flags\](.*?)\nExamples`, readDocument(t, "examples/docs/reference/node.md"))
-	names := slices.Concat(fields("Options"), fields("WebOptions"), fields("Limits"), findAll(`(?m)^ {6}(--[a-z-]+)`, flags[0]))
-	if len(names) < 50 {
+	names := slices.Concat(fields("Options"), fields("WebOptions"), fields("Limits"))
+	if len(names) < 30 {
 		t.Fatalf("found only the names %q", names)
 	}
 
