@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-RNYAAOEF.js";
-export * from "./ui/index-245H4UKQ.js";
+import "./ui/chunk-D2A3LZMJ.js";
+export * from "./ui/index-JTIP24LR.js";

@@ -229,7 +229,7 @@ export class Conversation extends ChatElement {
     const sent = (e: Event) => (e.currentTarget as Element).querySelector<Timeline>("chat-timeline")!.showNewest(true);
 
     return html`<section class="pane ${kind}" part=${kind} aria-label=${isThread ? t("thread") : title(room)}
-      @dragover=${drag} @dragleave=${drag} @drop=${drag} @sent=${sent}
+      @dragenter=${drag} @dragover=${drag} @dragleave=${drag} @drop=${drag} @sent=${sent}
       @keydown=${isThread ? this.#closeThread : nothing}>
       ${isThread ? renderThreadHeader(r, room) : renderRoomHeader(room, this.back)}
       <p class="connection" part="connection" role="status"
@@ -289,6 +289,6 @@ function handleDrag(e: DragEvent, key: string) {
 
   // The cover appears under the pointer, which thus leaves another element.
   if (e.type === "dragleave" && pane.contains(e.relatedTarget as Node)) return;
-  pane.classList.toggle("dropping", isWelcome && e.type === "dragover");
+  pane.classList.toggle("dropping", isWelcome && (e.type === "dragenter" || e.type === "dragover"));
   if (e.type === "drop" && isWelcome && !isHandled) composerOf(pane)?.addFiles([...e.dataTransfer.files]);
 }

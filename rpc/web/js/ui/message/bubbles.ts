@@ -17,6 +17,7 @@ export const bubbleStyles = css`
   .bubbles .message > .body { max-width: min(100% + 8px, 42em); }
   .bubbles .message > .body:has(chat-code, .card, chat-attachments) { width: calc(100% + 8px); }
   .bubbles .message > .avatar { --size: 30px; top: 24px; }
+  .bubbles .row.starts:not(.own) > .message { min-height: 54px; } /* for the avatar */
   .bubbles .message > .head { padding: 0 4px 2px; font-size: 0.87em; font-weight: 600; }
   .bubbles .message > .head time { font-size: 0.9em; }
   .bubbles .message > time { top: 9px; width: calc(var(--gutter) + 36px); }
