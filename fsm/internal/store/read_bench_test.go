@@ -99,15 +99,26 @@ func BenchmarkResume(b *testing.B) {
 				start := time.Now()
 				v, err := g.m.View()
 				assert.NoError(b, err)
-				events, _, more, err := v.EventsSince(g.users[0].Account, from, 1000, new(state.Backlog))
-				err = errors.Join(err, v.Close())
-				if err != nil || len(events) != 100 || more {
-					b.Fatalf("%d events, %v", len(events), err)
-				}
+				assert.Equal(b, 100, countEventsSince(b, v, g.users[0].Account, from))
+				assert.NoError(b, v.Close())
 				took = append(took, time.Since(start))
 			}
 			reportQuantiles(b, took)
 		})
+	}
+}
+
+// countEventsSince reads all pages of the events after a position.
+func countEventsSince(b *testing.B, v *state.View, account uint64, from state.Position) (n int) {
+	var backlog state.Backlog
+	for {
+		events, to, more, err := v.EventsSince(account, from, 1000, &backlog)
+		assert.NoError(b, err)
+		n += len(events)
+		if !more {
+			return n
+		}
+		from = to
 	}
 }
 
