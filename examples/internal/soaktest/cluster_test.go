@@ -33,9 +33,11 @@ func (s *soak) start(p *process) {
 	defer func() { _ = log.Close() }() // the process has its own descriptor
 
 	cmd := exec.Command(must.Get(os.Executable()))
-	// The limit makes the block cache so small that it is full early in the
-	// test.
-	cmd.Env = append(os.Environ(), "GOMEMLIMIT=256MiB", nodeVariable+"="+string(must.Get(json.Marshal(p.nodeConfig))))
+	// The first limit makes the block cache so small that it is full early in
+	// the test. Without the second, glibc keeps free memory for each thread; see
+	// examples/docs/howto/capacity.md.
+	cmd.Env = append(os.Environ(), "GOMEMLIMIT=256MiB", "MALLOC_ARENA_MAX=2")
+	cmd.Env = append(cmd.Env, nodeVariable+"="+string(must.Get(json.Marshal(p.nodeConfig))))
 	cmd.Stdout = log
 	cmd.Stderr = log
 	must.Get(cmd.StdinPipe())

@@ -136,7 +136,7 @@ func measureUsage() usage {
 		GoMiB:       readMiB("/memory/classes/total:bytes") - readMiB("/memory/classes/heap/released:bytes"),
 		HeapMiB:     readMiB("/gc/heap/live:bytes"),
 		Goroutines:  float64(runtime.NumGoroutine()),
-		Descriptors: float64(len(must.Get(os.ReadDir("/proc/self/fd")))),
+		Descriptors: float64(countDescriptors()),
 		Stacks:      countStacks(),
 	}
 }
@@ -145,6 +145,17 @@ func readMiB(metric string) float64 {
 	samples := []metrics.Sample{{Name: metric}}
 	metrics.Read(samples)
 	return float64(samples[0].Value.Uint64()) / (1 << 20)
+}
+
+// countDescriptors omits the tables, whose number follows the size of the state.
+func countDescriptors() (n int) {
+	for _, entry := range must.Get(os.ReadDir("/proc/self/fd")) {
+		target, _ := os.Readlink("/proc/self/fd/" + entry.Name()) // it may be closed by now
+		if !strings.HasSuffix(target, ".sst") {
+			n++
+		}
+	}
+	return n
 }
 
 func countStacks() map[string]int {

@@ -3,6 +3,7 @@
 package soaktest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -315,8 +316,11 @@ func (s *soak) checkLogs() {
 	errorLine := regexp.MustCompile(`(?m)^(\{"level":"error"|panic:|fatal error:).*`)
 	for _, file := range must.Get(filepath.Glob(filepath.Join(s.dir, "*.log"))) {
 		lines := errorLine.FindAll(must.Get(os.ReadFile(file)), -1)
-		if filepath.Base(file) == s.nodes[0].ID+".log" {
+		switch filepath.Base(file) {
+		case s.nodes[0].ID + ".log":
 			lines = slices.DeleteFunc(lines, s.isFromStall)
+		case "restored.log": // that node has not taken the bucket, so it has no backup
+			lines = slices.DeleteFunc(lines, func(line []byte) bool { return bytes.Contains(line, []byte(cluster.BackupUnusable)) })
 		}
 		for _, line := range lines[:min(len(lines), 10)] {
 			s.Errorf("%s: %.500s", filepath.Base(file), line)

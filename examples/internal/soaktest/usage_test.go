@@ -28,7 +28,7 @@ var resources = []struct {
 	{"Resident memory, MiB", func(u usage) float64 { return u.ResidentMiB }, 20},
 	{"Of it, mapped files", func(u usage) float64 { return u.FilesMiB }, 4},
 	{"Of it, the Go runtime", func(u usage) float64 { return u.GoMiB }, 10},
-	{"Of it, Pebble's caches", func(u usage) float64 { return u.ResidentMiB - u.FilesMiB - u.GoMiB }, 10},
+	{"Of it, malloc for Pebble", func(u usage) float64 { return u.ResidentMiB - u.FilesMiB - u.GoMiB }, 10},
 	{"Live heap, MiB", func(u usage) float64 { return u.HeapMiB }, 4},
 	{"Goroutines", func(u usage) float64 { return u.Goroutines }, 60},
 	{"File descriptors", func(u usage) float64 { return u.Descriptors }, 10},
@@ -120,7 +120,7 @@ func (s *soak) usageAsLeader(ctx context.Context) (usage, error) {
 // descriptors that it had before the first user came. The total of goroutines
 // varies by about 20, so it compares their number for each stack.
 func (s *soak) checkRest(before usage) {
-	// The node opens some connections on demand, and Pebble keeps tables open.
+	// The node opens some connections on demand.
 	const furtherGoroutines, furtherDescriptors = 4, 14
 
 	s.until("the first node is at rest", func(ctx context.Context) error {
