@@ -212,7 +212,11 @@ func TestTools_Cluster(t *testing.T) {
 	if out, err := c.run("keep", "three", "four"); err != nil || !strings.Contains(out, "four was removed before; it joins again") {
 		t.Errorf("keep: %v\n%s", err, out)
 	}
-	c.want("three "+c.addrs[2], "members")
+
+	// The leader lists a new server before the other nodes have stored it. It
+	// promotes the server only after that, and the recovery below reads the disk
+	// of a follower.
+	c.want("three "+c.addrs[2]+" voter", "members")
 
 	for _, id := range []string{"two", "three"} {
 		_ = nodes[id].Process.Kill() // cannot fail for a running process
