@@ -1,7 +1,7 @@
 package main
 
 import (
-	"os/exec"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,9 +10,13 @@ import (
 )
 
 func TestWithSlowSync(t *testing.T) {
+	dir, err := os.Open(t.TempDir())
+	assert.NoError(t, err)
+	defer func() { _ = dir.Close() }() // only read
+
 	const delay = 100 * time.Millisecond
 	start := time.Now()
-	err := withSlowSync(delay, exec.Command("sync", t.TempDir()).Run)
+	err = withSlowSync(delay, dir.Sync)
 	if err != nil && strings.HasPrefix(err.Error(), "delay syncs") {
 		t.Skip(err)
 	}
