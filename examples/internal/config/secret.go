@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
+	"time"
 	"unicode/utf8"
 )
 
@@ -131,7 +133,13 @@ func ReadPrivateFile(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is accessible to all users of this machine, who could misuse its secret; "+
 			"run chmod 600 on it", name)
 	}
-	return os.ReadFile(name)
+
+	var text []byte
+	err = retryWhileInUse(func() error {
+		text, err = os.ReadFile(name)
+		return err
+	})
+	return text, err
 }
 
 // CreateSecret writes a new secret to a file. It never changes an existing
@@ -147,7 +155,8 @@ func CreateSecret(name string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // name is a second link to the file
+	remove := func() error { return os.Remove(f.Name()) }
+	defer func() { _ = retryWhileInUse(remove) }() // name is a second link to the file
 	_, err = fmt.Fprintln(f, rand.Text()+rand.Text())
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
@@ -157,4 +166,20 @@ func CreateSecret(name string) error {
 		return err
 	}
 	return nil
+}
+
+// retryWhileInUse retries a file operation for about a second. On Windows, one
+// node cannot read a file while another node removes a link to that file, and
+// either operation can fail.
+func retryWhileInUse(operation func() error) error {
+	const sharingViolation = syscall.Errno(32) // ERROR_SHARING_VIOLATION
+
+	for attempt := 1; ; attempt++ {
+		err := operation()
+		isInUse := runtime.GOOS == "windows" && errors.Is(err, sharingViolation)
+		if !isInUse || attempt == 100 {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }
