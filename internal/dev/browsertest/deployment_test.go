@@ -154,8 +154,14 @@ func TestDeployments(t *testing.T) {
 				assert.NoError(t, <-deployed, "deployment %d", i)
 
 				say()
-				alice.hasOnce(want[len(want)-1])
-				sam.hasOnce(want[len(want)-1])
+				newest := want[len(want)-1]
+				alice.hasOnce(newest)
+
+				// The seller's page receives the message by itself. But it stays at
+				// the first message that it has missed, and draws at most 200.
+				sam.waitFor(`import("/chat/ui.js").then((ui) => ui.session.mirror.rooms[0]?.last?.text === %s)`, quote(newest))
+				sam.run(`$("chat-timeline").showNewest()`)
+				sam.hasOnce(newest)
 				sam.expect(`$focused().value`, "a draft")
 			}
 
