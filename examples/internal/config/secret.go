@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 	"unicode/utf8"
+
+	"example.com/chat/internal/base/errno"
 )
 
 const (
@@ -172,12 +174,9 @@ func CreateSecret(name string) error {
 // node cannot read a file while another node removes a link to that file, and
 // either operation can fail.
 func retryWhileInUse(operation func() error) error {
-	const sharingViolation = syscall.Errno(32) // ERROR_SHARING_VIOLATION
-
 	for attempt := 1; ; attempt++ {
 		err := operation()
-		isInUse := runtime.GOOS == "windows" && errors.Is(err, sharingViolation)
-		if !isInUse || attempt == 100 {
+		if !errno.Is(err, syscall.EBUSY) || attempt == 100 {
 			return err
 		}
 		time.Sleep(10 * time.Millisecond)
