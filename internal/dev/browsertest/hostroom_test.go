@@ -54,3 +54,26 @@ func TestHostRoom_SuppliedData(t *testing.T) {
 	tab.openProfile()
 	tab.misses("dialog [name=displayName]", "")
 }
+
+// TestHostRoom_SharedHistory: a room of two looks like a direct room, so it says
+// that later members will read it, unless it hides its history.
+func TestHostRoom_SharedHistory(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	ben := s.newUser("ben")
+	room := s.newKeyRoom("Order 1", ann, ben)
+
+	tab := ann.open(room.tag())
+	tab.sees(".beginning", "joins later")
+
+	_, err := s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Rules: &client.Rules{HideHistory: true}})
+	assert.NoError(t, err)
+	tab.waitFor(`$(".beginning")?.textContent.includes("joins later") === false`)
+
+	direct, err := ann.OpenDirect(t.Context(), ben.name)
+	assert.NoError(t, err)
+	tab = ann.open(testRoom{direct, s}.tag())
+	tab.sees(".beginning", "")
+	tab.misses(".beginning", "joins later")
+}

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-D2A3LZMJ.js";
-export * from "./ui/index-JTIP24LR.js";
+import "./ui/chunk-NJGK7GUB.js";
+export * from "./ui/index-LVORBOY5.js";

@@ -16,7 +16,7 @@ import { formatUnread, t } from "../core/locale.ts";
 import { onLongPress } from "./longpress.ts";
 import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
-import { isDirect, maySend, renderSign, title } from "../core/room.ts";
+import { isDirect, maySend, partnerOf, renderSign, title } from "../core/room.ts";
 import { lateTime, listRows } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
 import { Scroller } from "./scroller.ts";
@@ -478,8 +478,13 @@ function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) 
   if (room.threadRoot) return root ? nothing : html`<p class="edge">${t("noThreadRoot")}</p>`;
   const isEmpty = !messages.length && !outgoing.length;
   const emptyText = maySend(key) ? "sendFirst" : "noMessages";
+
+  // Such a room looks like a direct room, but it can get more members.
+  const sharesHistory = !isDirect(room) && !!partnerOf(room) && !room.rules?.hideHistory;
+
   return html`<div class="beginning" part="beginning">${renderSign(room)}<b><bdi>${title(room)}</bdi></b>
-    <p>${t(isEmpty ? emptyText : "beginning")}</p></div>`;
+    <p>${t(isEmpty ? emptyText : "beginning")}</p>
+    ${sharesHistory ? html`<p>${t("sharedHistory")}</p>` : nothing}</div>`;
 }
 
 /**

@@ -53,6 +53,7 @@ export default {
   answerStopped: "أُوقفت هذه الإجابة.",
   archived: "مؤرشفة",
   beginning: "تبدأ المحادثة من هنا.",
+  sharedHistory: "يمكن لمن ينضم لاحقًا قراءة هذه الرسائل.",
   choices: "ردود مقترحة",
   choicesAre: "ردود مقترحة: {choices}",
   chooseConversation: "اختر محادثة.",

@@ -47,6 +47,7 @@ export const en = {
   answerStopped: "This answer was stopped.",
   archived: "Archived",
   beginning: "This is the beginning of the conversation.",
+  sharedHistory: "Anyone who joins later can read these messages.",
   choices: "Suggested replies",
   choicesAre: "Suggested replies: {choices}",
   chooseConversation: "Select a conversation.",

@@ -46,6 +46,7 @@ export default {
   answerStopped: "Cette réponse a été arrêtée.",
   archived: "Archivé",
   beginning: "La conversation commence ici.",
+  sharedHistory: "Toute personne qui arrive plus tard pourra lire ces messages.",
   choices: "Réponses suggérées",
   choicesAre: "Réponses suggérées : {choices}",
   chooseConversation: "Choisissez une conversation.",

@@ -46,6 +46,7 @@ export default {
   answerStopped: "この回答は停止されました。",
   archived: "アーカイブ済み",
   beginning: "ここから会話が始まります。",
+  sharedHistory: "後から参加した人も、これらのメッセージを読むことができます。",
   choices: "返信の候補",
   choicesAre: "返信の候補: {choices}",
   chooseConversation: "会話を選択してください。",

@@ -46,6 +46,7 @@ export default {
   answerStopped: "Esta resposta foi parada.",
   archived: "Arquivada",
   beginning: "A conversa começa aqui.",
+  sharedHistory: "Quem entrar depois poderá ler estas mensagens.",
   choices: "Respostas sugeridas",
   choicesAre: "Respostas sugeridas: {choices}",
   chooseConversation: "Escolha uma conversa.",

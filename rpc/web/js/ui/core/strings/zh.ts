@@ -46,6 +46,7 @@ export default {
   answerStopped: "此回答已停止。",
   archived: "已归档",
   beginning: "会话从这里开始。",
+  sharedHistory: "之后加入的人也能看到这些消息。",
   choices: "建议回复",
   choicesAre: "建议回复：{choices}",
   chooseConversation: "请选择一个会话。",
