@@ -191,8 +191,8 @@ client: $(BUF)
 checkclient: client
 	@test -z "$$(git status --porcelain rpc/web/ui/dist rpc/web/js/gen rpc/web/js/ui/emoji/emojidata.ts)" || { git status --short rpc/web; echo "run make client and commit"; exit 1; }
 
-# picture draws the pictures of the README: the page of the demo while it replaces the leader. It needs chromium.
-# TestShop draws those of the tutorial.
+# picture draws the pictures of the README: the page of the demo while it replaces the leader. TestShop draws those of the
+# tutorial. It needs Debian's chromium, fonts-noto-core and fonts-noto-color-emoji.
 SHOT = $(GO) -C internal/dev/browsertest run ./shot -demo -w 1360 -h 920 -scale 1.5 -after 300ms \
 	-js "$$(cat internal/dev/browsertest/shot/picture.js)"
 picture:
