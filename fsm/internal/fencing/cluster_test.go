@@ -71,10 +71,7 @@ func newCluster(t *testing.T, id string, host bucket.Bucket, size int) *fakeClus
 // copyAs returns a cluster that has the present state in other directories, and
 // the given ID. Its nodes are down.
 func (c *fakeCluster) copyAs(id string, host bucket.Bucket) *fakeCluster {
-	v := must.Get(c.state.View())
-	mark, markedBy, err := v.BucketMark()
-	must.Do(err)
-	must.Do(v.Close())
+	mark, markedBy := c.mark()
 	if markedBy == "" {
 		markedBy = c.id()
 	}
@@ -88,6 +85,14 @@ func (c *fakeCluster) copyAs(id string, host bucket.Bucket) *fakeCluster {
 	}
 	copied.backup = locked(c, func() nodeinfo.Backup { return c.backup })
 	return copied
+}
+
+func (c *fakeCluster) mark() (mark, markedBy string) {
+	v := must.Get(c.state.View())
+	mark, markedBy, err := v.BucketMark()
+	must.Do(err)
+	must.Do(v.Close())
+	return mark, markedBy
 }
 
 func locked[T any](c *fakeCluster, get func() T) T {

@@ -296,6 +296,7 @@ func (s *site) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) 
 
 func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) error {
 	delay := s.record("put", key)
+	markBefore, _ := s.cluster.mark()
 	data, err := io.ReadAll(r)
 	time.Sleep(delay)
 	passErr := s.pass()
@@ -305,8 +306,9 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 
 	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
 	if key == leaseKey {
+		mark, _ := s.cluster.mark()
 		s.world.mu.Lock()
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || mark != markBefore {
 			s.world.hadLateWrite = true
 		}
 		s.world.mu.Unlock()
@@ -328,8 +330,8 @@ func (w *world) isUsed() bool {
 }
 
 // mayNeedOperator reports whether one of the limits in DESIGN.md applies: a
-// write of the lease has arrived after the node had given it up, or the lease
-// was deleted before its new owner had a base.
+// write of the lease has arrived after the node had given it up or another leader
+// had replaced the mark, or the lease was deleted before its new owner had a base.
 func (w *world) mayNeedOperator() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
