@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -513,4 +514,48 @@ func TestReleasedFormat(t *testing.T) {
 		Complete:  at,
 		Released:  true,
 	}, must.Get(ReadLease(t.Context(), b)))
+}
+
+// TestLease_OvertakenWrite: the mark of a deposed leader reaches the bucket after
+// that of its successor. The next renewal repairs that. If all nodes restart
+// first, they need an operator; see the limits in DESIGN.md.
+func TestLease_OvertakenWrite(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				host := buckettest.NewMemory()
+				arrive := make(chan struct{})
+				host.Intercept(func(_ context.Context, call buckettest.Call) error {
+					if call.Method == "Put" {
+						<-arrive
+					}
+					return nil
+				})
+
+				c := newCluster(t, "a", host, 3).start()
+				time.Sleep(time.Second)
+				host.Intercept(nil) // only the first write stays on its way
+				c.elect(1)
+				time.Sleep(RenewInterval)
+
+				synctest.Wait()
+				close(arrive)
+				synctest.Wait()
+
+				if restarts {
+					c.stop()
+					c.start()
+					time.Sleep(3 * LeaseTime)
+					assert.IsError(t, put(t.Context(), c.node(0), baseKey), errOtherBucket)
+					assert.Equal(t, cluster.BucketDiffers, c.node(0).Findings()[0].Code)
+					must.Do(Seize(t.Context(), host, "a"))
+				}
+
+				time.Sleep(LeaseTime)
+				assert.NoError(t, put(t.Context(), c.node(0), baseKey))
+				mark, _ := c.mark()
+				assert.Equal(t, mark, must.Get(ReadLease(t.Context(), host)).Mark)
+			})
+		})
+	}
 }
