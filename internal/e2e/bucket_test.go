@@ -156,7 +156,7 @@ func TestBucket_AllDisksLost(t *testing.T) {
 		}
 		expectWait("no such host")
 		b.Heal()
-		expectWait("restore its backup")
+		expectWait("it has no backup")
 
 		for key := range b.Objects("") {
 			must.Do(b.Delete(t.Context(), key))

@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
+	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state"
 )
 
 const (
@@ -32,11 +35,15 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 	}
 
 	var l Lease
-	var found bool
+	var hasBackup, hasFiles bool
 	if err := b.call(ctx, func(ctx context.Context) (err error) {
-		if l, err = ReadLease(ctx, b.options.Bucket); err == nil && !l.exists() {
-			found, err = hasData(ctx, b.options.Bucket)
+		if l, err = ReadLease(ctx, b.options.Bucket); err != nil {
+			return err
 		}
+		if hasBackup, err = hasPrefix(ctx, b.options.Bucket, BackupPrefix); err != nil {
+			return err
+		}
+		hasFiles, err = hasPrefix(ctx, b.options.Bucket, state.FileKeyPrefix)
 		return err
 	}); err != nil {
 		return fmt.Errorf("cannot read whether the bucket belongs to a cluster: %.500w", Cause(err))
@@ -45,12 +52,26 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 	owner := "has the files or the backup of a cluster"
 	if l.exists() {
 		owner = fmt.Sprintf("belongs to cluster %q", l.Cluster)
-	} else if !found {
+	} else if !hasBackup && !hasFiles {
 		return nil
 	}
-	return fmt.Errorf("the bucket %s; start its nodes with their data or, if all data directories are lost, "+
-		"restore its backup: add --restore, or Options.Restore in Go; only a different chat needs another bucket; "+
-		"see examples/docs/howto/emergency.md", owner)
+	return fmt.Errorf("the bucket %s; %s; see examples/docs/howto/emergency.md", owner, b.adviseEmptyNode(hasBackup))
+}
+
+// adviseEmptyNode returns the next steps for a node without data whose bucket
+// belongs to a cluster. It never advises the deletion of a backup.
+func (b *Bucket) adviseEmptyNode(hasBackup bool) string {
+	if hasBackup {
+		return "start its nodes with their data or, if all data directories are lost, " +
+			"restore its backup: add --restore, or Options.Restore in Go; only a different chat needs another bucket"
+	}
+
+	startOver := "use another bucket or prefix"
+	if dir, ok := b.options.Bucket.(*bucket.Dir); ok {
+		// Clients can read this text, so it omits the rest of the path.
+		startOver = "delete the bucket's directory " + filepath.Base(dir.String()) + ", with the files of its users"
+	}
+	return "it has no backup, so start its nodes with their data, or restore a backup file; to start over, " + startOver
 }
 
 // Claim reserves an empty bucket for the cluster that some servers are about to

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,6 +18,8 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
 )
 
 func claim(ctx context.Context, host bucket.Bucket, serverIDs ...string) error {
@@ -92,4 +96,22 @@ func TestClaim_Random(t *testing.T) {
 			assert.Equal(t, 1, formed.Load(), "seed %d", seed)
 		})
 	}
+}
+
+// An empty node advises a restore only if there is a backup, and the deletion of
+// the bucket only if there is none.
+func TestCheckNoOwner_Advice(t *testing.T) {
+	dir := must.Get(bucket.OpenDir(filepath.Join(t.TempDir(), "cluster.bucket")))
+	adviceWith := func(key string) string {
+		must.Do(dir.Put(t.Context(), key, strings.NewReader("x"), 1))
+		return fmt.Sprint(claim(t.Context(), dir, "a"))
+	}
+
+	advice := adviceWith(state.FileKeyPrefix + "photo")
+	assert.Contains(t, advice, "to start over, delete the bucket's directory cluster.bucket")
+	assert.NotContains(t, advice, "--restore")
+
+	advice = adviceWith(baseKey)
+	assert.Contains(t, advice, "--restore")
+	assert.NotContains(t, advice, "delete")
 }
