@@ -216,6 +216,9 @@ func (g *GossipTransport) dialNode(p tunnel.Purpose, a memberlist.Address, timeo
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	c, err := g.tunnels.Dial(ctx, p, node, addr)
+	if err != nil && seed {
+		return nil, tunnel.Explain(err) // operators read it beside the address
+	}
 	if err != nil {
 		return nil, err // not c, because a nil *Conn in a net.Conn is not nil
 	}

@@ -55,6 +55,17 @@ func (n *Network) ProbeAnyCluster(ctx context.Context, addr string) (nodeinfo.In
 	return o.calls.Probe(ctx, "", addr)
 }
 
+// Identify returns the description of the node at an address. If this node
+// cannot open a tunnel there, the error is a [*nodeinfo.DialError].
+func (n *Network) Identify(ctx context.Context, addr string) (nodeinfo.Info, error) {
+	c, err := n.Tunnels.Dial(ctx, tunnel.Call, "", addr)
+	if err != nil {
+		return nodeinfo.Info{}, tunnel.Explain(err)
+	}
+	_ = c.Close() // never fails
+	return n.ProbeAnyCluster(ctx, addr)
+}
+
 // Close ends all calls and tunnels, and waits for their goroutines.
 func (n *Network) Close() error {
 	callsErr := n.Calls.Stop()

@@ -64,6 +64,9 @@ const (
 	// WaitingForNodes means that a new node has not yet found the nodes with
 	// which it forms or joins a cluster.
 	WaitingForNodes Code = "WAITING_FOR_NODES"
+	// SetupWrong means that other nodes respond, but that a mistake keeps a new
+	// node from forming or joining a cluster, such as a missing BootstrapExpect.
+	SetupWrong Code = "SETUP_WRONG"
 	// ChangeWaits means that the removal of a server waits for other servers,
 	// without which the removal would endanger the quorum.
 	ChangeWaits Code = "CHANGE_WAITS"

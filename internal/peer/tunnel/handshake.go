@@ -1,6 +1,7 @@
 package tunnel
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -55,7 +57,7 @@ func (e *Endpoint) clientHandshake(c *Conn) error {
 		From:      e.localID(c.local.Purpose),
 		To:        c.remote.Node,
 		Purpose:   string(c.local.Purpose),
-		Nonce:     newNonce(),
+		Nonce:     slices.Concat(e.noncePrefix, newNonce()),
 	})
 	if err != nil {
 		return err
@@ -203,6 +205,10 @@ func clusterIDsConflict(a, b string) bool { return a != "" && b != "" && a != b 
 // cluster.
 var errNotInCluster = status.Error(codes.FailedPrecondition, "the two nodes are not both in a cluster")
 
+// errLoop rejects a tunnel that a node has opened to itself, for example
+// because a seed is a second name for its own address.
+var errLoop = status.Error(codes.FailedPrecondition, "this is the node's own address")
+
 // checkHello rejects hellos that are meant for another node or come from
 // another cluster. For raft, both nodes must have a cluster ID, because a raft
 // server without a configuration follows any leader.
@@ -221,9 +227,13 @@ func (e *Endpoint) checkHello(hello *peerpb.Hello) error {
 	case hello.Protocol != protocolVersion:
 		return reject("node %q uses protocol version %d, not %d", self, protocolVersion, hello.Protocol)
 	case hello.Name != e.options.Cluster:
-		return reject("node %q is in the cluster named %q, not %q", self, e.options.Cluster, hello.Name)
+		return reject("node %q is in the cluster named %q, not %q; give all nodes the same ClusterName",
+			self, e.options.Cluster, hello.Name)
+	case bytes.HasPrefix(hello.Nonce, e.noncePrefix):
+		return errLoop
 	case caller == "" || caller == self:
-		return reject("node %q cannot accept a caller with the ID %q", self, hello.From)
+		return reject("node %q cannot accept a caller with the ID %q; give each node its own NodeID (--id)",
+			self, hello.From)
 	case clusterIDsConflict(clusterID, hello.ClusterId):
 		return reject("node %q %s %q, not %q", self, nodeinfo.BelongsToCluster, clusterID, hello.ClusterId)
 	case !isForThisNode:

@@ -363,7 +363,7 @@ func TestIdentity_Impostor(t *testing.T) {
 				s := openStream(t, pooled.conn)
 				assert.NoError(t, s.Send(&peerpb.TunnelRequest{Data: sent}))
 				_, err = s.Recv()
-				if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), `node "a" cannot accept a caller with the ID "a"`) {
+				if !errors.Is(err, errLoop) {
 					t.Errorf("got %v", err)
 				}
 			})

@@ -96,7 +96,7 @@ func (e *Endpoint) newPooledConn(addr string) (pooled *pooledConn, err error) {
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		conn, err := e.dialSocket(ctx, addr)
 		if err != nil {
-			pooled.socketErr.Store(&connectError{err.Error(), err})
+			pooled.socketErr.Store(new(explainSocketError(err)))
 			return nil, err
 		}
 		pooled.socketErr.Store(nil)

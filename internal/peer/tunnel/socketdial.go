@@ -15,15 +15,11 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"syscall"
 
 	"github.com/gobwas/ws"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/connlimit"
-	"example.com/chat/internal/base/errno"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -80,9 +76,14 @@ func (e *Endpoint) requestSocket(conn net.Conn, req *http.Request) (*socket, err
 	reader := bufio.NewReader(limited)
 	resp, err := http.ReadResponse(reader, req) // the caller closes conn
 	if err != nil {
+		kind := nodeinfo.Dropped
+		if hasResponded := limited.N < maxResponseSize; hasResponded || isTLSError(err) {
+			kind = nodeinfo.Rejected
+		}
 		cause, _, _ := strings.Cut(err.Error(), ` "`) // without the received bytes
-		return nil, fmt.Errorf("no valid response (%.100s): if this is a gRPC server, write its address as %s; "+
+		text := fmt.Sprintf("no valid response (%.100s): if this is a gRPC server, write its address as %s; "+
 			"otherwise check the scheme and the TLS settings", printable(cause), nodeinfo.HostPort(req.URL.String()))
+		return nil, connectError{kind, text, nil}
 	}
 	if resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Sec-WebSocket-Protocol") != socketProtocol {
 		return nil, explainResponse(resp)
@@ -102,7 +103,7 @@ func (e *Endpoint) startTLS(ctx context.Context, conn net.Conn, host string) (*t
 	tlsConn := tls.Client(conn, connlimit.MarkAsNode(config))
 	err := tlsConn.HandshakeContext(ctx)
 	if errors.As(err, new(tls.RecordHeaderError)) {
-		return nil, errors.New("the server does not use TLS: begin its URL with http://")
+		return nil, connectError{nodeinfo.Rejected, "the server does not use TLS: begin its URL with http://", nil}
 	}
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return nil, fmt.Errorf("%w: add the authority of the server to RootCAs of PeerTLS", err)
@@ -117,7 +118,7 @@ func explainResponse(resp *http.Response) error {
 	fix := ""
 	switch reason := resp.Header.Get(errorHeader); {
 	case reason != "" && code == http.StatusForbidden:
-		return connectError{printable(reason), chaterr.ErrPeerRejected}
+		return connectError{nodeinfo.Rejected, printable(reason), chaterr.ErrPeerRejected}
 	case reason != "":
 		fix = printable(reason)
 	case wantsTLS(resp):
@@ -130,13 +131,19 @@ func explainResponse(resp *http.Response) error {
 			"if it leads to a login, let this path pass; otherwise correct the URL", target)
 	case code < 300 || code == http.StatusNotFound || code == http.StatusMethodNotAllowed:
 		fix = "this is not the handler of a node: end the URL with the prefix of Node.Handler, " +
-			"and let this path pass any login"
+			"and let this path pass any login; a proxy may also lack the route until its node has started"
 	case code >= http.StatusBadGateway:
 		fix = "a proxy cannot reach the node: check that the node runs, and route this path also while it is not ready"
 	default:
 		fix = "a middleware or a proxy rejects the request: let WebSockets pass on this path"
 	}
-	return fmt.Errorf("GET %s: %d %s: %s", resp.Request.URL.Path, code, http.StatusText(code), fix)
+
+	kind := nodeinfo.Rejected
+	if code >= http.StatusBadGateway {
+		kind = nodeinfo.Dropped
+	}
+	text := fmt.Sprintf("GET %s: %d %s: %s", resp.Request.URL.Path, code, http.StatusText(code), fix)
+	return connectError{kind, text, nil}
 }
 
 // wantsTLS recognizes the responses of net/http, nginx and Apache to plain HTTP
@@ -148,40 +155,3 @@ func wantsTLS(resp *http.Response) bool {
 	body, _ := io.ReadAll(resp.Body) // a part is enough
 	return bytes.Contains(body, []byte("HTTPS"))
 }
-
-// explainGRPCError adds the fix to the error of a tunnel if the host:port in
-// addr seems to belong to an HTTP server. gRPC reports that only as text;
-// TestSocket_WrongAddress notices when the texts change.
-func explainGRPCError(addr string, err error) error {
-	has := func(text string) bool { return strings.Contains(err.Error(), text) }
-	lacksHTTP2 := has("no application protocol") || has("missing selected ALPN")
-	isHTTPResponse := has("unexpected HTTP status") || has("content-type")
-
-	switch {
-	case has("server preface") && has("frame too large"):
-		return connectError{"this is an HTTP server, not a gRPC server: " +
-			"use the URL of the node's handler, such as http://" + addr + "/chat/", err}
-	case lacksHTTP2, isHTTPResponse && status.Code(err) != codes.Unavailable:
-		return connectError{"an HTTP server or a proxy responds instead of gRPC: route " + ServiceName +
-			" to the node, or use the URL of the node's handler, such as https://" + addr + "/chat/", err}
-	case has("server preface") && has("EOF"), errno.InText(err, syscall.ECONNRESET), errno.InText(err, syscall.EPIPE):
-		// A server that rejects gRPC's first bytes closes the connection.
-		// Whether a read or a write notices that first is a race.
-		return connectError{"the server has closed the connection: " +
-			"if it uses TLS, set PeerTLS with a certificate that the server accepts; " +
-			"if it is an HTTP server, use the URL of the node's handler, such as http://" + addr + "/chat/", err}
-	}
-	return err
-}
-
-// connectError says in a short text why no connection to a node opens.
-type connectError struct {
-	text  string
-	cause error
-}
-
-func (e connectError) Error() string { return e.text }
-func (e connectError) Unwrap() error { return e.cause }
-
-// GRPCStatus lets callers find the text as they do for a rejected tunnel.
-func (e connectError) GRPCStatus() *status.Status { return status.New(codes.Unavailable, e.text) }

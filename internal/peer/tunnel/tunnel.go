@@ -29,6 +29,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
@@ -122,6 +123,7 @@ type Endpoint struct {
 	peerpb.UnsafeTunnelServiceServer
 	options      Options
 	keys         keyring
+	noncePrefix  []byte    // random; lets the node recognize its own hellos
 	keyLog       io.Writer // receives the keys of TLS sessions; set only by tests
 	pending      pendingHandshakes
 	shutdowns    *httpshutdown.Watcher
@@ -160,6 +162,7 @@ func NewEndpoint(o Options) *Endpoint {
 	e := &Endpoint{
 		options:      o,
 		keys:         newKeyring(o),
+		noncePrefix:  newNonce(),
 		rejectionLog: rate.Sometimes{First: 3, Interval: time.Minute},
 		shutdowns:    httpshutdown.NewWatcher(context.Background()),
 		ctx:          ctx,
@@ -214,6 +217,8 @@ func (e *Endpoint) Handle(p Purpose, f func(*Conn)) {
 
 // Tunnel implements TunnelService. The stream ends when Tunnel returns.
 func (e *Endpoint) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, peerpb.TunnelResponse]) error {
+	_ = grpc.SetTrailer(stream.Context(), metadata.Pairs(nodeTrailer, "1")) // only improves errors
+
 	result := make(chan error, 1)
 	endWith := func(err error) func() {
 		return func() {
@@ -229,9 +234,10 @@ func (e *Endpoint) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, 
 	err := e.authenticateCaller(c)
 	switch {
 	case c.ctx.Err() != nil, status.Code(err) == codes.DeadlineExceeded,
-		errors.Is(err, errClosing), errors.Is(err, errNotInCluster):
+		errors.Is(err, errClosing), errors.Is(err, errNotInCluster), errors.Is(err, errLoop):
 		// These failures are normal, and are not logged: the caller has gone,
-		// this node is closing, or one of the nodes is joining the cluster.
+		// this node is closing, one of the nodes is joining the cluster, or this
+		// node has called one of its own addresses.
 		return err
 	case err != nil:
 		e.rejectionLog.Do(func() {
@@ -384,13 +390,30 @@ func (e *Endpoint) openTunnel(
 	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout)) // never fails, like the call below
 	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
 	if err := e.clientHandshake(c); err != nil {
-		switch status.Code(errors.Unwrap(err)) {
-		case codes.Unauthenticated, codes.PermissionDenied, codes.FailedPrecondition:
-			err = fmt.Errorf("%w: %w", chaterr.ErrPeerRejected, err)
-		}
-		return nil, err
+		return nil, classifyHandshakeError(stream, err)
 	}
 	return c, nil
+}
+
+// classifyHandshakeError adds to an error of clientHandshake whether the tunnel
+// was rejected, and by whom.
+func classifyHandshakeError(stream grpc.ClientStream, err error) error {
+	ended, hasStatus := status.FromError(errors.Unwrap(err))
+	if !hasStatus {
+		return err
+	}
+
+	switch ended.Code() {
+	case codes.OK, codes.Unavailable, codes.Canceled, codes.DeadlineExceeded:
+		return err // gRPC itself uses these codes when a connection fails
+	case codes.Unauthenticated, codes.PermissionDenied, codes.FailedPrecondition:
+		err = fmt.Errorf("%w: %w", chaterr.ErrPeerRejected, err)
+	}
+
+	if len(stream.Trailer().Get(nodeTrailer)) == 0 {
+		err = fmt.Errorf("%w: %w", errNotFromNode, err)
+	}
+	return err
 }
 
 // addConn registers a tunnel for Disable until its stream ends, and returns the

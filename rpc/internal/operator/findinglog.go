@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,9 +13,10 @@ import (
 // causes findings for a moment, and a healthy cluster must log no warnings.
 const logDelay = 10 * time.Second
 
-// longLogDelays replaces logDelay for the findings that are normal for a longer
-// time, while operators start, restart or upgrade the nodes.
-var longLogDelays = map[cluster.Code]time.Duration{
+// logDelays replaces logDelay for some findings. Most of them are normal for a
+// longer time, while operators start, restart or upgrade the nodes.
+var logDelays = map[cluster.Code]time.Duration{
+	cluster.SetupWrong:         7 * time.Second, // with its detection, at most 15 s
 	cluster.WaitingForNodes:    time.Minute,
 	cluster.NoFailureTolerated: time.Minute,
 	cluster.TwoVoters:          time.Minute,
@@ -56,7 +58,7 @@ func (l *findingLog) Update(findings []cluster.Finding, now time.Time) {
 			l.known[key] = k
 		}
 		k.last = now
-		if k.logged || now.Sub(k.since) < max(logDelay, longLogDelays[f.Code]) {
+		if k.logged || now.Sub(k.since) < cmp.Or(logDelays[f.Code], logDelay) {
 			continue
 		}
 

@@ -35,7 +35,7 @@ func findEmergencies(s cluster.Status) []emergency {
 		return nil // the data may be in another cluster
 	case hasFinding(s.Findings, cluster.NoQuorum):
 		return []emergency{quorumLost}
-	case hasFinding(s.Findings, cluster.WaitingForNodes):
+	case hasFinding(s.Findings, cluster.WaitingForNodes), hasFinding(s.Findings, cluster.SetupWrong):
 		return []emergency{quorumLost, allLost} // a waiting node knows nothing of the others' disks
 	case s.Leader != "" && slices.ContainsFunc(s.Servers, isMissing):
 		return []emergency{oneLost}

@@ -186,7 +186,7 @@ func (c *call) printStatus(s cluster.Status) error {
 
 	explainsNoLeader := func(f cluster.Finding) bool {
 		return slices.Contains([]cluster.Code{
-			cluster.NoQuorum, cluster.SplitBrain, cluster.ClusterReplaced, cluster.WaitingForNodes,
+			cluster.NoQuorum, cluster.SplitBrain, cluster.ClusterReplaced, cluster.WaitingForNodes, cluster.SetupWrong,
 		}, f.Code)
 	}
 	if !hasLeader && !slices.ContainsFunc(s.Findings, explainsNoLeader) {
