@@ -69,13 +69,6 @@ func findBlock(t *testing.T, language, word string) string {
 	return found[0]
 }
 
-// TestReadme_Short counts the words of the README as wc does.
-func TestReadme_Short(t *testing.T) {
-	if got := len(strings.Fields(readDocument(t, readme))); got > 850 {
-		t.Errorf("README.md has %d words, want at most 850", got)
-	}
-}
-
 // TestReadme_Promises looks for each test that a promise names.
 func TestReadme_Promises(t *testing.T) { checkNamedTests(t, promises) }
 

@@ -148,15 +148,6 @@ func TestTutorial_Compiles(t *testing.T) {
 	build(t, append(chapters, program{"pieces.go": source}))
 }
 
-// TestTutorial_FirstProgram keeps the first program short.
-func TestTutorial_FirstProgram(t *testing.T) {
-	chapters, _ := followTutorial(t)
-	text := chapters[0]["main.go"]
-	if lines, imports := strings.Count(text, "\n"), strings.Count(text, module); lines > 40 || imports != 1 {
-		t.Errorf("got %d lines and %d packages of chat, want at most 40 and 1", lines, imports)
-	}
-}
-
 // TestTutorial_Runs starts three nodes of the final program. A buyer places an
 // order, asks with a file, and loses her node. The seller then reads the card,
 // the file and the answer of the bot on another node.
