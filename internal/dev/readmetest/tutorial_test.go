@@ -148,6 +148,36 @@ func TestTutorial_Compiles(t *testing.T) {
 	build(t, append(chapters, program{"pieces.go": source}))
 }
 
+// TestTutorial_Files expects that examples/tutorial has exactly the files that
+// a reader has after the last chapter, and starts the nodes in the same way.
+func TestTutorial_Files(t *testing.T) {
+	files := program{}
+	for _, name := range trackedFiles(t, "examples/tutorial") {
+		files[filepath.Base(name)] = readDocument(t, name)
+	}
+	delete(files, "doc.go")
+	delete(files, ".gitignore")
+
+	chapters, _ := followTutorial(t)
+	shop := chapters[len(chapters)-1]
+	assert.Equal(t, slices.Sorted(maps.Keys(shop)), slices.Sorted(maps.Keys(files)))
+	for name, text := range shop {
+		assert.Equal(t, text, files[name], "examples/tutorial/%s differs from the tutorial", name)
+	}
+
+	want := findAll(`(NODE=.*) \./shop`, readDocument(t, tutorial))
+	got := findAll(`(NODE=.*) go run \.`, readDocument(t, "examples/tutorial/doc.go"))
+	assert.Equal(t, want, got)
+}
+
+// TestTutorial_NoPublicDirectory expects that neither the tutorial nor a page
+// that continues it lets the customers of the shop list each other.
+func TestTutorial_NoPublicDirectory(t *testing.T) {
+	for _, b := range slices.Concat(readBlocks(t, tutorial), readSnippets(t)) {
+		assert.NotContains(t, b.text, "PublicDirectory")
+	}
+}
+
 // TestTutorial_Runs starts three nodes of the final program. A buyer places an
 // order, asks with a file, and loses her node. The seller then reads the card,
 // the file and the answer of the bot on another node.
