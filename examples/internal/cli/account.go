@@ -13,13 +13,17 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// readPasswordFor asks for a password. If the password is new and the terminal
-// hides the input, it asks twice, so that a typing error is noticed.
-func (s *session) readPasswordFor(isNew bool) (string, error) {
+// getPassword returns the password that the user has given as an argument. If
+// the argument is empty, it asks for the password.
+func (s *session) getPassword(argument string, isNew bool) (string, error) {
+	if argument != "" {
+		return argument, nil
+	}
 	return s.askPassword("password: ", isNew)
 }
 
-// askPassword is readPasswordFor with another prompt.
+// askPassword asks for a password. If the password is new and the terminal
+// hides the input, it asks twice, so that a typing error is noticed.
 func (s *session) askPassword(prompt string, isNew bool) (string, error) {
 	password, err := s.readPassword(prompt)
 	if errors.Is(err, io.EOF) {
@@ -37,7 +41,7 @@ func (s *session) askPassword(prompt string, isNew bool) (string, error) {
 }
 
 func registerUser(ctx context.Context, s *session, in arguments) error {
-	password, err := s.readPasswordFor(true)
+	password, err := s.getPassword(in.arg(1), true)
 	if err != nil {
 		return err
 	}
@@ -92,7 +96,7 @@ func (s *session) endSession() {
 }
 
 func login(ctx context.Context, s *session, in arguments) error {
-	password, err := s.readPasswordFor(false)
+	password, err := s.getPassword(in.arg(1), false)
 	if err != nil {
 		return err
 	}
@@ -176,10 +180,17 @@ func deleteAccount(ctx context.Context, s *session, in arguments) error {
 		return client.ErrUnauthenticated
 	}
 
-	password := ""
 	a, err := s.client.OwnAccount(ctx)
-	if err == nil && !a.Guest {
-		password, err = s.readPasswordFor(false)
+	if err != nil {
+		return err
+	}
+
+	password := in.arg(0)
+	switch {
+	case !a.Guest:
+		password, err = s.getPassword(password, false)
+	case password != "": // it may be a mistyped --erase
+		err = usagef("a guest has no password; usage: /delete_account [--erase]")
 	}
 	if err != nil {
 		return err

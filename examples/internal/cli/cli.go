@@ -100,7 +100,7 @@ func NewCommand(name string, in *os.File) *cobra.Command {
 			root.AddGroup(&cobra.Group{ID: c.group, Title: c.group + ":"})
 		}
 		if c.name != "exit" { // only for the interactive client
-			root.AddCommand(c.subcommand(root))
+			root.AddCommand(c.withoutPassword().subcommand(root))
 		}
 	}
 	root.SetCompletionCommandGroupID("Program")

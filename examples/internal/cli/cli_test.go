@@ -197,6 +197,10 @@ func TestRun_Commands(t *testing.T) {
 		{"messages", "", 1, "cli: you are not logged in; log in first: login NAME\n"},
 		{"register alice", "correct horse\n", 0, "registered alice"},
 		{"register eve battery-staple", "", ExitUsage, "asks for a password"},
+		{"login alice correct horse", "", ExitUsage, "usage: login NAME (log in;"},
+		{"delete_account correct horse", "", ExitUsage, "usage: delete_account [--erase] ("},
+		{"login --help", "", 0, "login NAME [flags]"},
+		{"", "login alice correct horse\nlist\n", 0, "last login"}, // the next line is no password
 		{"register bob", "", ExitUsage, "no password;"},
 		{"--password x login alice", "correct horse\n", ExitUsage, "unknown flag: --password"},
 		{"--json list", "", 0, `"user":"alice"`},

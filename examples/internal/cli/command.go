@@ -21,7 +21,8 @@ type command struct {
 	// params names the parameters, separated by spaces. [X] is optional, X...
 	// can be repeated, TEXT is the rest of the line, and [--x] is a flag. In an
 	// open conversation, #ROOM and NAME|#ROOM can be omitted. FILE and DIR are
-	// paths, which can be in quotes.
+	// paths, which can be in quotes. PASSWORD is the rest of the line without
+	// flags, and can be in quotes, too.
 	params      string
 	description string
 	kind        commandKind
@@ -49,8 +50,9 @@ var commands []command
 // would reject as an initialization cycle.
 func init() {
 	commands = []command{
-		{"Account", "register", "NAME", "create an account and log in; asks for a password", changes, registerUser},
-		{"Account", "login", "NAME", "log in; asks for the password", changes, login},
+		{"Account", "register", "NAME [PASSWORD]",
+			"create an account and log in; asks for a password, " + passwordHelp, changes, registerUser},
+		{"Account", "login", "NAME [PASSWORD]", "log in; asks for the password, " + passwordHelp, changes, login},
 		{"Account", "guest", "[TEXT]",
 			"log in as a new guest with this display name; " +
 				"guests reply to users, and join rooms that invite them or have guests_allowed=true",
@@ -63,9 +65,9 @@ func init() {
 		{"Account", "avatar", "[FILE] [--remove]",
 			"set your picture, an image of up to 5 MiB, or remove it", changes, setAvatar},
 		{"Account", "block", "[NAME] [--remove]", "block a user, and list the blocked ones", changes, blockUser},
-		{"Account", "delete_account", "[--erase]",
+		{"Account", "delete_account", "[PASSWORD] [--erase]",
 			"delete your account; --erase also erases its messages and reactions; " +
-				"asks for the password unless you are a guest", changes, deleteAccount},
+				"unless you are a guest, asks for the password, " + passwordHelp, changes, deleteAccount},
 		{"Account", "export", "FILE",
 			"write all your data to a new ZIP archive; " +
 				"a name that ends with .jsonl gets lines of JSON without the files", changes, exportAccount},
@@ -245,6 +247,9 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 		case param == "TEXT" || param == "[TEXT]":
 			arg = rest
 			rest = ""
+		case param == passwordParam:
+			arg = trimQuotes(rest)
+			rest = ""
 		case strings.Contains(param, "..."):
 			in.args = append(in.args, strings.Fields(rest)...)
 			rest = ""
@@ -346,6 +351,10 @@ func (s *session) execute(ctx context.Context, line string) error {
 	}
 	if err := s.checkToken(c.name); err != nil {
 		return err
+	}
+
+	if !s.interactive {
+		c = c.withoutPassword()
 	}
 	in, err := c.parse(rest, s.openName())
 	if err != nil {

@@ -99,7 +99,8 @@ type history struct {
 }
 
 func (h *history) add(line inputLine) {
-	if words := strings.Fields(line.text); len(words) > 0 && !containsPassword(words) {
+	containsPassword := line.maskPasswords() != line.text
+	if strings.TrimSpace(line.text) != "" && !containsPassword {
 		h.lines = append(h.lines[max(len(h.lines)-maxLines+1, 0):], line)
 	}
 	h.index = len(h.lines)
@@ -115,20 +116,6 @@ func (h *history) move(current inputLine, step int) inputLine {
 		return h.draft
 	}
 	return h.lines[h.index]
-}
-
-// containsPassword reports whether a line has an argument that may be a
-// password. The commands ask for passwords separately, but a user may type one
-// as an additional argument by mistake.
-func containsPassword(words []string) bool {
-	switch strings.TrimPrefix(words[0], "/") {
-	case "register", "login":
-		return len(words) > 2
-	case "delete_account", "password":
-		return len(words) > 1
-	default:
-		return false
-	}
 }
 
 // nameColours contains ANSI colours that are readable on dark and light

@@ -227,6 +227,7 @@ func (e *editor) setLine(line inputLine) {
 }
 
 func (e *editor) submit(line inputLine) {
+	line.isInConversation = e.session.open.Load() != nil
 	if e.question == "" {
 		e.history.add(line)
 	}

@@ -52,6 +52,7 @@ func TestCommands_GuestsAndSettings(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		guest.enter("/delete 1", "the message is too old for this change; ")
+		guest.enter("/delete_account --eras", "a guest has no password")
 		guest.enter("/delete_account", "deleted the account guest-")
 
 		must(admin.UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: "alice", Disabled: new(true)}))

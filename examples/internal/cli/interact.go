@@ -19,6 +19,9 @@ type inputLine struct {
 	text     string
 	isPasted bool // the text is never a command
 	isEOF    bool // the user has ended the input instead of entering the text
+
+	// isInConversation is set by the editor if a conversation was open.
+	isInConversation bool
 }
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
@@ -101,7 +104,7 @@ func openInput(ctx context.Context, s *session, in *os.File, out io.Writer) (_ l
 		// The line stays on the screen, unless the listener will print it.
 		listenerPrints := err == nil && !s.out.json && s.open.Load() != nil && line.isMessage()
 		if !listenerPrints {
-			_, _ = io.WriteString(e, s.prompt.current()+sanitize(line.text)+"\n")
+			_, _ = io.WriteString(e, s.prompt.current()+sanitize(line.maskPasswords())+"\n")
 		}
 		return line, err
 	}, e.close
@@ -203,6 +206,11 @@ func (s *session) executeLine(ctx context.Context, line inputLine) error {
 			return usagef("%w, and /%s sends it as a message", err, name)
 		}
 		return s.execute(ctx, text)
+	}
+
+	if passwordCommand.MatchString(text) {
+		return usagef("not sent, because the line seems to contain a password; "+
+			"type a slash before a command, or use /send %s TEXT", s.out.placeName(open.room))
 	}
 
 	if !line.isPasted && strings.HasPrefix(text, "//") {

@@ -326,3 +326,18 @@ func TestRun_InterruptedPassword(t *testing.T) {
 	u.press("correct\x03", "password:\ninterrupted\n(alice) ▏")
 	u.press("\x1b[A", "(alice) login alice▏") // and not the password
 }
+
+// TestRun_PasswordArgument checks that a password after the name stays neither
+// on the screen nor in the history, even if the command is mistyped.
+func TestRun_PasswordArgument(t *testing.T) {
+	heavy.Only(t)
+	u := startTerminal(t, startNode(t))
+	u.press("register bob battery staple\r", "(bob) ▏")
+	u.press("logn bob battery staple\r", "did you mean /login?\n(bob) ▏")
+	assert.NotContains(t, u.screen(), "battery")
+	u.press("\x1b[A", "(bob) register alice▏")
+
+	// A message is no mistyped command.
+	u.press("\x15query bob\rlogic is hard\r", "bob: logic is hard\n(bob to bob) ▏")
+	u.press("\x1b[A", "(bob to bob) logic is hard▏")
+}

@@ -27,7 +27,7 @@ func ReadNewPassword(ctx context.Context, in io.Reader, prompts io.Writer) (stri
 		s.readPassword = newPasswordReader(ctx, f, lines, prompts)
 		s.confirmPassword = isTerminal(f)
 	}
-	return s.readPasswordFor(true)
+	return s.askPassword("password: ", true)
 }
 
 // Sanitize returns the text of a user as one line without tabs and without
