@@ -24,7 +24,7 @@ const version = "v0.1.0"
 
 // TestInstall serves the module from a proxy in a directory. A program in an
 // empty directory gets the module, and runs each program of the README.
-// Then go install builds standalone. The dependencies come from the module
+// go install builds standalone. The dependencies come from the module
 // cache, so the test needs no network.
 func TestInstall(t *testing.T) {
 	heavy.Only(t)
@@ -33,7 +33,6 @@ func TestInstall(t *testing.T) {
 	host, env := newHost(t, "off")
 	goRun(t, host, env, "get", module+"@"+version, ".")
 	checkHost(t, goRun(t, host, env, "run", "."))
-	checkGRPCPrograms(t, host, env)
 
 	bin := t.TempDir()
 	goRun(t, host, append(env, "GOBIN="+bin), "install", "-ldflags=-s -w", module+"/examples/standalone@"+version)
@@ -41,6 +40,8 @@ func TestInstall(t *testing.T) {
 	if err != nil || !strings.HasPrefix(string(out), "standalone "+version+" ") {
 		t.Errorf("standalone --version: got %q, %v", out, err)
 	}
+
+	checkGRPCPrograms(t, host, env, filepath.Join(bin, "standalone"))
 }
 
 // hostTest is a test of an application with a cluster in memory.

@@ -259,14 +259,6 @@ type shop struct {
 	process        *process
 }
 
-// process is a running program, whose output is in a file.
-type process struct {
-	*exec.Cmd
-	log string
-}
-
-func (p *process) output() string { return string(must.Get(os.ReadFile(p.log))) }
-
 var aliceCookie = http.Header{"Cookie": {"user=alice"}}
 
 func openShop(t *testing.T, bin string, addrs []string) *shop {
@@ -317,20 +309,9 @@ func (s *shop) run(line string) string {
 }
 
 func (s *shop) start(addr int, line string) *process {
-	file := must.Get(os.Create(filepath.Join(s.TempDir(), "log")))
-	p := &process{Cmd: s.command(line), log: file.Name()}
-	p.Env = append(p.Env, "ADDRESS="+s.addrs[addr])
-	p.Stdout = file
-	p.Stderr = file
-	assert.NoError(s, p.Start())
-	assert.NoError(s, file.Close())
-
-	s.Cleanup(func() {
-		_ = p.Process.Kill() // it may have ended
-		_ = p.Wait()
-		s.Logf("%s\n%s", line, p.output())
-	})
-	return p
+	c := s.command(line)
+	c.Env = append(c.Env, "ADDRESS="+s.addrs[addr])
+	return startProcess(s.T, line, c)
 }
 
 // stop ends a process as a platform does, and expects no error.

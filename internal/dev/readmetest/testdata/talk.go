@@ -20,6 +20,9 @@ func init() {
 		request("GET", "/chat/ui.js", "", "")
 		alice := logIn("alice")
 		bob := logIn("bob")
+		users := request("POST", "/chat/raftchat.v1.AccountService/ListAccounts", bob, `{}`)
+		fmt.Println("bob finds alice:", strings.Contains(string(users), `"alice"`))
+
 		request("POST", "/chat/raftchat.v1.MessageService/Send", alice, `{"target": {"user": "bob"}, "text": "hello"}`)
 		fmt.Printf("%s\n", request("POST", "/chat/raftchat.v1.MessageService/ListMessages", bob, `{"target": {"user": "alice"}}`))
 		os.Exit(0)
