@@ -5,6 +5,9 @@
 // [Storage] is the data directory, with the raft log and the state. [Machine]
 // runs raft on that storage, and uploads the continuous backup. fsm/README.md
 // lists the parts.
+//
+// raft.FSM is implemented in fsm/internal/store (apply.go, snapshot.go). The
+// commands that it applies, such as SendMessage, are in internal/state.
 package fsm
 
 import (

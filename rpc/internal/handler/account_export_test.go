@@ -57,8 +57,8 @@ func describeExportRecord(r *chatpb.ExportRecord) string {
 	}
 }
 
-// storedRecords contains all records of a state by their keys, see records.go
-// in package state.
+// storedRecords contains all records of a state by their keys, see
+// record_keys.go in package state.
 type storedRecords map[string][]byte
 
 func decodeRecord[M proto.Message](value []byte, m M) M {
