@@ -2,6 +2,7 @@ package offline_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log"
@@ -163,6 +164,10 @@ func ExampleReplay() {
 	// the same hash: true
 }
 
+// clusterSecret can be new in each run, because all nodes are in one process. A
+// real program reads the secret from a file that all its nodes have.
+var clusterSecret = []byte(rand.Text() + rand.Text())
+
 // startCluster runs a cluster until stop is called. The data directory of each
 // node is the subdirectory of dir that is named after the node.
 func startCluster(ctx context.Context, dir string, ids ...string) (nodes []*chat.Node, stop func()) {
@@ -183,7 +188,7 @@ func startCluster(ctx context.Context, dir string, ids ...string) (nodes []*chat
 			Advertise:       addrs[i],
 			Seeds:           addrs,
 			BootstrapExpect: len(ids),
-			ClusterSecret:   []byte("32 random bytes that all nodes share"),
+			ClusterSecret:   clusterSecret,
 		})
 		must(err)
 		server := grpc.NewServer()

@@ -6,7 +6,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -42,8 +41,6 @@ func main() {
 		},
 	})
 }
-
-var clusterSecret = bytes.Repeat([]byte("s"), 32)
 
 // startNode starts a node that serves gRPC on its main address. If the job has
 // a protocol, the node serves that on its second address, with TLS.
@@ -81,7 +78,7 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 		Advertise:       config.Addrs[config.Index].Main,
 		Seeds:           grpcAddrs(config.Addrs),
 		BootstrapExpect: len(config.Addrs),
-		ClusterSecret:   clusterSecret,
+		ClusterSecret:   []byte(config.Job.Secret),
 		PublicDirectory: true,
 		Authenticator:   authenticateByName,
 		Heartbeat:       config.Job.System.Heartbeat,

@@ -147,5 +147,5 @@ func (u *user) Subscribe(ctx context.Context, _ int, onMessage func(text string)
 func (u *user) Close() error { return u.client.Close() }
 
 func dialAdmin(ctx context.Context, c *harness.Cluster) (*admin.Client, error) {
-	return admin.Dial(ctx, admin.Options{Addresses: grpcAddrs(c.Addrs), ClusterSecret: clusterSecret})
+	return admin.Dial(ctx, admin.Options{Addresses: grpcAddrs(c.Addrs), ClusterSecret: []byte(c.Secret)})
 }

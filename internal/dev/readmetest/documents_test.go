@@ -116,3 +116,19 @@ func TestDocuments_MapHasAllPackages(t *testing.T) {
 		t.Errorf("%s does not name %s", document, pkg)
 	}
 }
+
+// TestExamples_NoFixedSecret expects that no document and no example has a
+// cluster secret that a reader could copy into a deployment.
+func TestExamples_NoFixedSecret(t *testing.T) {
+	fixed := regexp.MustCompile(`(?i)cluster_?secret( *[:=]+ *(\[\]byte\("|bytes\.Repeat|"\w)|=\w).*`)
+	files := slices.Concat(
+		trackedFiles(t, "*.md", "*example_test.go", "chat.go"),
+		trackedFiles(t, "examples", ":!*.md", ":!*_test.go"),
+	)
+
+	for _, file := range files {
+		if line := fixed.FindString(readDocument(t, file)); line != "" {
+			t.Errorf("%s has a fixed secret: %s", file, line)
+		}
+	}
+}

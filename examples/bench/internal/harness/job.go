@@ -14,6 +14,7 @@ package harness
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -50,6 +51,9 @@ type Job struct {
 
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
+
+	// Secret is the cluster secret of the nodes. [Job.Run] generates it.
+	Secret string
 
 	// CPUProfiles is a directory into which each process writes its CPU
 	// profile. If it is empty, no process does.
@@ -88,6 +92,7 @@ const (
 // Run starts the driver at the given path, and passes each of its reports to
 // onReport. If ctx ends, Run tells the driver to stop, and still waits for it.
 func (j Job) Run(ctx context.Context, driver string, onReport func(Report)) error {
+	j.Secret = rand.Text() + rand.Text()
 	p, err := startProcess(driver, jobRole, j)
 	if err != nil {
 		return err
