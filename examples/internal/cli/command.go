@@ -231,7 +231,7 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 	} else {
 		words := slices.DeleteFunc(strings.Split(rest, " "), func(w string) bool {
 			isJSON := w == "--json"
-			isFlag := slices.Contains(params, "["+w+"]")
+			isFlag := strings.HasPrefix(w, "--") && slices.Contains(params, "["+w+"]")
 			in.json = in.json || isJSON
 			in.flag = in.flag || isFlag
 			return isJSON || isFlag

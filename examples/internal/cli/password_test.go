@@ -22,6 +22,7 @@ func TestPassword_Argument(t *testing.T) {
 			{"nested", `'"battery staple"'`, `"battery staple"`},
 			{"unpaired", `"battery's\staple`, `"battery's\staple`},
 			{"dashes", `--battery-staple`, `--battery-staple`},
+			{"placeholder", `my PASSWORD here`, `my PASSWORD here`},
 			{"flag", `battery-staple --json`, `battery-staple`},
 			{"asked", `--json`, chattest.Password},
 		} {
