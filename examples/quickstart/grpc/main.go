@@ -6,10 +6,10 @@
 //
 // Then run each of these lines in its own terminal:
 //
-//	go run ./examples/quickstart/grpc -id n1 -addr localhost:9001
-//	go run ./examples/quickstart/grpc -id n2 -addr localhost:9002
-//	go run ./examples/quickstart/grpc -id n3 -addr localhost:9003
-//	go run ./examples/quickstart/client
+//	CGO_ENABLED=0 go run ./examples/quickstart/grpc -id n1 -addr localhost:9001
+//	CGO_ENABLED=0 go run ./examples/quickstart/grpc -id n2 -addr localhost:9002
+//	CGO_ENABLED=0 go run ./examples/quickstart/grpc -id n3 -addr localhost:9003
+//	CGO_ENABLED=0 go run ./examples/quickstart/client
 package main
 
 import (

@@ -190,6 +190,7 @@ func (s *shell) operate(line string) {
 func (s *shell) command(line string) *exec.Cmd {
 	s.t.Helper()
 	line = s.replacePorts(line)
+	line = strings.TrimPrefix(line, "CGO_ENABLED=0 ")
 	line = strings.ReplaceAll(line, "go run ./examples/", "./")
 	words := regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`).FindAllString(line, -1)
 	for i, word := range words {

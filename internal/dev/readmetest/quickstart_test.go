@@ -136,7 +136,7 @@ func (q quickstart) stop(node *process) {
 // output. It uses the same client in standalone, which is linked already.
 func (q quickstart) chatInTerminal(standalone string, typed ...string) string {
 	q.t.Helper()
-	const run = "go run ./examples/cli"
+	const run = "CGO_ENABLED=0 go run ./examples/cli"
 	line := strings.Replace(findBlock(q.t, "sh", run), run, "client", 1)
 	c := exec.CommandContext(q.t.Context(), standalone, strings.Fields(q.replacePorts(line))...)
 	c.Stdin = strings.NewReader(strings.Join(typed, "\n"))

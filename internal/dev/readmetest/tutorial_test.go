@@ -116,7 +116,8 @@ func build(t *testing.T, programs []program, flags ...string) {
 	assert.NoError(t, err)
 	writeFile(t, filepath.Join(dir, "overlay.json"), string(overlay))
 
-	args := append([]string{"build", "-overlay", filepath.Join(dir, "overlay.json")}, flags...)
+	const unoptimized = "-gcflags=-N -l -dwarf=false" // compiles faster, and applies only to the programs
+	args := append([]string{"build", unoptimized, "-overlay", filepath.Join(dir, "overlay.json")}, flags...)
 	goRun(t, root, nil, append(args, packages...)...)
 }
 
