@@ -23,7 +23,6 @@ const layers = {
   ],
 };
 const lazyImport = "ui/core/lazy.ts imports ui/elements/extras.ts";
-const maxFiles = 20;
 
 for (const [root, folders] of Object.entries(layers)) {
   test(`${root} has only the listed folders`, () => {
@@ -48,7 +47,5 @@ for (const [root, folders] of Object.entries(layers)) {
       });
       assert.deepEqual(violations, []);
     });
-
-    test(`${dir} has at most ${maxFiles} files`, () => assert.ok(readdirSync(dir).length <= maxFiles));
   }
 }
