@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-NJGK7GUB.js";
-export * from "./ui/index-LVORBOY5.js";
+import "./ui/chunk-MTFEBPQV.js";
+export * from "./ui/index-YZROHK5A.js";

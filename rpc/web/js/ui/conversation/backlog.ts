@@ -18,6 +18,7 @@ const minAge = 10_000;
 export class Backlog {
   #deadline = 0; // Infinity while there is no connection
   #first = 0n;
+  #lastSeq = 0n; // before the connection was lost
 
   /**
    * update takes the state after each change of the session. While a backlog
@@ -28,11 +29,14 @@ export class Backlog {
     else if (this.#deadline === Infinity) this.#deadline = Date.now() + arrivalTime;
     if (!r || Date.now() > this.#deadline) {
       this.#first = 0n;
+      this.#lastSeq = r?.room.lastSeq ?? 0n;
       return 0n;
     }
 
-    const unread = r.messages.find((m) => m.seq > r.room.readSeq);
-    if (unread && Date.now() - timestampDate(unread.createTime!).getTime() > minAge) this.#first ||= unread.seq;
+    // A window without the focus has unread messages that it has not missed.
+    const unread = r.messages.filter((m) => m.seq > r.room.readSeq);
+    const missed = unread.find((m) => m.seq > this.#lastSeq);
+    if (missed && Date.now() - timestampDate(missed.createTime!).getTime() > minAge) this.#first ||= unread[0].seq;
     return this.#first;
   }
 

@@ -3,6 +3,7 @@ import { css, html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { composerOf } from "../message/actions.ts";
 import { prepareAnnouncer } from "../message/announcer.ts";
+import { hasAttention } from "../core/attention.ts";
 import { Back, type Level } from "../widgets/back.ts";
 import "../composer/composer.ts";
 import { ChatElement, define, isTouch, type Place } from "../core/element.ts";
@@ -89,7 +90,7 @@ export class Conversation extends ChatElement {
   #watched = new Map<string, () => void>();
   #roomKey = "";
   #threadKey = "";
-  #shown?: string; // #roomKey, once the mirror has the room
+  #shown?: string; // #roomKey, once the user has seen the room
 
   /** The jump that waits until its conversation is shown. */
   #jump?: bigint;
@@ -176,10 +177,14 @@ export class Conversation extends ChatElement {
     if (r || !roomKey) this.#lookup = undefined;
     else if (isReachable && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
     if (r) watchPeople([r.room.peer, ...r.room.otherMembers, ...r.readMarkers.keys()]);
+    if (hasAttention()) this.#clearUnreadMark(r);
+  }
 
+  /** #clearUnreadMark undoes "Mark as unread" when the user enters the room. */
+  #clearUnreadMark(r?: MirroredRoom) {
     // If the call fails, the mark stays.
     if (r?.key !== this.#shown && r?.room.notificationSettings?.markedUnread)
-      mirror.updateSettings(roomKey, { markedUnread: false }).catch(() => {});
+      session.mirror.updateSettings(r.key, { markedUnread: false }).catch(() => {});
     this.#shown = r?.key;
   }
 

@@ -4,6 +4,7 @@ import { repeat } from "lit/directives/repeat.js";
 import { actionStyles, composerOf } from "../message/actions.ts";
 import { announce } from "../message/announcer.ts";
 import { answerStyles, isOpen } from "../message/answer.ts";
+import { hasAttention } from "../core/attention.ts";
 import { Backlog } from "./backlog.ts";
 import { bubbleStyles } from "../message/bubbles.ts";
 import { withChanges } from "../widgets/changes.ts";
@@ -129,9 +130,9 @@ export class Timeline extends ChatElement {
     onLongPress(this, findMenuRow, (row) => this.#openMenu(row));
   }
 
-  /** Whether the user can see the list. */
-  get isInSight(): boolean {
-    return this.#sight.sees();
+  /** Whether the user looks at the list. */
+  get isWatched(): boolean {
+    return hasAttention() && this.#sight.sees();
   }
 
   get #room() {
@@ -243,18 +244,23 @@ export class Timeline extends ChatElement {
     if (before && lastSeq > before.lastSeq) this.#pictures.noteNews();
     if (before && (lastSeq === before.lastSeq || !unread)) return;
 
-    // A reader who is at the end and watches it needs no line.
     const isAtEnd = !before || (this.#scroller?.isAtEnd && !this.#move?.seq);
-    const watchesEnd = before && isAtEnd && !missed && this.#sight.sees();
-    if (watchesEnd) {
+    const showsEnd = before && isAtEnd && !missed && this.#sight.sees();
+    const hasUnread = unread > 0n && readSeq < lastSeq;
+    const first = missed || (hasUnread ? readSeq + 1n : 0n);
+
+    // A reader who is at the end and watches it needs no line.
+    const watchesEnd = showsEnd && hasAttention();
+    const hadReadAll = !before?.unread || readSeq >= before.lastSeq;
+    if (hadReadAll && !watchesEnd) this.#firstUnread = first;
+
+    // A list in sight follows also without the focus, as on a second screen.
+    if (showsEnd) {
       if (!r.current) void this.#moveTo();
       return;
     }
 
-    const hasUnread = unread > 0n && readSeq < lastSeq;
-    const first = missed || (hasUnread ? readSeq + 1n : 0n);
-    if (!before?.unread || readSeq >= before.lastSeq) this.#firstUnread = first;
-    // The list follows messages that nobody watches only until the first of
+    // The list follows messages that nobody can see only until the first of
     // them reaches the top. The reader continues there.
     if (!before || (isAtEnd && !this.#move)) void this.#moveTo(first);
   }
@@ -361,6 +367,7 @@ export class Timeline extends ChatElement {
     clearTimeout(this.#lookTimer);
     if (!room.unread && room.readSeq >= room.lastSeq) return;
     this.#lookTimer = setTimeout(() => this.#scroller.check(), lookInterval);
+    if (!hasAttention()) return;
 
     const { visible, isAtEnd } = this.#scroller;
     const rows = visible.filter(isMessage);

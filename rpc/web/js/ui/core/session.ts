@@ -388,6 +388,7 @@ class Session {
       this.#flush(); // a hidden page gets no frames
       if (!document.hidden && this.client) this.#catchUp();
     });
+    addEventListener("focus", this.notify); // see hasAttention
     addEventListener("storage", ({ key }) => {
       if (key === loginKey || key === null) this.#followLogin();
     });

@@ -4,6 +4,7 @@ import type { Message, Mirror, MirroredRoom } from "chat-client";
 import { notifies, permission } from "../account/notifications.ts";
 import { showWithWorker } from "../account/push.ts";
 import { mayPlay, playSound, soundTime, unlockSound } from "../account/sound.ts";
+import { hasAttention } from "../core/attention.ts";
 import { navigate, publicElements, type PublicElement } from "../core/element.ts";
 import { locale, t } from "../core/locale.ts";
 import { loadNames, senderName } from "../core/person.ts";
@@ -11,7 +12,7 @@ import { isPushOn } from "../core/push.ts";
 import { isDirect, parentRoom, partnerOf, title } from "../core/room.ts";
 import { session, sleep } from "../core/session.ts";
 import { summarize } from "../message/message.ts";
-import { idOf, isHandled, isInSight, markHandled, type News } from "./alerts.ts";
+import { findLoadedRoom, idOf, isHandled, isWatched, markHandled, type News } from "./alerts.ts";
 import type { ChatPopup } from "./chatpopup.ts";
 import { ConversationElement } from "./conversationelement.ts";
 
@@ -46,7 +47,7 @@ export async function alertUser(mirror: Mirror, first: News) {
   if (!isElected || !isCurrent(mirror) || isHandled(m)) return;
 
   markHandled(m);
-  if (!isInSight(m.roomId) && !isOutdated(news)) await deliver(r, news);
+  if (!isWatched(m.roomId) && !isOutdated(news)) await deliver(r, news);
 }
 
 const isCurrent = (mirror: Mirror) => session.state === "open" && session.mirror === mirror;
@@ -70,10 +71,10 @@ function waitForRoom(mirror: Mirror, id: string): Promise<MirroredRoom | undefin
   return new Promise((resolve) => {
     const finish = () => {
       unsubscribe();
-      resolve(mirror.get(id));
+      resolve(findLoadedRoom(mirror, id));
     };
-    const unsubscribe = mirror.subscribe(() => mirror.get(id) && finish());
-    if (mirror.get(id)) finish();
+    const unsubscribe = mirror.subscribe(() => findLoadedRoom(mirror, id) && finish());
+    if (findLoadedRoom(mirror, id)) finish();
     else setTimeout(finish, roomTimeout);
   });
 }
@@ -84,7 +85,7 @@ function waitForRoom(mirror: Mirror, id: string): Promise<MirroredRoom | undefin
  */
 function rank(r: MirroredRoom): number {
   const canOpen = !!findElement(r.key);
-  if (canOpen && !document.hidden) return 4;
+  if (canOpen && hasAttention()) return 4;
 
   const isAudible = mayPlay() || mayNotify(); // The system has a sound, too.
   return (isAudible ? 2 : 0) + (canOpen ? 1 : 0);
@@ -187,7 +188,7 @@ function closeWhenOutdated(notification: Notification, news: News) {
     notification.close();
   };
   const unobserve = session.observe(() => {
-    if (isOutdated(news) || isInSight(roomId)) close();
+    if (isOutdated(news) || isWatched(roomId)) close();
   });
   session.beforeClose.add(close);
 

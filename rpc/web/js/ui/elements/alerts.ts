@@ -1,7 +1,7 @@
 // A message that passes the user's notification settings alerts the user, unless
 // the user looks at its conversation. This file selects these messages. The
 // alert itself is in alert.ts, which is loaded on demand.
-import { timestampDate, type Event as ChatEvent, type Message } from "chat-client";
+import { isFollowed, timestampDate, type Event as ChatEvent, type Message, type Mirror } from "chat-client";
 import { followPushSession, isTurnedOff, notifies } from "../account/notifications.ts";
 import type { Timeline } from "../conversation/timeline.ts";
 import { publicElements } from "../core/element.ts";
@@ -42,17 +42,26 @@ function handleEvent(event: ChatEvent) {
   const isBacklog = session.client.time - timestampDate(event.time!).getTime() > maxAge;
   if (isBacklog) return;
 
-  // The first message of a room arrives before the mirror has loaded the room.
   const { mirror } = session;
-  const r = mirror.get(m.roomId);
+  const r = findLoadedRoom(mirror, m.roomId);
   if (r && !notifies(r.room, m)) return;
-  if (isInSight(m.roomId)) return markHandled(m);
+  if (isWatched(m.roomId)) return markHandled(m);
 
   const { sound = true, notifications = true } = session.configuration;
   if ((!sound && !notifications) || isTurnedOff()) return;
   loadExtras()
     .then((extras) => extras.alertUser(mirror, news))
     .catch(console.warn);
+}
+
+/**
+ * findLoadedRoom returns the room of a message, once the mirror has its settings.
+ * The first message of a room arrives before that. So does the reply with which
+ * the user begins to follow an open thread, such as a mention.
+ */
+export function findLoadedRoom(mirror: Mirror, roomId: string) {
+  const r = mirror.get(roomId);
+  return r && isFollowed(r.room) ? r : undefined;
 }
 
 /** findNews returns the message that an event completes, if any. */
@@ -71,14 +80,14 @@ function findNews({ kind }: ChatEvent): News | undefined {
 }
 
 function noteGrowth(m: Pick<Message, "roomId" | "seq">): undefined {
-  growing.set(idOf(m), growing.get(idOf(m)) || isInSight(m.roomId));
+  growing.set(idOf(m), growing.get(idOf(m)) || isWatched(m.roomId));
 }
 
-/** isInSight reports whether the user looks at a room or a thread in this tab. */
-export function isInSight(roomId: string): boolean {
+/** isWatched reports whether the user looks at a room or a thread in this tab. */
+export function isWatched(roomId: string): boolean {
   const key = session.mirror.get(roomId)?.key;
   const timelines = [...publicElements].flatMap((e) => [...e.renderRoot.querySelectorAll<Timeline>("chat-timeline")]);
-  return timelines.some((timeline) => timeline.key === key && timeline.isInSight);
+  return timelines.some((timeline) => timeline.key === key && timeline.isWatched);
 }
 
 const listHandled = () => session.storage.getItem("alerted")?.split(" ") ?? [];

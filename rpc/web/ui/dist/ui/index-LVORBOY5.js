@@ -1,1 +1,0 @@
-import{Va as g,Wa as h,Xa as i,Ya as j,Za as k,_a as l,q as a,r as b,s as c,u as d,w as e,wa as f}from"./chunk-NJGK7GUB.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
