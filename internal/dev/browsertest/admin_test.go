@@ -176,6 +176,7 @@ func (a adminTest) testGuest() {
 	}
 
 	owner := a.openPage(a.ben, "/")
+	owner.click(".entry", "lobby")
 	owner.sees(".row .person", "deploy bot")
 
 	guest := openURL(a.t, "guest", a.url, pageOptions{})

@@ -92,3 +92,17 @@ func TestAttention_Frame(t *testing.T) {
 	tab.setFocused(true)
 	tab.waitFor(`ui.session.mirror.get(%q).room.readSeq === %dn`, room.ID, seq)
 }
+
+// TestAttention_Start: the app opens no unread room by itself.
+func TestAttention_Start(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	read := ann.site.newRoom(ann)
+	ann.send(read, "a note")
+	ben.send(room, "a question")
+
+	tab := ann.open(appTag)
+	tab.sees(".row", "")
+	tab.expect(`$("chat-app").room`, read.ID)
+	tab.expectMarker(room, 0)
+}

@@ -19,7 +19,7 @@ func TestComponents_FirstLoad(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ben.send(room, "**Hello** `world` 🎉")
-	a := ann.open(`<chat-app></chat-app>`)
+	a := ann.open(room.appTag())
 	a.sees("[part~=message] strong", "Hello")
 
 	a.run(`globalThis.scripts = () => performance.getEntriesByType("resource").filter((r) => /\/chat\/.*\.js$/.test(r.name));
@@ -63,7 +63,7 @@ func TestComponents_HostileStyles(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ben.send(room, "A [link](https://example.org), `code` and a list:\n- one\n- two")
-	a := ann.open(`<chat-app></chat-app>`)
+	a := ann.open(room.appTag())
 	a.hover("[part~=message]", "a list")
 	a.click("[part=actions] button", "More")
 	a.sees("[role=menuitem]", "")

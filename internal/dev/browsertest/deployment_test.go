@@ -134,6 +134,7 @@ func TestDeployments(t *testing.T) {
 			alice.focus("[part=input]", "")
 			sam := s.logIn("Sam's Books")
 			sam.click("header a", "Messages")
+			sam.click("[part~=room-entry]", "") // an unread room does not open by itself
 			sam.write("[part=input]", "a draft")
 
 			var want []string

@@ -60,6 +60,7 @@ func TestLogin_Account(t *testing.T) {
 	first.sees("chat-rooms", "No conversations yet")
 	ben.sendDraft(client.ToUser(name), client.Draft{Text: "welcome"})
 	first.reload()
+	first.click(".entry", "welcome")
 	first.sees(".message", "welcome")
 
 	second := s.open(appTag, pageOptions{
@@ -68,6 +69,7 @@ func TestLogin_Account(t *testing.T) {
 	  $("chat-app").menuItems = () => [{ label: "Help", run() {} }];
 	  $("chat-app").beforeLogout = async () => { globalThis.hookSaw = ui.session.state; throw new Error("on purpose"); };`,
 	})
+	second.click(".entry", "welcome")
 	second.sees(".message", "welcome")
 	first.run(`globalThis.isSame = true`)
 	first.writeDraft("a long draft")
@@ -100,6 +102,7 @@ func TestLogin_Account(t *testing.T) {
 	second.waitFor(`old.accounts.getOwnAccount({}).then(() => false, (err) => reason(err) === "UNAUTHENTICATED")`)
 
 	first.submitLogin(name, newPassword)
+	second.click(".entry", "still there?")
 	second.sees(".message", "still there?")
 	second.expect(`$("textarea").value`, "")
 
@@ -127,6 +130,7 @@ func TestLogin_Sessions(t *testing.T) {
 	tab.waitFor(`ui.session.state === "open" &&
 	  ui.session.client.accounts.listSessions({}).then((r) => r.sessions.some((s) => s.label.startsWith("Chrome on")))`)
 
+	tab.click(".entry", "hello")
 	tab.chooseInAccount("Devices")
 	tab.click("chat-sessions button", "Rename")
 	tab.fill("dialog [name=label]", "My laptop")
@@ -206,6 +210,7 @@ func TestLogin_HostCookies(t *testing.T) {
 		tab.run(`document.cookie = "user=%s"`, u.name)
 		tab.setHidden(false)
 		tab.sees(".account", name)
+		tab.click(".entry", "Order 1")
 		tab.sees(".message", "hello")
 	}
 	logIn(ann, "Ann")

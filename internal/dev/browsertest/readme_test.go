@@ -24,5 +24,6 @@ func TestReadme_Tag(t *testing.T) {
 
 	tab := openURL(t, ann.name, s.url+s.serve("text/html", "", "<!doctype html>"+html), pageOptions{})
 	tab.submitLogin(ann.name, password)
+	tab.click(".entry", "hello")
 	tab.sees(".message", "hello")
 }

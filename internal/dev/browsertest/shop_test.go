@@ -159,6 +159,7 @@ func TestShop(t *testing.T) {
 	alice.click("[part=choice]", "Talk to a person")
 	alice.sees("[part=header]", "Sam's Books")
 	sam.click("header a", "Messages")
+	sam.click("[part~=room-entry]", "will answer you here")
 	sam.sees("[part~=message]", "will answer you here")
 
 	alice.write("[part=input]", "a private draft")

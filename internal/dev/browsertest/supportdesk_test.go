@@ -72,6 +72,7 @@ func TestSupportDesk(t *testing.T) {
 	assert.NoError(t, err)
 	bob := desk.newUserNamed("u2")
 	inbox := bob.open("<chat-app></chat-app>")
+	inbox.click(".entry.unread", "")
 	inbox.sees(".row", "Can I change the address?")
 	inbox.sees(".tag", "guest")
 	inbox.fill("textarea", "Yes, here is the form.")

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-MTFEBPQV.js";
-export * from "./ui/index-YZROHK5A.js";
+import "./ui/chunk-XWWW6H5E.js";
+export * from "./ui/index-WKAUDB4R.js";

@@ -44,7 +44,7 @@ export class ChatApp extends ConversationElement {
 
   /**
    * The open conversation; see OpenDetail.room. If none is set at the start, a
-   * wide element opens the room with the newest message.
+   * wide element opens the newest room that has nothing unread.
    */
   declare room?: string;
 
@@ -200,7 +200,9 @@ export class ChatApp extends ConversationElement {
     if (this.#hasStarted || mirror.state === "loading") return;
 
     this.#hasStarted = true;
-    const first = mirror.rooms.find((r) => r.last && !r.room.notificationSettings?.markedUnread);
+
+    // An open room is marked as read, so only the user opens an unread one.
+    const first = mirror.rooms.find((r) => r.last && !r.room.unread && !r.room.notificationSettings?.markedUnread);
     if (first && !this.room && this.clientWidth >= minWideWidth) this.#open({ key: first.key }, true);
   }
 
