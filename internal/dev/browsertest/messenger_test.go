@@ -20,7 +20,7 @@ func TestFirstConversation(t *testing.T) {
 
 	tab := ann.open(`<chat-app></chat-app>`, pageOptions{phone: true})
 	tab.sees(".note", "Find someone to message")
-	tab.sees(".note button", "Browse people and rooms")
+	tab.sees(".note button", "Find by name")
 	tab.checkPart("empty list", "chat-app")
 
 	songs := []client.Attachment{bob.upload("a.wav", "", silentWAV()), bob.upload("b.wav", "", silentWAV())}

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-XWWW6H5E.js";
-export * from "./ui/index-WKAUDB4R.js";
+import "./ui/chunk-FOKQAJVM.js";
+export * from "./ui/index-3PAMPZFU.js";

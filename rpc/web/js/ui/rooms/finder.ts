@@ -1,9 +1,10 @@
 import { MemberRole, reason, RoomKind, type Account, type Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
 import { ask } from "../widgets/dialog.ts";
+import { hasDirectory, ignoreRejection } from "../core/directory.ts";
 import { ChatElement, define, navigate } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
-import { icon, type Icon } from "../core/icons.ts";
+import { icon, iconButton, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
@@ -51,6 +52,8 @@ export class Finder extends ChatElement {
     chat-finder { display: block; }
     chat-rooms chat-finder .entry { --size: 28px; min-height: 38px; }
     chat-finder .entry > .label { flex: 1; min-width: 0; }
+    chat-finder .heading { display: flex; align-items: center; justify-content: space-between; }
+    chat-rooms chat-finder .heading:has(button) { padding-block: 0; padding-inline-end: 2px; }
     chat-finder .error { padding: 8px; }
   `;
 
@@ -111,16 +114,17 @@ export class Finder extends ChatElement {
       ]);
       if (signal.aborted || old !== this.found) return;
 
+      const newRooms = r?.rooms.filter((room) => this.listing !== "all" || isJoinable(room)) ?? [];
       this.error = undefined;
       this.found = {
-        rooms: [...(old?.rooms ?? []), ...(r?.rooms ?? [])],
+        rooms: [...(old?.rooms ?? []), ...newRooms],
         accounts: [...(old?.accounts ?? []), ...(a?.accounts ?? [])],
         nextRooms: r?.nextPageToken ?? "",
         nextAccounts: a && mayStart() ? a.nextPageToken : "", // others are offered no users
       };
 
       // A page can be empty although further results exist.
-      if (this.#hasMore && !r?.rooms.length && !a?.accounts.length) await this.#load();
+      if (this.#hasMore && !newRooms.length && !a?.accounts.length) await this.#load();
     } catch (err) {
       if (!signal.aborted) this.error = explain(err);
     }
@@ -138,7 +142,7 @@ export class Finder extends ChatElement {
   protected render() {
     const { text, listing, found, error } = this;
     const isArchive = listing === "archived";
-    const results = isArchive ? (found?.rooms.map((r) => this.#renderOwn(r)) ?? []) : this.#renderMatches();
+    const results = this.#renderResults();
     const note = results.length ? "" : this.#describeEmptyList();
 
     const values = { text: isolate(text) };
@@ -154,7 +158,7 @@ export class Finder extends ChatElement {
 
     return html`<div class="heading" part="list-heading">
         <h2>${t(isArchive ? "archivedRooms" : "findResults")}</h2>
-        ${listing ? html`<button type="button" @click=${this.close}>${t("close")}</button>` : nothing}
+        ${listing ? iconButton("close", t("close"), this.close) : nothing}
       </div>
       <div role="status">
         ${note ? html`<p class="note">${note}</p>` : nothing}
@@ -178,31 +182,44 @@ export class Finder extends ChatElement {
   #describeEmptyList(): string {
     if (!this.found) return this.error ? "" : t("loading");
     if (this.listing === "archived") return t("noArchived");
+    if (this.listing === "all") return t(hasDirectory() ? "directoryEmpty" : "findByNameHint");
     return t(isGuest() ? "guestHint" : "nothingFound");
   }
 
-  #renderMatches() {
-    const { mirror, client, user } = session;
+  #renderResults() {
     const { rooms = [], accounts = [] } = this.found ?? {};
+    if (this.listing === "archived") return rooms.map((room) => this.#renderOwn(room));
+    if (!this.listing) return this.#renderMatches(rooms, accounts);
+
+    const people = accounts.filter(({ name }) => name !== session.user);
+    return [...people.map(({ name }) => this.#renderPerson(name)), ...rooms.map((room) => this.#renderJoinable(room))];
+  }
+
+  #renderMatches(rooms: Room[], accounts: Account[]) {
+    const { mirror, user } = session;
     const matches = createMatcher(this.#pattern);
     const joined = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED);
     const own = joined.filter(
       (r) => matches(namesOf(r)) || rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer),
     );
 
-    const join = (room: Room) => () => client.rooms.joinRoom({ room: { case: "name", value: room.name } });
-    const joinTag = html`<span class="tag">${t("join")}</span>`;
+    const others = rooms.filter(({ id }) => !own.some((r) => r.id === id));
+    const people = accounts.filter(({ name }) => mayStart() && name !== user && !own.some((r) => r.peer === name));
     return [
       ...own.map((room) => this.#renderOwn(room)),
-      ...rooms
-        .filter(({ id }) => !own.some((r) => r.id === id))
-        .map((room) => this.#renderResult(renderSign(room), renderTitle(room), join(room), joinTag)),
-      ...accounts
-        .filter(({ name }) => mayStart() && name !== user && !own.some((r) => r.peer === name))
-        .map(({ name }) =>
-          this.#renderResult(renderAvatar(name), renderName(name), () => client.rooms.openDirectRoom({ name })),
-        ),
+      ...others.map((room) => this.#renderJoinable(room)),
+      ...people.map(({ name }) => this.#renderPerson(name)),
     ];
+  }
+
+  #renderPerson(name: string) {
+    const open = () => session.client.rooms.openDirectRoom({ name });
+    return this.#renderResult(renderAvatar(name), renderName(name), open);
+  }
+
+  #renderJoinable(room: Room) {
+    const join = () => session.client.rooms.joinRoom({ room: { case: "name", value: room.name } });
+    return this.#renderResult(renderSign(room), renderTitle(room), join, html`<span class="tag">${t("join")}</span>`);
   }
 
   #renderOwn(room: Room) {
@@ -228,10 +245,7 @@ export class Finder extends ChatElement {
 }
 define("chat-finder", Finder);
 
-/** The application may forbid the search for users, or for rooms. */
-function ignoreRejection(err: unknown): undefined {
-  if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;
-}
+const isJoinable = (room: Room) => room.role < MemberRole.READER;
 
 const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
   html`<li><button type="button" class="entry" @click=${run}>

@@ -13,6 +13,7 @@ import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
 import { Back } from "../widgets/back.ts";
 import { onDemand } from "../widgets/dialog.ts";
+import { hasDirectory } from "../core/directory.ts";
 import { ChatElement, define, type Place } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
 import type { Finder } from "./finder.ts";
@@ -166,6 +167,7 @@ export class RoomList extends ChatElement {
     const { mirror } = session;
     void mirror.unread; // which makes the mirror report the end of each mute
     watchPeople([session.user, ...mirror.rooms.map((r) => partnerOf(r.room))]);
+    if (mayStart()) hasDirectory(); // so that the menu knows it in time
 
     // An old favorite would otherwise be missing. After an error, the button
     // remains for another attempt.
@@ -215,7 +217,7 @@ export class RoomList extends ChatElement {
   #openMenu(button: HTMLElement) {
     openMenu(button, [
       { label: t("createRoomItem"), run: () => onDemand(this, (m) => m.createRoom(this, "")) },
-      { label: t("showDirectory"), run: () => this.#showListing("all") },
+      { label: directoryLabel(), run: () => this.#showListing("all") },
       { label: t("showArchived"), run: () => this.#showListing("archived") },
     ]);
   }
@@ -262,11 +264,13 @@ export class RoomList extends ChatElement {
 
   /** Only the application knows how its users begin a conversation. */
   #renderEmpty() {
+    if (mayStart() && hasDirectory() === undefined) return renderWaiting();
+
     const memberHint = mayStart() ? "noRoomsHint" : "noRooms";
     const hint = isGuest() && session.publicRooms ? "guestHint" : memberHint;
     const buttons = html`
       <button type="button" class="button primary more" @click=${() => this.#showListing("all")}
-        >${t("showDirectory")}</button>
+        >${directoryLabel()}</button>
       <button type="button" class="button more" @click=${() => onDemand(this, (m) => m.createRoom(this, ""))}
         >${t("createRoomItem")}</button>`;
     return html`<div class="note"><slot name="empty"><p>${t(hint)}</p></slot>${mayStart() ? buttons : nothing}</div>`;
@@ -337,6 +341,8 @@ export class RoomList extends ChatElement {
   }
 }
 define("chat-rooms", RoomList);
+
+const directoryLabel = () => t(hasDirectory() ? "showDirectory" : "findByName");
 
 function sectionOf(room: Room) {
   if (room.role === MemberRole.INVITED) return "invitations";

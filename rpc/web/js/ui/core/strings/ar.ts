@@ -251,8 +251,11 @@ export default {
   createNamedRoom: "إنشاء الغرفة «{text}»…",
   createRoom: "إنشاء غرفة",
   createRoomItem: "إنشاء غرفة…",
+  directoryEmpty: "لا يوجد أشخاص آخرون أو غرف أخرى بعد.",
   favorites: "المفضلة",
   find: "بحث",
+  findByName: "البحث بالاسم",
+  findByNameHint: "اكتب الاسم الدقيق لشخص أو غرفة.",
   findCount: {
     zero: "لا نتائج",
     one: "نتيجة واحدة",

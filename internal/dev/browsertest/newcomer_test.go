@@ -1,0 +1,49 @@
+package browsertest
+
+import (
+	"testing"
+
+	"example.com/chat"
+)
+
+func publicDirectory(o *chat.Options) { o.PublicDirectory = true }
+
+// TestNewcomer_Browse: the directory has people, and then rooms to join.
+func TestNewcomer_Browse(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, publicDirectory)
+	bob := s.newUserNamed("bob")
+	tab := bob.open(appTag)
+	tab.click(".note button", "Browse people and rooms")
+	tab.sees("chat-finder", "No other people or rooms yet")
+	tab.expect(`$(".heading button").offsetLeft > $(".heading h2").offsetLeft`, "true")
+	tab.click(".heading button", "Close")
+
+	s.newUserNamed("zoe").newTitledRoom("general", "General")
+	tab.sees(".entry", s.newRoom(bob).Name)
+	tab.choose("chat-rooms .icon", "Browse people and rooms")
+	tab.sees(".result", "General")
+	tab.expect(`$$(".result .label").map((e) => e.textContent)`, "zoe,General")
+	tab.screenshot("newcomer-browse")
+
+	tab.click(".result", "zoe")
+	tab.sees(".beginning", "zoe")
+}
+
+// TestNewcomer_FindByName: without a directory, no button promises one.
+func TestNewcomer_FindByName(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ada := s.newUser("ada")
+	tab := s.newUser("bob").open(appTag)
+	tab.click(".note button", "Find by name")
+	tab.sees("chat-finder", "Type the exact name of a person or room")
+	tab.screenshot("newcomer-find")
+
+	tab.insertText(ada.name)
+	tab.click(".result", ada.name)
+	tab.sees(".beginning", ada.name)
+
+	tab.choose("chat-rooms .icon", "Find by name")
+	tab.sees("chat-finder", "Type the exact name of a person or room")
+}
