@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-FOKQAJVM.js";
-export * from "./ui/index-3PAMPZFU.js";
+import "./ui/chunk-JP6NMPZ4.js";
+export * from "./ui/index-IPJHZ7B2.js";

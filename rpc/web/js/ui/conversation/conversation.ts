@@ -1,4 +1,4 @@
-import { MemberRole, threadKey, type MirroredRoom, type Room } from "chat-client";
+import { MemberRole, reason, threadKey, type MirroredRoom, type Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { composerOf } from "../message/actions.ts";
@@ -15,6 +15,7 @@ import {
   noticeStyles,
   renderInvitation,
   renderNotice,
+  renderPublicRoom,
   renderRejection,
   renderWaiting,
   retryRejection,
@@ -250,6 +251,7 @@ export class Conversation extends ChatElement {
     let notice: unknown = renderWaiting(session.mirror.error);
     const hasNoRooms = session.mirror.state !== "loading" && !session.mirror.rooms.length;
     if (!this.#roomKey) notice = renderNotice("thread", t(hasNoRooms ? "noMessages" : "chooseConversation"));
+    else if (reason(error) === "NOT_MEMBER") notice = renderPublicRoom(this, this.#roomKey);
     else if (error) notice = renderRejection(error, () => this.#lookUp(this.#roomKey));
     else if (room?.role === MemberRole.INVITED) notice = renderInvitation(room);
     return html`<section class="pane room" part="room">

@@ -1,11 +1,12 @@
 import { reason, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
+import { hasDirectory } from "../core/directory.ts";
 import { explainOutage } from "../core/errors.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { nameText } from "../core/person.ts";
 import { showProgress } from "./progress.ts";
-import { title } from "../core/room.ts";
+import { hasRoomList, title } from "../core/room.ts";
 import { retryDelay, session } from "../core/session.ts";
 
 export const noticeStyles = css`
@@ -60,6 +61,21 @@ const isClosed = (error: unknown) => ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(rea
  */
 export function retryRejection(error: unknown, failures: number, retry: () => void) {
   if (error && !isClosed(error)) setTimeout(retry, retryDelay(failures + 1));
+}
+
+/**
+ * renderPublicRoom shows a non-member the way into a public room. Anybody could
+ * guess its ID, so without a directory, the nodes demand the name of the room.
+ */
+export function renderPublicRoom(from: Node, roomId: string) {
+  const mayJoin = hasDirectory();
+  if (mayJoin === undefined) return renderWaiting();
+  if (!mayJoin && hasRoomList(from)) return renderNotice("hash", t("joinByName"));
+  if (!mayJoin) return renderNotice("lock", t("NO_SUCH_ROOM")); // the page has no search for rooms
+
+  const join = () => showProgress(from, session.client.rooms.joinRoom({ room: { case: "roomId", value: roomId } }));
+  return html`<div class="vacant" part="notice">${icon("hash")}<p>${t("joinToRead")}</p>
+    <div><button type="button" class="button primary" @click=${join}>${t("join")}</button></div></div>`;
 }
 
 /** declineInvitation also succeeds if the room is gone. */

@@ -75,6 +75,8 @@ export default {
   hideMessage: "حذف لديّ…",
   invitedBy: "لديك دعوة من {name} إلى هذه الغرفة.",
   join: "انضمام",
+  joinByName: "للانضمام إلى هذه الغرفة، ابحث عن اسمها الدقيق أو اطلب دعوة من أحد أعضائها.",
+  joinToRead: "هذه غرفة عامة. انضم إليها لرؤية رسائلها.",
   lastReply: "آخر رد: {time}",
   logInToChat: "سجّل الدخول لاستخدام الدردشة.",
   memberCount: {

@@ -68,6 +68,8 @@ export default {
   hideMessage: "Für mich löschen…",
   invitedBy: "{name} hat Sie in diesen Raum eingeladen.",
   join: "Beitreten",
+  joinByName: "Um diesem Raum beizutreten, suchen Sie nach seinem genauen Namen oder bitten Sie um eine Einladung.",
+  joinToRead: "Dieser Raum ist öffentlich. Treten Sie bei, um seine Nachrichten zu sehen.",
   lastReply: "Letzte Antwort: {time}",
   logInToChat: "Melden Sie sich an, um den Chat zu nutzen.",
   memberCount: { one: "{count} Mitglied", other: "{count} Mitglieder" },

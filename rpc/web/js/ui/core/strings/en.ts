@@ -69,6 +69,8 @@ export const en = {
   hideMessage: "Delete for me…",
   invitedBy: "{name} invited you to this room.",
   join: "Join",
+  joinByName: "To join this room, search for its exact name, or ask a member to invite you.",
+  joinToRead: "This is a public room. Join it to see its messages.",
   lastReply: "Last reply: {time}",
   logInToChat: "Log in to chat.",
   memberCount: { one: "{count} member", other: "{count} members" },

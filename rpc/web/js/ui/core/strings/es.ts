@@ -68,6 +68,8 @@ export default {
   hideMessage: "Eliminar para mí…",
   invitedBy: "{name} te invitó a esta sala.",
   join: "Unirse",
+  joinByName: "Para unirte a esta sala, busca su nombre exacto o pide a un miembro que te invite.",
+  joinToRead: "Esta sala es pública. Únete para ver sus mensajes.",
   lastReply: "Última respuesta: {time}",
   logInToChat: "Inicia sesión para usar el chat.",
   memberCount: { one: "{count} miembro", many: "{count} de miembros", other: "{count} miembros" },

@@ -68,6 +68,8 @@ export default {
   hideMessage: "Supprimer pour moi…",
   invitedBy: "{name} vous invite dans ce salon.",
   join: "Rejoindre",
+  joinByName: "Pour rejoindre ce salon, recherchez son nom exact ou demandez à un membre de vous inviter.",
+  joinToRead: "Ce salon est public. Rejoignez-le pour voir ses messages.",
   lastReply: "Dernière réponse : {time}",
   logInToChat: "Connectez-vous pour utiliser le chat.",
   memberCount: { one: "{count} membre", many: "{count} de membres", other: "{count} membres" },

@@ -68,6 +68,8 @@ export default {
   hideMessage: "自分の画面から削除…",
   invitedBy: "{name}さんからこのルームに招待されています。",
   join: "参加",
+  joinByName: "このルームに参加するには、正確な名前で検索するか、メンバーに招待を依頼してください。",
+  joinToRead: "これは公開ルームです。参加するとメッセージを読めます。",
   lastReply: "最終返信: {time}",
   logInToChat: "チャットを使うにはログインしてください。",
   memberCount: "メンバー{count}人",

@@ -68,6 +68,8 @@ export default {
   hideMessage: "Excluir para mim…",
   invitedBy: "{name} convidou você para esta sala.",
   join: "Entrar",
+  joinByName: "Para entrar nesta sala, busque o nome exato dela ou peça um convite a um membro.",
+  joinToRead: "Esta sala é pública. Entre para ver as mensagens.",
   lastReply: "Última resposta: {time}",
   logInToChat: "Entre na sua conta para usar o chat.",
   memberCount: { one: "{count} membro", many: "{count} de membros", other: "{count} membros" },

@@ -68,6 +68,8 @@ export default {
   hideMessage: "为我删除…",
   invitedBy: "{name}邀请你加入此聊天室。",
   join: "加入",
+  joinByName: "要加入此聊天室，请搜索其准确名称，或请成员邀请你。",
+  joinToRead: "这是公开聊天室。加入后即可查看消息。",
   lastReply: "最后回复：{time}",
   logInToChat: "请登录后使用聊天。",
   memberCount: "{count}位成员",
