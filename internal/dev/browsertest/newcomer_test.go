@@ -47,3 +47,32 @@ func TestNewcomer_FindByName(t *testing.T) {
 	tab.choose("chat-rooms .icon", "Find by name")
 	tab.sees("chat-finder", "Type the exact name of a person or room")
 }
+
+// TestNewcomer_NoBucket: a chat without files attaches none, and says why.
+func TestNewcomer_NoBucket(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, func(o *chat.Options) { o.Bucket = nil })
+	ada := s.newUser("ada")
+	tab := ada.openRoom(s.newRoom(ada))
+	tab.waitFor(`ui.session.limits`)
+	expectRejection := func() {
+		t.Helper()
+		tab.sees("chat-composer", "File sharing is turned off in this chat.")
+		tab.misses("chat-composer", "plan.txt")
+	}
+
+	const file = `new File(["plan"], "plan.txt")`
+	tab.focus("textarea", "")
+	tab.paste("[" + file + "]")
+	expectRejection()
+	tab.typeText("a")
+	tab.misses("chat-composer", "File sharing")
+
+	tab.run(`const dataTransfer = new DataTransfer();
+	  dataTransfer.items.add(%s);
+	  globalThis.drag = (type) => $(".pane").dispatchEvent(new DragEvent(type, { dataTransfer, cancelable: true }));
+	  drag("dragenter")`, file)
+	tab.misses(".drop", "")
+	tab.run(`drag("drop")`)
+	expectRejection()
+}

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-JP6NMPZ4.js";
-export * from "./ui/index-IPJHZ7B2.js";
+import "./ui/chunk-3BXF4K36.js";
+export * from "./ui/index-XXN2LNTE.js";

@@ -87,6 +87,8 @@ export class Composer extends ChatElement implements ComposerElement {
   addFiles(files: Iterable<File>) {
     const all = [...files];
     if (!all.length || !maySend(this.key)) return;
+    if (!storesFiles()) return this.#fail(t("NO_BUCKET"));
+
     this.#afterEdit(() => {
       const free = Math.max(0, maxFiles() - this.#draft.uploads.length);
       for (const file of all.slice(0, free)) this.#draft.addFile(file);
@@ -501,7 +503,8 @@ define("chat-composer", Composer);
 
 const maxFiles = () => session.limits?.maxAttachments || Infinity;
 
-const storesFiles = () => session.limits?.storesFiles ?? true;
+/** storesFiles reports whether users can attach files. */
+export const storesFiles = () => session.limits?.storesFiles ?? true;
 
 /** toChosen keeps the mentions of users who are known by display names. */
 const toChosen = (mentions: string[]) =>

@@ -5,7 +5,7 @@ import { composerOf } from "../message/actions.ts";
 import { prepareAnnouncer } from "../message/announcer.ts";
 import { hasAttention } from "../core/attention.ts";
 import { Back, type Level } from "../widgets/back.ts";
-import "../composer/composer.ts";
+import { storesFiles } from "../composer/composer.ts";
 import { ChatElement, define, isTouch, type Place } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
 import { headerStyles, renderBack, renderRoomHeader, renderThreadHeader } from "./header.ts";
@@ -296,6 +296,9 @@ function handleDrag(e: DragEvent, key: string) {
 
   // The cover appears under the pointer, which thus leaves another element.
   if (e.type === "dragleave" && pane.contains(e.relatedTarget as Node)) return;
-  pane.classList.toggle("dropping", isWelcome && (e.type === "dragenter" || e.type === "dragover"));
+
+  // A chat without files invites no drop, but its composer explains one.
+  const isOver = e.type === "dragenter" || e.type === "dragover";
+  pane.classList.toggle("dropping", isOver && isWelcome && storesFiles());
   if (e.type === "drop" && isWelcome && !isHandled) composerOf(pane)?.addFiles([...e.dataTransfer.files]);
 }
