@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-3BXF4K36.js";
-export * from "./ui/index-XXN2LNTE.js";
+import "./ui/chunk-AGVVZPY6.js";
+export * from "./ui/index-ROU2YMRZ.js";

@@ -1,6 +1,12 @@
 /** A reader who is this many pixels above the end is still at the end. */
 const endDistance = 8;
 
+/** The pixels above a row that is moved to the top. */
+const topMargin = 24;
+
+/** Margin is the place of a row in the view, in pixels from its top. */
+export type Margin = number | "center";
+
 /**
  * Scroller keeps the rows that a reader sees in their place while the list or
  * the space for it changes. A reader who is at the end stays at the end.
@@ -16,6 +22,9 @@ export class Scroller {
 
   /** The rows that are in view, at least in part. */
   visible: HTMLElement[] = [];
+
+  /** The margins of these rows. A list that has left the page still has them. */
+  margins = new Map<HTMLElement, number>();
 
   #view: HTMLElement;
   #list: HTMLElement;
@@ -69,15 +78,17 @@ export class Scroller {
   }
 
   /**
-   * moveTo puts a row at the top or in the middle of the view, as soon as the
+   * moveTo puts a row at a place in the view, by default the top, as soon as the
    * row has its size. Without a row, it goes to the end.
    */
-  moveTo(row?: HTMLElement, isCentered = false) {
+  moveTo(row?: HTMLElement, margin: Margin = topMargin) {
     if (row) this.isAtEnd = false; // A list that is on its way follows no new rows.
     this.#goal = () => {
       if (!row?.isConnected) return Infinity;
-      const margin = isCentered ? (this.#view.clientHeight - row.offsetHeight) / 2 : 0;
-      return this.#offset(row) - Math.max(24, margin);
+      if (margin !== "center") return this.#offset(row) - margin;
+
+      const centered = (this.#view.clientHeight - row.offsetHeight) / 2;
+      return this.#offset(row) - Math.max(topMargin, centered);
     };
     this.check();
   }
@@ -132,6 +143,7 @@ export class Scroller {
 
     this.visible = [];
     for (let i = first; rows[i] && this.#offset(rows[i]) < bottom; i++) this.visible.push(rows[i]);
+    this.margins = new Map(this.visible.map((row) => [row, this.#offset(row) - top]));
 
     // A row can lose its date and its sender when earlier rows arrive, so the
     // anchor is its text. A row that begins above the view is the last choice,

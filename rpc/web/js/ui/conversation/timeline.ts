@@ -20,7 +20,8 @@ import { listNames, nameText } from "../core/person.ts";
 import { isDirect, maySend, partnerOf, renderSign, title } from "../core/room.ts";
 import { lateTime, listRows } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
-import { Scroller } from "./scroller.ts";
+import { positionsOf, type Position } from "./positions.ts";
+import { Scroller, type Margin } from "./scroller.ts";
 import { session } from "../core/session.ts";
 import { Sight } from "./sight.ts";
 import { limitTabStops } from "./tabstops.ts";
@@ -118,8 +119,11 @@ export class Timeline extends ChatElement {
   #lookTimer = 0;
   #wasLost = false; // the connection, at the previous update
 
-  /** The message at which the reader was when the element left the page. */
-  #leftAt?: bigint;
+  /** Where the reader was when the element left the page. */
+  #leftAt?: Position;
+
+  /** A timeline that ends after a logout or a restore writes to the old map. */
+  #positions = positionsOf(session.mirror);
 
   constructor() {
     super();
@@ -144,7 +148,7 @@ export class Timeline extends ChatElement {
     this.#sight.start();
     addEventListener("keydown", this.#prepareTab, true);
     // An element that returns has lost its position, and maybe its messages.
-    if (this.#leftAt) void this.#moveTo(this.#leftAt);
+    if (this.#leftAt) void this.#moveTo(this.#leftAt.seq, this.#leftAt.margin);
     else this.#before = undefined;
     this.requestUpdate();
   }
@@ -155,10 +159,19 @@ export class Timeline extends ChatElement {
     removeEventListener("keydown", this.#prepareTab, true);
     this.#scroller?.stop();
     if (leaders.get(this.key) === this) leaders.delete(this.key);
-    if (this.#move) return;
+    if (this.#move || !this.#scroller) return;
 
-    const row = this.#scroller?.isAtEnd ? undefined : this.#scroller?.visible.find(isMessage);
-    this.#leftAt = row && seqOf(row);
+    this.#leftAt = this.#findPosition();
+    if (this.#leftAt) this.#positions.set(this.key, this.#leftAt);
+    else this.#positions.delete(this.key);
+  }
+
+  #findPosition(): Position | undefined {
+    const { isAtEnd, visible, margins } = this.#scroller;
+    const row = visible.find(isMessage);
+    if (isAtEnd || !row) return;
+
+    return { seq: seqOf(row), margin: margins.get(row)!, lastSeq: this.#before?.room.lastSeq ?? 0n };
   }
 
   /** jump shows a message, and gives it the focus. */
@@ -166,7 +179,7 @@ export class Timeline extends ChatElement {
     await this.updateComplete;
     leaders.set(this.key, this);
     this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
-    const row = await this.#moveTo(seq, true);
+    const row = await this.#moveTo(seq, "center");
     if (row?.dataset.id !== `${seq}`) return;
 
     row.focus({ preventScroll: true });
@@ -186,7 +199,7 @@ export class Timeline extends ChatElement {
    * #moveTo goes to the first message from a sequence number on, or to the end
    * without one. It returns the row of the message.
    */
-  async #moveTo(seq?: bigint, isCentered = false): Promise<HTMLElement | undefined> {
+  async #moveTo(seq?: bigint, margin?: Margin): Promise<HTMLElement | undefined> {
     const move = { seq };
     this.#move = move;
 
@@ -205,7 +218,7 @@ export class Timeline extends ChatElement {
       if (move !== this.#move) return;
       // A room that has not found its place must not be marked as read.
       if (this.#isOpening) {
-        this.#failure = { error, retry: () => this.#moveTo(seq, isCentered) };
+        this.#failure = { error, retry: () => this.#moveTo(seq, margin) };
       } else {
         if (this.isConnected) showError(this, error);
         this.#move = undefined;
@@ -223,7 +236,7 @@ export class Timeline extends ChatElement {
     this.#move = undefined;
     const found = seq && this.#room?.messages.find((m) => m.seq >= seq);
     const row = found ? (this.querySelector<HTMLElement>(`.row[data-id="${found.seq}"]`) ?? undefined) : undefined;
-    this.#scroller.moveTo(row, isCentered);
+    this.#scroller.moveTo(row, margin);
     return row;
   }
 
@@ -254,6 +267,8 @@ export class Timeline extends ChatElement {
     const hadReadAll = !before?.unread || readSeq >= before.lastSeq;
     if (hadReadAll && !watchesEnd) this.#firstUnread = first;
 
+    if (!before) return this.#open(first, lastSeq);
+
     // A list in sight follows also without the focus, as on a second screen.
     if (showsEnd) {
       if (!r.current) void this.#moveTo();
@@ -262,7 +277,14 @@ export class Timeline extends ChatElement {
 
     // The list follows messages that nobody can see only until the first of
     // them reaches the top. The reader continues there.
-    if (!before || (isAtEnd && !this.#move)) void this.#moveTo(first);
+    if (isAtEnd && !this.#move) void this.#moveTo(first);
+  }
+
+  /** #open returns to the reader's last position, unless there is news. */
+  #open(firstUnread: bigint, lastSeq: bigint) {
+    const position = this.#positions.get(this.key);
+    if (!position || firstUnread || lastSeq > position.lastSeq) void this.#moveTo(firstUnread);
+    else void this.#moveTo(position.seq, position.margin);
   }
 
   /** #announceNews tells a screen reader of messages that have just arrived. */
