@@ -65,15 +65,15 @@ func TestHostRoom_SharedHistory(t *testing.T) {
 	room := s.newKeyRoom("Order 1", ann, ben)
 
 	tab := ann.open(room.tag())
-	tab.sees(".beginning", "joins later")
+	tab.sees(".beginning", "who are added")
 
 	_, err := s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Rules: &client.Rules{HideHistory: true}})
 	assert.NoError(t, err)
-	tab.waitFor(`$(".beginning")?.textContent.includes("joins later") === false`)
+	tab.waitFor(`$(".beginning")?.textContent.includes("who are added") === false`)
 
 	direct, err := ann.OpenDirect(t.Context(), ben.name)
 	assert.NoError(t, err)
 	tab = ann.open(testRoom{direct, s}.tag())
 	tab.sees(".beginning", "")
-	tab.misses(".beginning", "joins later")
+	tab.misses(".beginning", "who are added")
 }

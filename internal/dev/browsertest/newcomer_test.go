@@ -3,6 +3,8 @@ package browsertest
 import (
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 )
 
@@ -75,4 +77,24 @@ func TestNewcomer_NoBucket(t *testing.T) {
 	tab.misses(".drop", "")
 	tab.run(`drag("drop")`)
 	expectRejection()
+}
+
+// TestNewcomer_Invite: a room offers an invitation until it has two members.
+func TestNewcomer_Invite(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ada := s.newUser("ada")
+	bob := s.newUser("bob")
+	room := s.newRoom(ada)
+
+	tab := ada.open(appTagFor(room.ID))
+	tab.click(".beginning button", "Invite…")
+	tab.write("chat-invitees input", bob.name)
+	tab.click("chat-invitees button", "Invite")
+	tab.sees("chat-invitees", "Invited")
+	tab.screenshot("newcomer-invite")
+
+	_, err := bob.JoinRoom(t.Context(), room.Name)
+	assert.NoError(t, err)
+	tab.misses(".beginning button", "")
 }

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-AGVVZPY6.js";
-export * from "./ui/index-ROU2YMRZ.js";
+import "./ui/chunk-FXKVT72C.js";
+export * from "./ui/index-2GN5SS34.js";

@@ -18,6 +18,7 @@ import { onLongPress } from "./longpress.ts";
 import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
 import { isDirect, maySend, partnerOf, renderSign, title } from "../core/room.ts";
+import { mayInvite } from "../rooms/roomlist.ts";
 import { lateTime, listRows } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
 import { positionsOf, type Position } from "./positions.ts";
@@ -66,6 +67,7 @@ const styles = css`
   chat-timeline .beginning .avatar svg { width: 26px; height: 26px; }
   chat-timeline .beginning b { font-size: 1.3em; }
   chat-timeline .beginning p { color: var(--soft); }
+  chat-timeline .beginning .button { margin-top: 12px; }
   chat-timeline .receipt {
     height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.8em; text-align: end;
   }
@@ -314,7 +316,7 @@ export class Timeline extends ChatElement {
     return html`<div class="scroll ${this.#isOpening ? "opening" : ""}" part="messages"
         tabindex="0" role="group" aria-label=${t(threadRoot ? "replies" : "messages")} @keydown=${this.#handleKey}>
         <div>
-          ${r.complete ? renderBeginning(r) : this.#renderEdge()}
+          ${r.complete ? renderBeginning(this, r) : this.#renderEdge()}
           <ol class="rows" @pointerover=${this.#activate} @pointerleave=${this.#activate} @focusin=${this.#activate}
             >${repeat(
               listRows(withChanges(r), this.#firstUnread),
@@ -503,7 +505,7 @@ const findMenuRow = (path: Element[]) =>
 const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
 
 /** renderBeginning describes a room above its first message. */
-function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) {
+function renderBeginning(from: Node, { key, room, root, messages, outgoing }: MirroredRoom) {
   if (room.threadRoot) return root ? nothing : html`<p class="edge">${t("noThreadRoot")}</p>`;
   const isEmpty = !messages.length && !outgoing.length;
   const emptyText = maySend(key) ? "sendFirst" : "noMessages";
@@ -511,9 +513,14 @@ function renderBeginning({ key, room, root, messages, outgoing }: MirroredRoom) 
   // Such a room looks like a direct room, but it can get more members.
   const sharesHistory = !isDirect(room) && !!partnerOf(room) && !room.rules?.hideHistory;
 
+  const offersInvite = room.members < 2 && mayInvite(room);
+  const invite = () => onDemand(from, (m) => m.showInvitees(from, room.id));
+  const inviteButton = html`<button type="button" class="button" @click=${invite}>${t("inviteItem")}</button>`;
+
   return html`<div class="beginning" part="beginning">${renderSign(room)}<b><bdi>${title(room)}</bdi></b>
     <p>${t(isEmpty ? emptyText : "beginning")}</p>
-    ${sharesHistory ? html`<p>${t("sharedHistory")}</p>` : nothing}</div>`;
+    ${sharesHistory ? html`<p>${t("sharedHistory")}</p>` : nothing}
+    ${offersInvite ? inviteButton : nothing}</div>`;
 }
 
 /**

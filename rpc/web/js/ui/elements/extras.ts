@@ -6,6 +6,7 @@ export { alertUser } from "./alert.ts";
 export { continuePush, subscribeToPush, unsubscribeFromPush } from "../account/push.ts";
 export { showDetails } from "../rooms/details.ts";
 export { createRoom } from "../rooms/finder.ts";
+export { showInvitees } from "../rooms/members.ts";
 export { openMessageMenu, openReactions } from "../message/messagemenu.ts";
 export { showSearch } from "../rooms/search.ts";
 export { Suggestions } from "../composer/suggestions.ts";

@@ -11,8 +11,8 @@ import { openPanel } from "../widgets/panel.ts";
 import { nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { blockItem } from "../account/privacy.ts";
-import { hasRoomList, isDirect, may } from "../core/room.ts";
-import { mayStart } from "./roomlist.ts";
+import { hasRoomList, isDirect } from "../core/room.ts";
+import { mayInvite, mayStart } from "./roomlist.ts";
 import { session } from "../core/session.ts";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
@@ -93,13 +93,13 @@ class Members extends ChatElement {
     watchPeople(members.map((m) => m.name));
     this.#hasFilter ||= members.length > maxUnfiltered;
 
-    const mayInvite = may(room, "invite") && mayStart();
+    const invite = () => showInvitees(this, room.id, this.back);
     const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
     return html`<header>
         <h3>${t("memberCount", { count: room.members })}</h3>
         ${
-          mayInvite
-            ? html`<button type="button" class="button" @click=${this.#invite}>${t("inviteItem")}</button>`
+          mayInvite(room)
+            ? html`<button type="button" class="button" @click=${invite}>${t("inviteItem")}</button>`
             : nothing
         }
       </header>
@@ -177,14 +177,14 @@ class Members extends ChatElement {
     const question = { title, text: t("transferText"), action: t("transferAction"), danger: true };
     ask(this, question, () => this.#setRole(user, OWNER));
   }
-
-  #invite() {
-    const { roomId, back } = this;
-    const body = html`<chat-invitees .roomId=${roomId}></chat-invitees>`;
-    openPanel(this, { title: t("inviteTitle"), body, back, roomId });
-  }
 }
 define("chat-members", Members);
+
+/** showInvitees opens the panel in which the user invites others to a room. */
+export function showInvitees(from: Node, roomId: string, back?: () => void) {
+  const body = html`<chat-invitees .roomId=${roomId}></chat-invitees>`;
+  openPanel(from, { title: t("inviteTitle"), body, back, roomId });
+}
 
 /** Invitees finds users by their names or display names, and invites them. */
 class Invitees extends ChatElement {

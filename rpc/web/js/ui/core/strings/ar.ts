@@ -53,7 +53,7 @@ export default {
   answerStopped: "أُوقفت هذه الإجابة.",
   archived: "مؤرشفة",
   beginning: "تبدأ المحادثة من هنا.",
-  sharedHistory: "يمكن لمن ينضم لاحقًا قراءة هذه الرسائل.",
+  sharedHistory: "يمكن لمن يُضاف إلى هذه المحادثة قراءتها.",
   choices: "ردود مقترحة",
   choicesAre: "ردود مقترحة: {choices}",
   chooseConversation: "اختر محادثة.",

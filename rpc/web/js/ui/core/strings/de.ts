@@ -46,7 +46,7 @@ export default {
   answerStopped: "Diese Antwort wurde gestoppt.",
   archived: "Archiviert",
   beginning: "Hier beginnt die Unterhaltung.",
-  sharedHistory: "Wer später dazukommt, kann diese Nachrichten lesen.",
+  sharedHistory: "Wer zu dieser Unterhaltung hinzugefügt wird, kann sie lesen.",
   choices: "Antwortvorschläge",
   choicesAre: "Antwortvorschläge: {choices}",
   chooseConversation: "Wählen Sie eine Unterhaltung.",

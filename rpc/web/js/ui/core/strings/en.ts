@@ -47,7 +47,7 @@ export const en = {
   answerStopped: "This answer was stopped.",
   archived: "Archived",
   beginning: "This is the beginning of the conversation.",
-  sharedHistory: "Anyone who joins later can read these messages.",
+  sharedHistory: "People who are added to this conversation can read it.",
   choices: "Suggested replies",
   choicesAre: "Suggested replies: {choices}",
   chooseConversation: "Select a conversation.",

@@ -46,7 +46,7 @@ export default {
   answerStopped: "Se detuvo esta respuesta.",
   archived: "Archivada",
   beginning: "La conversación empieza aquí.",
-  sharedHistory: "Quien se una más tarde podrá leer estos mensajes.",
+  sharedHistory: "Las personas que se añadan a esta conversación podrán leerla.",
   choices: "Respuestas sugeridas",
   choicesAre: "Respuestas sugeridas: {choices}",
   chooseConversation: "Elige una conversación.",

@@ -46,7 +46,7 @@ export default {
   answerStopped: "Cette réponse a été arrêtée.",
   archived: "Archivé",
   beginning: "La conversation commence ici.",
-  sharedHistory: "Toute personne qui arrive plus tard pourra lire ces messages.",
+  sharedHistory: "Les personnes ajoutées à cette conversation pourront la lire.",
   choices: "Réponses suggérées",
   choicesAre: "Réponses suggérées : {choices}",
   chooseConversation: "Choisissez une conversation.",

@@ -46,7 +46,7 @@ export default {
   answerStopped: "この回答は停止されました。",
   archived: "アーカイブ済み",
   beginning: "ここから会話が始まります。",
-  sharedHistory: "後から参加した人も、これらのメッセージを読むことができます。",
+  sharedHistory: "この会話に追加された人は、内容を読むことができます。",
   choices: "返信の候補",
   choicesAre: "返信の候補: {choices}",
   chooseConversation: "会話を選択してください。",

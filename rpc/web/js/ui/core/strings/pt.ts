@@ -46,7 +46,7 @@ export default {
   answerStopped: "Esta resposta foi parada.",
   archived: "Arquivada",
   beginning: "A conversa começa aqui.",
-  sharedHistory: "Quem entrar depois poderá ler estas mensagens.",
+  sharedHistory: "As pessoas adicionadas a esta conversa poderão lê-la.",
   choices: "Respostas sugeridas",
   choicesAre: "Respostas sugeridas: {choices}",
   chooseConversation: "Escolha uma conversa.",

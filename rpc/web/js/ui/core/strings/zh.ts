@@ -46,7 +46,7 @@ export default {
   answerStopped: "此回答已停止。",
   archived: "已归档",
   beginning: "会话从这里开始。",
-  sharedHistory: "之后加入的人也能看到这些消息。",
+  sharedHistory: "被添加到此对话的人可以查看其内容。",
   choices: "建议回复",
   choicesAre: "建议回复：{choices}",
   chooseConversation: "请选择一个会话。",

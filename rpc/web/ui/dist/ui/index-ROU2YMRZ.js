@@ -1,1 +1,0 @@
-import{$a as i,Za as g,_a as h,ab as j,bb as k,cb as l,q as a,r as b,s as c,u as d,w as e,xa as f}from"./chunk-AGVVZPY6.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
