@@ -156,17 +156,23 @@ func TestApp_DisplayNames(t *testing.T) {
 
 	tab := ann.open(appTag)
 	tab.sees(".conversations .avatar", "Q")
-	tab.sees(".conversations .preview", "Quentin Acme @"+ben.name+": hi")
+	tab.sees(".conversations .preview", "Quentin Acme: hi")
 	tab.sees(".conversations .preview", " Miller: hi")
 
 	tab.write("chat-rooms input", "quent")
 	tab.sees(".result", "Quentin Acme @"+ben.name)
 	tab.press("Enter")
 	tab.sees("textarea[placeholder*=Quentin]", "")
+	tab.sees("textarea[placeholder*='@"+ben.name+"']", "")
 
 	tab.click("header .icon", "Search messages")
 	tab.fill("chat-panel input[type=search]", "hello")
 	tab.sees("chat-panel .by", "Quentin Acme")
+
+	// A sentence omits a unique name with which the display name begins.
+	dave.sendDraft(client.ToUser(ann.name), client.Draft{Text: "psst"})
+	tab.click(".entry", "psst")
+	tab.sees("textarea[placeholder*=Miller]:not([placeholder*='@'])", "")
 }
 
 // TestApp_HostUsers: the elements show display names and never an ID.

@@ -219,3 +219,22 @@ func TestRoomList_Colleagues(t *testing.T) {
 	tab.click(".dialog button", "Create room")
 	tab.sees("textarea", "")
 }
+
+// TestRoomList_Preview: a preview spends no space on the unique name of the
+// sender, or on the file names of photos.
+func TestRoomList_Preview(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.setDisplayName("Tunde Okafor")
+	photo := client.Attachment{URI: "https://example.com/1", Name: "IMG_20261231.jpg", MediaType: "image/jpeg"}
+	plan := client.Attachment{URI: "https://example.com/2", Name: "plan.pdf"}
+	tab := ann.open(`<chat-room-list></chat-room-list>`)
+
+	for want, files := range map[string][]client.Attachment{
+		"Tunde Okafor: Photo":              {photo},
+		"Tunde Okafor: 2 photos, plan.pdf": {photo, plan, photo},
+	} {
+		ben.sendDraft(client.ToRoom(room.ID), client.Draft{Attachments: files})
+		tab.sees(".preview", want)
+	}
+}

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-FXKVT72C.js";
-export * from "./ui/index-2GN5SS34.js";
+import "./ui/chunk-RF3XG5EV.js";
+export * from "./ui/index-JXTCYTAP.js";

@@ -71,18 +71,26 @@ export function renderName(user: string, { isShort = false } = {}) {
  * first word of the display name is the unique name, that is not repeated.
  */
 export function nameText(user: string): string {
-  const letters = hasID(user) ? [] : [...displayName(profile(user))];
-  if (!letters.length) return isolate(shortName(user));
+  const chosen = chosenName(user);
+  if (!chosen) return isolate(shortName(user));
 
-  const chosen = letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : "");
   return isolate(chosen) + (beginsWithName(chosen, user) ? "" : ` ${isolate(`@${user}`)}`);
+}
+
+/** previewName is nameText without the unique name, for a narrow line. */
+export const previewName = (user: string) => isolate(chosenName(user) || shortName(user));
+
+/** chosenName returns the shortened display name of a user without an ID. */
+function chosenName(user: string): string {
+  const letters = hasID(user) ? [] : [...displayName(profile(user))];
+  return letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : "");
 }
 
 const beginsWithName = (chosen: string, user: string) => chosen.split(" ")[0].toLowerCase() === user;
 
 /** listNames returns a text such as "alice, bob, and 3 others". */
-export function listNames(users: readonly string[]): string {
-  const names = users.slice(0, 3).map(nameText);
+export function listNames(users: readonly string[], nameOf = nameText): string {
+  const names = users.slice(0, 3).map(nameOf);
   return formatList(users.length > 3 ? [...names.slice(0, 2), t("others", { count: users.length - 2 })] : names);
 }
 

@@ -18,6 +18,17 @@ export function attachmentName(a: Pick<Attachment, "name" | "uri">): string {
 }
 
 /**
+ * summarizeFiles returns a text such as "2 photos, plan.pdf". The name that a
+ * camera gives to a photo tells the reader nothing.
+ */
+export function summarizeFiles(files: readonly { name: string; uri: string; mediaType?: string }[]): string {
+  const others = files.filter((file) => !file.mediaType?.startsWith("image/"));
+  const count = files.length - others.length;
+  const photos = count ? [t("photoCount", { count })] : [];
+  return [...photos, ...others.map(attachmentName)].join(", ");
+}
+
+/**
  * renderFileName shows the name of an attachment in one line. The extension
  * says what a file does, so no name can push it out of view or to the front.
  */

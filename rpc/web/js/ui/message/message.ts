@@ -7,7 +7,7 @@ import "../media/attachments.ts";
 import "./cards.ts";
 import { navigate } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
-import { attachmentName } from "../media/file.ts";
+import { attachmentName, summarizeFiles } from "../media/file.ts";
 import { icon } from "../core/icons.ts";
 import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "../core/locale.ts";
 import { plainText } from "./markdown.ts";
@@ -158,7 +158,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
 /** summarize returns the content of a message as one short text. */
 export function summarize(m: Message): string {
   if (m.deleteTime) return t("messageDeleted");
-  return (plainText(m) || m.attachments.map(attachmentName).join(", ") || describeProgress(m)).slice(0, 300);
+  return (plainText(m) || summarizeFiles(m.attachments) || describeProgress(m)).slice(0, 300);
 }
 
 function renderDivider({ date, startsDay, startsUnread, isRoot }: Row) {

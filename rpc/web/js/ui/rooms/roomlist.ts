@@ -22,7 +22,7 @@ import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.
 import { openMenu } from "../widgets/menu.ts";
 import { summarize } from "../message/message.ts";
 import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
-import { isGuest, isolate, listNames, nameText, presenceState, watchPeople } from "../core/person.ts";
+import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { isDirect, may, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
 import { session } from "../core/session.ts";
@@ -380,7 +380,7 @@ function renderCount(room: Room, muted: boolean) {
 
 /** previewText returns the newest message of a room as one line. */
 function previewText({ room, last: m, typing }: MirroredRoom): string {
-  if (typing.length) return t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing) });
+  if (typing.length) return t(typing.length > 1 ? "areTyping" : "isTyping", { names: listNames(typing, previewName) });
   if (!m) return room.topic ? isolate(room.topic) : t("previewEmpty");
   if (m.deleteTime) return t("messageDeleted");
 
@@ -388,7 +388,7 @@ function previewText({ room, last: m, typing }: MirroredRoom): string {
   const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
   if (m.sender === session.user) return t("previewOwn", { text });
   const omitsSender = m.system || isDirect(room) || m.sender === partnerOf(room);
-  return omitsSender ? text : t("preview", { name: nameText(m.sender), text });
+  return omitsSender ? text : t("preview", { name: previewName(m.sender), text });
 }
 
 /** formatAge returns the time for today, and otherwise the day. */

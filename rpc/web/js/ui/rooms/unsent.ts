@@ -1,7 +1,7 @@
 import type { MirroredRoom } from "chat-client";
 import { html } from "lit";
 import { findDraft } from "../composer/drafts.ts";
-import { attachmentName } from "../media/file.ts";
+import { summarizeFiles } from "../media/file.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { summarize } from "../message/message.ts";
@@ -11,7 +11,7 @@ import { toMessage } from "../message/rows.ts";
 /** previewDraft returns the beginning of the draft of a room, or "". */
 export function previewDraft(key: string): string {
   const draft = findDraft(key);
-  return draft ? draft.typed.text.trim().slice(0, 300) || draft.uploads.map(attachmentName).join(", ") : "";
+  return draft ? draft.typed.text.trim().slice(0, 300) || summarizeFiles(draft.uploads) : "";
 }
 
 /**

@@ -142,6 +142,7 @@ export default {
   linkRejected: "Dieser Link kann nicht geöffnet werden.",
   nextPhoto: "Nächstes Foto",
   notAnImage: "Der Browser kann diese Datei nicht als Bild lesen. Wählen Sie eine JPEG- oder PNG-Datei.",
+  photoCount: { one: "Foto", other: "{count} Fotos" },
   photoFailed: "Anzeige nicht möglich",
   photoNumber: "{number} von {count}",
   playFailed: "Wiedergabe nicht möglich",

@@ -143,6 +143,7 @@ export const en = {
   linkRejected: "This link cannot be opened.",
   nextPhoto: "Next photo",
   notAnImage: "This image format is not supported. Choose a JPEG or PNG file.",
+  photoCount: { one: "Photo", other: "{count} photos" },
   photoFailed: "Photo unavailable",
   photoNumber: "{number} of {count}",
   playFailed: "Cannot be played",

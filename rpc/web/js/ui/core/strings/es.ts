@@ -142,6 +142,7 @@ export default {
   linkRejected: "No se puede abrir este enlace.",
   nextPhoto: "Foto siguiente",
   notAnImage: "Este archivo no es una imagen que el navegador pueda leer. Elige un archivo JPEG o PNG.",
+  photoCount: { one: "Foto", many: "{count} de fotos", other: "{count} fotos" },
   photoFailed: "No se puede mostrar",
   photoNumber: "{number} de {count}",
   playFailed: "No se puede reproducir",

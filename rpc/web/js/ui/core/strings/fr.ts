@@ -146,6 +146,7 @@ export default {
   linkRejected: "Impossible d’ouvrir ce lien.",
   nextPhoto: "Photo suivante",
   notAnImage: "Ce fichier n’est pas une image lisible par le navigateur. Choisissez un fichier JPEG ou PNG.",
+  photoCount: { one: "Photo", many: "{count} de photos", other: "{count} photos" },
   photoFailed: "Affichage impossible",
   photoNumber: "{number} sur {count}",
   playFailed: "Lecture impossible",

@@ -142,6 +142,7 @@ export default {
   linkRejected: "このリンクは開けません。",
   nextPhoto: "次の写真",
   notAnImage: "ブラウザで読み込める画像ではありません。JPEGまたはPNGファイルを選択してください。",
+  photoCount: "写真{count}枚",
   photoFailed: "表示できません",
   photoNumber: "{number} / {count}",
   playFailed: "再生できません",

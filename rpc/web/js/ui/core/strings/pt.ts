@@ -142,6 +142,7 @@ export default {
   linkRejected: "Não é possível abrir este link.",
   nextPhoto: "Próxima foto",
   notAnImage: "Este arquivo não é uma imagem que o navegador consiga ler. Escolha um arquivo JPEG ou PNG.",
+  photoCount: { one: "Foto", many: "{count} de fotos", other: "{count} fotos" },
   photoFailed: "Não é possível mostrar",
   photoNumber: "{number} de {count}",
   playFailed: "Não é possível reproduzir",

@@ -142,6 +142,7 @@ export default {
   linkRejected: "无法打开此链接。",
   nextPhoto: "下一张",
   notAnImage: "此文件不是浏览器可读取的图片。请选择JPEG或PNG文件。",
+  photoCount: "{count} 张照片",
   photoFailed: "无法显示",
   photoNumber: "{number} / {count}",
   playFailed: "无法播放",
