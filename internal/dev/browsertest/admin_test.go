@@ -1,12 +1,16 @@
 package browsertest
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
 )
 
 // adminTest is the state of TestAdmin. olga is an operator, and ben owns the
@@ -396,4 +400,27 @@ func (a person) submit(title string, fields ...string) {
 	}
 	a.click("dialog :is(.primary, .danger)", "")
 	a.misses("dialog h2", title)
+}
+
+// TestAdmin_OneNode: the page describes a single node in plain words, and has a
+// section for sinks only if there are any.
+func TestAdmin_OneNode(t *testing.T) {
+	pages.enter(t)
+	openCluster := func(s testSite) person {
+		olga := s.newUser("olga")
+		_, err := s.node.Admin().UpdateAccount(t.Context(), &adminpb.UpdateAccountRequest{User: olga.name, Operator: new(true)})
+		assert.NoError(t, err)
+		return olga.openPage("admin/#cluster")
+	}
+
+	tab := openCluster(sharedSite(t))
+	tab.sees(".health", "One node, without failover.")
+	tab.waitFor(`!$(".waiting")`)
+	tab.misses("h3", "Sinks")
+	tab.screenshot("admin-one-node")
+
+	deliver := func(context.Context, *chat.Node, []chat.Event) error { return nil }
+	tab = openCluster(startSite(t, func(o *chat.Options) { o.Sinks = map[string]chat.Sink{"mail": {Deliver: deliver}} }))
+	tab.sees("h3", "Sinks")
+	tab.sees(".list", "mail")
 }

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-RF3XG5EV.js";
-export * from "./ui/index-JXTCYTAP.js";
+import "./ui/chunk-ROBDB6RW.js";
+export * from "./ui/index-5F6OEBMQ.js";

@@ -24,17 +24,14 @@ export const clusterSection: Section = (view) => {
         ${status.findings.length ? list(status.findings.map(renderFinding)) : notice(t("adminNoFindings"))}
         <h3>${t("adminNodes")}</h3>
         ${list(status.servers.map((s) => renderServer(s, status.leaderId)))}
-        <h3>${t("adminSinks")}</h3>
-        ${
-          sinks?.render((r) => (r.sinks.length ? list(r.sinks.map(renderSink)) : notice(t("adminNoSinks")))) ??
-          notice(t("adminSinksNeedLeader"))
-        }`,
+        ${sinks?.render((r) => renderSinks(r.sinks))}`,
     ),
   ];
 };
 
-function describeHealth({ leaderId, failuresTolerated: count }: ClusterStatus) {
+function describeHealth({ leaderId, servers, failuresTolerated: count }: ClusterStatus) {
   if (!leaderId) return { kind: "bad", text: t("adminNoLeader") };
+  if (servers.length === 1) return { kind: "warn", text: t("adminOneNode") };
   if (!count) return { kind: "warn", text: t("adminToleratesNone") };
   return { kind: "", text: t("adminTolerates", { count }) };
 }
@@ -61,6 +58,9 @@ function renderServer({ id, address, role, alive, leaving, lag }: Server, leader
   const roleKey = serverRoles[role];
   return row(id, tags, [roleKey && t(roleKey), address, lag ? t("adminNodeLag", { count: lag }) : ""]);
 }
+
+const renderSinks = (sinks: Sink[]) =>
+  when(sinks.length, html`<h3>${t("adminSinks")}</h3>${list(sinks.map(renderSink))}`);
 
 function renderSink({ name, lag, maxLag }: Sink) {
   const seconds = Number(lag?.seconds ?? 0);
