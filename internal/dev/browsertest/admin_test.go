@@ -205,11 +205,12 @@ func (a adminTest) testGuest() {
 	owner.sees(".row .person .tag", "guest")
 
 	// The message becomes too old to edit, and then too old to delete.
-	guest.run(`globalThis.now = Date.now; navigator.clipboard.writeText = async (text) => (globalThis.copied = text)`)
+	guest.run(`globalThis.now = Date.now`)
 	openMenu := func() {
 		guest.hover(".row:not(.pending) .body", "my phone number")
 		guest.click(".row:hover .actions button", "More")
-		guest.sees(".menu button", "Copy ID")
+		guest.sees(".menu button", "Copy text")
+		guest.misses(".menu button", "Copy ID")
 	}
 
 	for minutes, want := range map[int]string{0: "Edit,Delete", 90: "Delete", 150: ""} {
@@ -220,11 +221,14 @@ func (a adminTest) testGuest() {
 		guest.misses(".menu", "")
 	}
 
-	openMenu()
-	guest.click(".menu button", "Copy ID")
+	operator := a.openPage(a.olga, "/")
+	operator.click(".entry", "lobby")
+	operator.run(`navigator.clipboard.writeText = async (text) => (globalThis.copied = text)`)
+	operator.waitFor(`$("chat-app").menuItems()[0]`) // the account is loaded
+	operator.openMenu("my phone number", "Copy ID")
 	a.page.click("nav button", "Rooms")
 	a.page.click("button", "Delete message by ID")
-	a.page.submit("Delete message by ID", "id", eval[string](a.t, guest, "copied"))
+	a.page.submit("Delete message by ID", "id", eval[string](a.t, operator, "copied"))
 	a.page.click("dialog button", "Close")
 	guest.sees(".row", "This message was deleted")
 

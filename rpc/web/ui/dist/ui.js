@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-ROBDB6RW.js";
-export * from "./ui/index-5F6OEBMQ.js";
+import "./ui/chunk-LRKGO4F2.js";
+export * from "./ui/index-SQWJ6MER.js";

@@ -53,6 +53,7 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const row = anchor.closest<HTMLElement>(".row")!; // the button may disappear
 
   const isOwn = m.sender === user;
+  const isOperator = !!mirror.account?.operator;
   const isThread = room.id !== key;
   const isPayer = isOwn || (m.requester === user && !m.system);
   const mayDelete = (isPayer && !m.type && isWithin(m, settings?.deleteWindow)) || room.role >= MemberRole.MODERATOR;
@@ -73,8 +74,8 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
     edit: mayEdit(m, key) && { label: t("edit"), run: () => composerOf(row)?.edit(m) },
     react: m.reactions.length > 0 && { label: t("showReactions"), run: () => showReactors(row, m) },
     copy: m.text && copy(t("copyText"), m.text),
-    // The ID is for the tools of operators, which an application's users lack.
-    "copy-id": !room.key && copy(t("copyID"), `${roomId}:${seq}`),
+    // The ID is for the tools of operators.
+    "copy-id": isOperator && !room.key && copy(t("copyID"), `${roomId}:${seq}`),
     pin: !isThread &&
       may(room, "pin") && { label: t(m.pinTime ? "unpin" : "pin"), run: () => change(root, m, pinning(!m.pinTime)) },
     save: { label: t("saveMessage"), run: () => change(root, m, { ...saving, done: t("saved") }) },
