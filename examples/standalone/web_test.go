@@ -67,6 +67,8 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 	lines := bufio.NewReader(out)
 	first, err := lines.ReadString('\n')
 	assert.NoError(t, err)
+	second, err := lines.ReadString('\n')
+	assert.NoError(t, err)
 	go func() { _, _ = io.Copy(io.Discard, lines) }() // ends with the demo
 	stop = func() error {
 		cancel()
@@ -74,11 +76,22 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 	}
 	t.Cleanup(cancel)
 
-	_, url, ok := strings.Cut(strings.TrimSpace(first), "open in a browser: ")
+	_, url, ok := strings.Cut(strings.TrimSpace(second), "open in a browser: ")
 	if !ok {
-		t.Fatalf("the demo begins with %q", first)
+		t.Fatalf("the demo begins with %q", first+second)
 	}
 	return url, stop
+}
+
+// TestDemo_FirstLine checks that the demo prints a line before its nodes are
+// ready, which they never become here.
+func TestDemo_FirstLine(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	var out strings.Builder
+	assert.NoError(t, demo.Run(ctx, demo.Options{Nodes: 1, Port: randomPort() + 1}, strings.NewReader(""), &out))
+	assert.Contains(t, out.String(), "starting the nodes")
 }
 
 // pageStatus is the part of /demo/status that the tests read.

@@ -92,6 +92,8 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) (err error
 		statuses:  make(chan polledStatus),
 	}
 
+	d.report(event{Kind: "start"}, "starting the nodes and creating the accounts")
+
 	port := cmp.Or(o.Port, firstPort)
 	if d.page, err = listenDemoPage(port-1, d.commands); err != nil {
 		return err
@@ -262,7 +264,10 @@ type event struct {
 func (d *demo) report(e event, format string, args ...any) {
 	e.Time = time.Now()
 	e.Text = fmt.Sprintf(format, args...)
-	e.Counts = d.traffic.currentCounts()
+	if d.traffic != nil { // it starts after the first line
+		e.Counts = d.traffic.currentCounts()
+	}
+
 	line := []byte(e.Time.Format(time.TimeOnly) + " " + e.Text)
 	if d.asJSON {
 		line, _ = json.Marshal(e) // cannot fail for these types

@@ -65,6 +65,8 @@ func Smoke(ctx context.Context, out io.Writer) error {
 // error describes lost, duplicated and misplaced messages.
 func KillLeaders(ctx context.Context, out io.Writer, port, kills int) (r Report, err error) {
 	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(out, format+"\n", args...) }
+	printLine("starting three nodes")
+
 	r.Nodes = DefaultNodes
 	started := time.Now()
 	p, err := startCluster(ctx, port, DefaultNodes, "", "")
