@@ -85,6 +85,12 @@ func TestDemo(t *testing.T) {
 	tab.waitFor(inBoth, `(w.$("chat-attachments")?.scrollIntoView(), w.$("chat-attachments img")?.naturalWidth === 640)`)
 
 	tab.sees("#kill:enabled", "")
+	tab.expect(`$("#bob h2").clientWidth > 100`, "true")
+
+	// Only a node that serves has the dot of a follower.
+	tab.run(`globalThis.dot = (className) => getComputedStyle(Object.assign($("#nodes li"), { className }), "::before").backgroundColor`)
+	tab.expect(`["standby", "starting", "not ready"].filter((role) => dot(role) === dot("follower"))`, "standby")
+
 	tab.click("#talk", "")
 	tab.waitFor(inBoth, `w.$find(".row", "Can you read this?")`)
 	tab.click("#talk", "")
