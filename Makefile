@@ -80,7 +80,7 @@ systems:
 # a synctest bubble fire at the same time (golang/go#78156).
 RACE = $(GO) test -race -cpu 1 -timeout 1h
 # These tests of the replica move megabytes or start hundreds of nodes, so only long-race runs them.
-SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover)$$
+SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover.*)$$
 race:
 	$(RACE) -skip '$(SLOW_WITH_RACE)' ./fsm/internal/replica
 	$(RACE) ./rpc/client ./rpc/web ./rpc/chattest ./rpc/internal/handler ./rpc/internal/presence ./rpc/internal/guard ./membership \

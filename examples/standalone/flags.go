@@ -122,8 +122,8 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 	s.StringVar(&f.listen, "listen", "", "listen on this `address`, such as :8443, if NAT or a container leads "+
 		"--host and --port to another address")
 	s.DurationVar(&f.heartbeat, "heartbeat", 0,
-		"replace a leader that is unresponsive for this `time` (default 300ms); at least "+
-			"three round trips between the nodes, and the same on all nodes")
+		"replace a leader that is unresponsive for this `time` (default 1s); at least "+
+			"four round trips between the nodes, and the same on all nodes")
 	s.StringVar(&f.dataDir, "data-dir", "", "the data `directory` of the node (default ./data/ID); "+
 		"without --id, a directory that keeps the data of the demo cluster")
 	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port or a URL; "+

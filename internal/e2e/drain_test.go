@@ -284,7 +284,8 @@ func TestDrain_AllNodes(t *testing.T) {
 		ctx := within(t, time.Hour)
 		c := chattest.New(t, 3)
 
-		var stops sync.WaitGroup
+		var stops, drains sync.WaitGroup
+		drains.Add(len(c.Nodes))
 		for _, n := range c.Nodes {
 			shop := must.Get(n.Client(ctx, "shop"))
 			stops.Go(func() {
@@ -292,7 +293,9 @@ func TestDrain_AllNodes(t *testing.T) {
 				nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
 				time.Sleep(time.Until(nextSecond))
 				must.Do(n.Drain(ctx))
-				time.Sleep(time.Second)
+				drains.Done()
+				drains.Wait()               // the cluster works while one node accepts tunnels
+				time.Sleep(2 * time.Second) // until the lease has ended
 
 				expectError(t, errorOf(shop.CreateRoom(ctx, "late")), client.ErrNoLeader)
 				if _, err := n.Admin().EnsureRoom(ctx, admin.Room{Key: "late"}); !strings.Contains(fmt.Sprint(err), "shutting down") {

@@ -17,15 +17,14 @@ import (
 // These tests are the small forms of guarantees whose other tests are heavy.
 
 // TestLeader_Killed: a client of the leader soon sends through another node.
-// Raft's timeouts are random, and almost one failover in five takes more than
-// 0.6 s. The median of 41 does so in about one of a million runs.
+// Nobody waits for a timeout. The median allows for a rare split vote.
 func TestLeader_Killed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3)
 		alice := c.Client("alice")
 
 		var pauses []time.Duration
-		for range 41 {
+		for range 15 {
 			leader := c.Leader()
 			must.Do(alice.Prefer(leader.Addr))
 			must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "before"}))
@@ -41,7 +40,7 @@ func TestLeader_Killed(t *testing.T) {
 
 		slices.Sort(pauses)
 		median := pauses[len(pauses)/2]
-		assert.True(t, median <= 600*time.Millisecond, "the pauses are %v", pauses)
+		assert.True(t, median <= 250*time.Millisecond, "the pauses are %v", pauses)
 	})
 }
 

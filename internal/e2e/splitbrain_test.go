@@ -30,12 +30,22 @@ func TestSplitBrain_Restored(t *testing.T) {
 		n.Options.DataDir = dir
 		n.Restart()
 
-		time.Sleep(time.Second)
-		expectError(t, n.Err(), chat.ErrOtherCluster)
+		for restarts := range 5 {
+			if restarts > 0 {
+				time.Sleep(500 * time.Millisecond) // until it has elected itself
+				n.Stop()
+				n.Restart()
+			}
+			time.Sleep(900 * time.Millisecond)
+			if n.Status().Leader != "" {
+				t.Error("the restored node has not waited for a call of the other cluster")
+			}
+			expectError(t, n.Err(), chat.ErrOtherCluster)
+		}
 		c.Until("the first cluster knows it", func() bool { return findingText(other, "SPLIT_BRAIN") != "" })
 		s := must.Get(dialCluster(t, c, c.Nodes...).Status(t.Context()))
 		if !s.Ready || s.ClusterID != other.Status().ClusterID {
-			t.Errorf("the operator sees %+v", s)
+			t.Errorf("the operator sees %+v\n%s", s, c)
 		}
 
 		other.Stop()

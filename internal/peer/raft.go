@@ -34,6 +34,8 @@ type RaftTransport struct {
 	closeBulk func() error
 	raft      atomic.Pointer[raft.Raft] // nil before Bind
 
+	onLeaderGone func(term uint64) // set before Bind
+
 	// mutedUntil is the end of [RaftTransport.Mute] on the monotonic clock, or
 	// nil.
 	mutedUntil atomic.Pointer[time.Time]
@@ -97,13 +99,6 @@ func NewRaftTransport(
 	}
 	bulkLayer := bulkStreamLayer{bulk, &tunnel.Resumer{}}
 
-	t.Handle(tunnel.RaftControl, func(tun *tunnel.Conn) { control.handleConn(tun) })
-	t.Handle(tunnel.RaftBulk, func(tun *tunnel.Conn) {
-		if c := bulkLayer.conns.Accept(tun); c != nil {
-			control.handleConn(c)
-		}
-	})
-
 	newTransport := func(l raft.StreamLayer, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:                  l,
@@ -121,7 +116,7 @@ func NewRaftTransport(
 		}
 	}
 
-	return &RaftTransport{
+	r := &RaftTransport{
 		NetworkTransport: newTransport(control, 2*heartbeat),
 		callers:          raftCallers{create: newCaller, byTarget: map[raft.ServerAddress]*raftCaller{}},
 		bulkLayer:        bulkLayer,
@@ -129,7 +124,20 @@ func NewRaftTransport(
 		unreachable:      map[raft.ServerID]chan struct{}{},
 		failures:         map[raft.ServerID]*failurePeriod{},
 		logger:           t.Options().Logger,
+		onLeaderGone:     func(uint64) {},
 	}
+
+	t.Handle(tunnel.RaftControl, func(tun *tunnel.Conn) {
+		control.handleConn(tun)
+		<-tun.Done()
+		r.checkLeader(control, raft.ServerID(tun.RemoteAddr().String()), heartbeat)
+	})
+	t.Handle(tunnel.RaftBulk, func(tun *tunnel.Conn) {
+		if c := bulkLayer.conns.Accept(tun); c != nil {
+			control.handleConn(c)
+		}
+	})
+	return r
 }
 
 // EndBrokenTransfers fails the transfers that wait for a new tunnel, because
@@ -215,8 +223,7 @@ func (r *RaftTransport) AppendEntries(
 		return errMuted
 	}
 	if isHeartbeat(req) {
-		err := r.callerOf(id, a).control.AppendEntries(id, dialTarget(id, a), req, resp)
-		return r.recordResult(id, err)
+		return r.recordResult(id, r.sendHeartbeat(id, a, req, resp))
 	}
 
 	r.waitReachable(id, req.Term)
@@ -226,6 +233,20 @@ func (r *RaftTransport) AppendEntries(
 	err := r.callerOf(id, a).control.AppendEntries(id, dialTarget(id, a), req, resp)
 	r.logFailures(id, err)
 	return r.recordResult(id, err)
+}
+
+// sendHeartbeat empties the pool of tunnels after an error. They share one
+// connection, and raft would spend a heartbeat on each of them, which together
+// is most of the timeout.
+func (r *RaftTransport) sendHeartbeat(
+	id raft.ServerID, a raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	control := r.callerOf(id, a).control
+	err := control.AppendEntries(id, dialTarget(id, a), req, resp)
+	if err != nil {
+		control.CloseStreams()
+	}
+	return err
 }
 
 // maxSnapshotWait is the longest wait for a server after which the same

@@ -591,3 +591,25 @@ func TestRaft_LogsFailures(t *testing.T) {
 		}
 	})
 }
+
+// A reset costs one heartbeat, however many tunnels it has ended.
+func TestRaft_HeartbeatAfterReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRaftPair(t, nil)
+		p.handle = func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{}, nil) }
+		for range 3 {
+			go func() { _, _ = appendEntries(p.a, newHeartbeat()) }()
+		}
+		time.Sleep(time.Second)
+		assert.Equal(t, 3, p.openTunnels.Load())
+
+		p.net.Reject("a", "b") // otherwise most tunnels get a successor
+		p.net.Reset("a", "b")
+		time.Sleep(10 * time.Millisecond)
+		p.net.Heal("a", "b")
+		time.Sleep(time.Second)
+		_, _ = appendEntries(p.a, newHeartbeat())
+		_, err := appendEntries(p.a, newHeartbeat())
+		assert.NoError(t, err)
+	})
+}

@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/fsm/internal/raftlog"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -102,7 +103,7 @@ func (r *Replica) leadershipLoop(run *raftRun) {
 
 			r.log.Info("cannot form the cluster", zap.Error(err))
 			select {
-			case <-time.After(r.options.Heartbeat):
+			case <-time.After(wait.CheckInterval):
 			case <-run.replaced:
 				return
 			case <-r.ctx.Done():

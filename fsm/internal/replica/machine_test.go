@@ -299,7 +299,7 @@ func (m *machine) tryStart() error {
 		Logger:    zap.NewNop(),
 	})
 	n.calls = peer.NewCalls(n.tunnels)
-	const heartbeat = 300 * time.Millisecond
+	const heartbeat = time.Second
 	transport := func() Transport {
 		l := &lossyTransport{
 			RaftTransport: peer.NewRaftTransport(n.tunnels, m.addr, noAddress, heartbeat, hclog.NewNullLogger()),

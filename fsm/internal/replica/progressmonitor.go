@@ -36,7 +36,7 @@ type progressMonitor struct {
 }
 
 // writeCounts are the numbers of writes to the log since the node's start. A
-// write is late if it ends more than a heartbeat timeout after a quorum of
+// write is late if it ends more than lateWriteMargin after a quorum of
 // followers has confirmed its entries.
 type writeCounts struct{ inTime, late uint64 }
 
@@ -53,8 +53,9 @@ const (
 
 	// A leader is slow if most of its writes have been late for slowTimeout, and
 	// at least minLateWrites.
-	slowTimeout   = 30 * time.Second
-	minLateWrites = 3
+	slowTimeout     = 30 * time.Second
+	minLateWrites   = 3
+	lateWriteMargin = 300 * time.Millisecond // see writeCounts
 )
 
 // raftProgress is the part of *raft.Raft that progressMonitor reads.

@@ -17,6 +17,7 @@ import (
 	"example.com/chat/internal/base/background"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/tracing"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
 )
 
@@ -229,7 +230,7 @@ func (r *Replica) proposeBatch(batch []*admission.Proposal) (finish func()) {
 		if r.ctx.Err() != nil {
 			return func() { r.proposals.Fail(batch, chaterr.ErrClosed) }
 		}
-		time.Sleep(r.options.Heartbeat / 10)
+		time.Sleep(wait.PollInterval)
 	}
 	return r.forwardBatch(batch)
 }

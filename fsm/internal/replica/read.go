@@ -31,7 +31,7 @@ func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	checkRegularly(ctx, r.options.Heartbeat, func() {
+	checkRegularly(ctx, func() {
 		if !r.isServer() {
 			cancel(fmt.Errorf("%w: this node has left its cluster, or has not received the newest log entries",
 				chaterr.ErrNoLeader))

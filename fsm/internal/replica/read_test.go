@@ -78,7 +78,7 @@ func startRealNode(b *testing.B, path string, c nodeinfo.Cluster, self nodeinfo.
 	})
 	calls := peer.NewCalls(tunnels)
 
-	const heartbeat = 300 * time.Millisecond
+	const heartbeat = time.Second
 	r = New(Options{
 		NodeID:    self.ID,
 		ServerID:  self.ID,

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 )
 
 // confirmReadIndex returns the index of the last command that may have been
@@ -45,7 +46,7 @@ func (r *Replica) confirmReadIndex() (uint64, error) {
 		// Perhaps only a connection broke, so try again. If the quorum is
 		// really gone, raft deposes this leader.
 		select {
-		case <-time.After(r.options.Heartbeat / 10):
+		case <-time.After(wait.PollInterval):
 		case <-r.failure.done:
 			return 0, r.failure.err
 		case <-ctx.Done():

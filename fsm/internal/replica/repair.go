@@ -79,7 +79,7 @@ func (r *Replica) replaceState() bool {
 	// restart.
 	r.storage.SetRestart(nil)
 
-	for pause := r.options.Heartbeat; ; pause = min(2*pause, maxRepairBackoff) {
+	for pause := wait.CheckInterval; ; pause = min(2*pause, maxRepairBackoff) {
 		servers, _, err := r.Servers()
 		if err != nil {
 			r.log.Error("cannot list the other servers", zap.Error(err))

@@ -37,6 +37,10 @@ import (
 type Transport interface {
 	rafttransport.Network
 
+	// OnLeaderGone is called before Bind. The transport calls f when the process
+	// of a term's leader has probably ended.
+	OnLeaderGone(f func(term uint64))
+
 	// Bind is called when raft has started.
 	Bind(*raft.Raft)
 

@@ -13,6 +13,7 @@ import (
 	"example.com/chat/fsm/internal/replica/rafttransport"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // startRaft starts raft with the contents of the storage. It calls raft.NewRaft
@@ -23,11 +24,13 @@ func (r *Replica) startRaft() error {
 	transport.ServeKeptFiles(r.options.FSM.Snapshots().KeptFiles)
 	restart := sync.OnceFunc(r.requestRestart)
 	wrapped := rafttransport.NewTransport(transport, rafttransport.Options{
+		LocalID:          r.raftConfig.LocalID,
 		HeartbeatTimeout: r.options.Heartbeat,
 		Snapshot:         r.storage.Snapshot,
 		Restart:          restart,
 		Spawn:            r.spawn,
 	})
+	transport.OnLeaderGone(wrapped.LeaderGone)
 	run := &raftRun{
 		config:      r.raftConfig,
 		transport:   transport,
@@ -112,11 +115,25 @@ func (r *Replica) startRaft() error {
 		return errors.Join(r.failure.err, run.replication.Close())
 	}
 
+	if r.mayBelongToOtherCluster(run) {
+		wrapped.DelayCampaign()
+	}
 	r.raft.Store(run)
 	run.transport.Bind(run.Raft)
 	run.replication.Start(run.Raft)
 	r.spawn(func() { r.leadershipLoop(run) })
 	return nil
+}
+
+// mayBelongToOtherCluster reports whether this node starts a new or restored
+// cluster alone, at an address that another cluster may have for one of its
+// servers. The leader of that cluster needs time to call. The node then rejects
+// clients, instead of acknowledging messages that would have to be discarded.
+func (r *Replica) mayBelongToOtherCluster(run *raftRun) bool {
+	isAlone := len(run.servers()) == 1
+	hasAddress := run.transport.LocalAddr() != nodeinfo.NoAddress
+	// A node that rejects clients writes no command, so this outlasts a restart.
+	return isAlone && hasAddress && r.options.Dir.LastEntryTimeMS() == 0
 }
 
 // requestRestart makes restartLoop restart raft. It does not wait for that.

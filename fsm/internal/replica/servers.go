@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -18,8 +19,11 @@ import (
 // Leading reports whether this node is the leader, as far as it knows.
 func (r *Replica) Leading() bool { return r.raft.Load().isInState(raft.Leader) && !r.hasGivenWay() }
 
-// Candidate reports whether this node is a candidate in an election.
-func (r *Replica) Candidate() bool { return r.raft.Load().isInState(raft.Candidate) }
+// Candidate reports whether this node is a candidate in an election. Raft may
+// keep a loser in that state for a while, although it follows the winner.
+func (r *Replica) Candidate() bool {
+	return r.raft.Load().isInState(raft.Candidate) && r.Leader() == ""
+}
 
 // Leader returns the node ID of the leader. It is empty if this node knows
 // none.
@@ -29,7 +33,7 @@ func (r *Replica) Leader() string {
 }
 
 // hearsLeader reports whether this node knows a leader, and can learn from it.
-// While raft waits for the disk, it does not notice that its leader is gone.
+// While raft waits for the disk, it receives nothing from its leader.
 func (r *Replica) hearsLeader() bool { return r.Leader() != "" && r.DiskStall() == nil }
 
 // LeaderlessFor returns how long this node has known no leader. That includes
@@ -47,7 +51,7 @@ func (r *Replica) leaderWithAddress() (id, addr string) {
 	if run == nil || r.hasGivenWay() {
 		return "", ""
 	}
-	a, i := run.LeaderWithID()
+	a, i := run.replication.Leader()
 	return nodeinfo.IDOfServer(string(i)), string(a)
 }
 
@@ -56,7 +60,7 @@ func (r *Replica) leaderWithAddress() (id, addr string) {
 // may never respond: connections to a machine that has vanished do not break.
 func (r *Replica) withLeaderContext(ctx context.Context, id string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	checkRegularly(ctx, r.options.Heartbeat, func() {
+	checkRegularly(ctx, func() {
 		if now := r.Leader(); now != "" && now != id {
 			cancel()
 		}
@@ -64,13 +68,12 @@ func (r *Replica) withLeaderContext(ctx context.Context, id string) (context.Con
 	return ctx, cancel
 }
 
-// checkRegularly calls check several times within a heartbeat timeout, until
-// ctx ends.
-func checkRegularly(ctx context.Context, heartbeat time.Duration, check func()) {
-	time.AfterFunc(heartbeat/10, func() {
+// checkRegularly calls check every [wait.PollInterval], until ctx ends.
+func checkRegularly(ctx context.Context, check func()) {
+	time.AfterFunc(wait.PollInterval, func() {
 		if ctx.Err() == nil {
 			check()
-			checkRegularly(ctx, heartbeat, check)
+			checkRegularly(ctx, check)
 		}
 	})
 }
@@ -162,8 +165,8 @@ func toServer(s raft.Server) nodeinfo.Server {
 // change may have been made.
 func (r *Replica) AddNonvoter(serverID, addr string, planned uint64) error {
 	return r.changeServers(planned, func(run *raftRun) raft.IndexFuture {
-		return run.addServer(raft.ServerID(serverID), addr, func(wait time.Duration) raft.IndexFuture {
-			return run.AddNonvoter(raft.ServerID(serverID), raft.ServerAddress(addr), 0, wait)
+		return run.addServer(raft.ServerID(serverID), addr, func(timeout time.Duration) raft.IndexFuture {
+			return run.AddNonvoter(raft.ServerID(serverID), raft.ServerAddress(addr), 0, timeout)
 		})
 	})
 }
@@ -171,8 +174,8 @@ func (r *Replica) AddNonvoter(serverID, addr string, planned uint64) error {
 // AddVoter makes a server a voter, or changes the address of a voter.
 func (r *Replica) AddVoter(serverID, addr string, planned uint64) error {
 	return r.changeServers(planned, func(run *raftRun) raft.IndexFuture {
-		return run.addServer(raft.ServerID(serverID), addr, func(wait time.Duration) raft.IndexFuture {
-			return run.AddVoter(raft.ServerID(serverID), raft.ServerAddress(addr), 0, wait)
+		return run.addServer(raft.ServerID(serverID), addr, func(timeout time.Duration) raft.IndexFuture {
+			return run.AddVoter(raft.ServerID(serverID), raft.ServerAddress(addr), 0, timeout)
 		})
 	})
 }
@@ -296,7 +299,7 @@ func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 func (r *Replica) awaitStepDown(ctx context.Context) error {
 	timeout := time.NewTimer(3 * r.options.Heartbeat / 2)
 	defer timeout.Stop()
-	tick := time.NewTicker(max(r.options.Heartbeat/50, time.Millisecond))
+	tick := time.NewTicker(wait.PollInterval / 5)
 	defer tick.Stop()
 
 	for r.Leading() {

@@ -20,7 +20,7 @@ func (r *Replica) superviseLoop() {
 	// writes although TransferLeadership is not running. Otherwise it is zero.
 	var blockedSince time.Time
 
-	for range wait.Ticks(r.ctx, r.options.Heartbeat) {
+	for range wait.Ticks(r.ctx, wait.CheckInterval) {
 		if r.hearsLeader() {
 			r.leaderRecord.update()
 		}
@@ -55,7 +55,7 @@ func (r *Replica) superviseLoop() {
 func (r *Replica) checkProgress(monitor *progressMonitor, run *raftRun) {
 	now := time.Now()
 	monitor.raft = run
-	monitor.recordCheck(now, r.options.Heartbeat)
+	monitor.recordCheck(now, wait.CheckInterval)
 	monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
 
 	pending := r.logWriteStart.Load() != nil || run.unapplied.Load() > 0
@@ -76,8 +76,7 @@ func (r *Replica) observeLogWrite(last *raft.Log, took time.Duration) {
 		observe(took)
 	}
 
-	margin := r.options.Heartbeat
-	if took > margin && r.Leading() && r.raft.Load().followersHad(last, time.Now().Add(-margin)) {
+	if took > lateWriteMargin && r.Leading() && r.raft.Load().followersHad(last, time.Now().Add(-lateWriteMargin)) {
 		r.lateWrites.Add(1)
 	} else {
 		r.writesInTime.Add(1)
@@ -119,8 +118,8 @@ func (r *Replica) stepDown(run *raftRun, message string, faultyFor time.Duration
 }
 
 // stepDownHeartbeats is the time, in heartbeat timeouts, that the other voters
-// have to elect another leader.
-const stepDownHeartbeats = 5
+// have to elect another leader. They begin after the first of these timeouts.
+const stepDownHeartbeats = 3
 
 // failedLeadership is a term in which this node was of no use as the leader.
 type failedLeadership struct {

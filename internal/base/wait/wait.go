@@ -7,6 +7,17 @@ import (
 	"time"
 )
 
+// These intervals do not depend on the heartbeat timeout, so that a long timeout
+// does not slow down the checks of a node.
+const (
+	// CheckInterval is the time between two periodic checks of raft's state, and
+	// before a retry of background work.
+	CheckInterval = 300 * time.Millisecond
+
+	// PollInterval replaces CheckInterval while a caller waits for the result.
+	PollInterval = CheckInterval / 10
+)
+
 // Sleep waits for d, or until ctx ends. It returns false if ctx has ended.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	select {

@@ -82,7 +82,6 @@ func runShop(id, dir, addr string, seeds []string) error {
 		Seeds:           seeds,
 		BootstrapExpect: 3,
 		ClusterSecret:   bytes.Repeat([]byte("s"), 32),
-		Heartbeat:       time.Second, // an election on a busy machine would cut the answers
 		Bots:            map[string]chat.Bot{"bot": {Answer: streamShopAnswer}},
 	})
 	if err != nil {

@@ -3,9 +3,13 @@
 package simtest
 
 import (
+	"context"
 	"errors"
+	"net"
+	"syscall"
 	"time"
 
+	"example.com/chat"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/chattest"
@@ -21,6 +25,7 @@ var shortFaults = []weightedStep{
 	{1, (*simulation).failWrite},
 	{1, (*simulation).reset},
 	{1, (*simulation).crash},
+	{2, (*simulation).refuseBriefly},
 }
 
 // runBursts injects several short faults concurrently, while the clients write
@@ -60,7 +65,7 @@ func (s *simulation) runFailovers() {
 		s.isolate(leader) // the next write of the others follows an election
 		s.delayWriteUpTo(s.Others(leader)[s.rng.IntN(2)], 120*time.Millisecond)
 		s.crash(leader)
-		time.Sleep(time.Second)
+		time.Sleep(1500 * time.Millisecond) // beyond the election
 		s.load.busy.Store(false)
 	})
 }
@@ -93,6 +98,38 @@ func (s *simulation) partitionBriefly(n *chattest.Node) {
 				s.Reset(a, b)
 			}
 		}
+	}
+}
+
+// refuseBriefly is a firewall that resets and refuses the connections of most
+// nodes to n. If n leads, they falsely take it for gone. In half of the cases,
+// n cannot reach them either, and so leads beside its successor.
+func (s *simulation) refuseBriefly(n *chattest.Node) {
+	d := simnet.LogUniform(s.rng, 50*time.Millisecond, 4*time.Second).Round(time.Millisecond)
+	isMutual := s.rng.IntN(2) == 0
+	for _, o := range s.Others(n) {
+		if s.rng.IntN(5) == 0 {
+			continue
+		}
+
+		s.log("refuse the connections of %s to %s for %v, mutual: %v", o.Name, n.Name, d, isMutual)
+		s.refusedUntil.Store([2]string{o.Addr, n.Addr}, time.Now().Add(d))
+		if isMutual {
+			s.refusedUntil.Store([2]string{n.Addr, o.Addr}, time.Now().Add(d))
+		}
+		s.Reset(n.Name, o.Name)
+	}
+}
+
+// addFirewall makes a node subject to refuseBriefly.
+func (s *simulation) addFirewall(o *chat.Options) {
+	from := o.Advertise
+	dial := o.Dial
+	o.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+		if end, ok := s.refusedUntil.Load([2]string{from, to}); ok && time.Now().Before(end.(time.Time)) {
+			return nil, syscall.ECONNREFUSED
+		}
+		return dial(ctx, to)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -50,6 +51,8 @@ type simulation struct {
 
 	slept  atomic.Int64              // nanoseconds that the wall clocks are ahead of the fake time
 	stalls map[*chattest.Node]func() // each ends the stall of a disk
+
+	refusedUntil sync.Map // times by two addresses; see refuseBriefly
 
 	// one for each node ID: the nodes that the operator wants in the cluster
 	members []*chattest.Node
@@ -176,6 +179,7 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, withBackup bool, sc
 // configure completes the options of a new node.
 func (s *simulation) configure(o *chat.Options) {
 	s.setBackup(o)
+	s.addFirewall(o)
 	o.Test.LogBytes = s.logBytes
 	o.Test.WallClock = s.wallClock
 }
@@ -248,6 +252,7 @@ const (
 func (s *simulation) settle() {
 	s.log("heal the network, start all nodes")
 	s.Heal()
+	s.refusedUntil.Clear()
 	for _, n := range s.Nodes {
 		n.Options.Test.Disk.SetWriteFault(nil)
 		s.endStall(n)

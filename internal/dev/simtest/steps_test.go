@@ -25,6 +25,7 @@ var disturbances = []weightedStep{
 	{1, (*simulation).isolate},
 	{1, (*simulation).isolateOneWay},
 	{1, (*simulation).reset},
+	{1, (*simulation).refuseBriefly},
 	{2, (*simulation).partitionBriefly},
 	{1, (*simulation).holdResponses},
 	{1, (*simulation).delayWrites},
@@ -187,6 +188,7 @@ func (s *simulation) move(n *chattest.Node) {
 	host := fmt.Sprintf("host%d", s.hosts)
 	s.log("move %s to %s", n.Name, host)
 	n.Move(host)
+	s.addFirewall(&n.Options)
 	s.start([]*chattest.Node{n})
 }
 

@@ -406,6 +406,9 @@ func (c *Conn) AwaitGoAway() bool {
 	return !c.isInbound() && c.clientConn.WaitForStateChange(c.ctx, connectivity.Ready)
 }
 
+// Done returns a channel that is closed when the tunnel has ended.
+func (c *Conn) Done() <-chan struct{} { return c.ctx.Done() }
+
 func (c *Conn) LocalAddr() net.Addr  { return c.local }
 func (c *Conn) RemoteAddr() net.Addr { return c.remote }
 

@@ -39,6 +39,10 @@ const (
 
 	// transferTimeout limits the leadership transfer in Close.
 	transferTimeout = 2 * time.Second
+
+	// stepDownInterval is the pause between two attempts of a drained leader to
+	// pass the leadership on.
+	stepDownInterval = 3 * wait.CheckInterval
 )
 
 // Options are the parts of the node. All fields are required.
@@ -169,7 +173,7 @@ func (d *Drainer) awaitLeader(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, o.Heartbeat)
 	defer cancel()
 	for o.Machine.Replica.Leader() == "" && ctx.Err() == nil {
-		wait.Sleep(ctx, o.Heartbeat/50)
+		wait.Sleep(ctx, wait.PollInterval/5)
 	}
 }
 
@@ -202,7 +206,7 @@ func (d *Drainer) otherServers() []nodeinfo.Server {
 // stepDownLoop passes the leadership on if the drained node wins an election,
 // because its bots and sinks have stopped.
 func (d *Drainer) stepDownLoop() {
-	for wait.Sleep(d.ctx, 3*d.options.Heartbeat) {
+	for wait.Sleep(d.ctx, stepDownInterval) {
 		_ = d.TransferLeadership(d.ctx) // the next round retries
 	}
 }

@@ -85,7 +85,7 @@ var lines = []line{
 		text:      "Another one takes over, and it arrives **exactly once**. Try the red button.",
 	},
 	{place: launch, threadOf: 5, sender: "carol", text: "How long does that take?"},
-	{place: launch, threadOf: 5, sender: "alice", text: "About half a second. `Send` waits until then."},
+	{place: launch, threadOf: 5, sender: "alice", text: "About 0.1 s, or a second if it freezes. `Send` waits."},
 	{
 		place:     launch,
 		threadOf:  5,

@@ -177,7 +177,7 @@ func (c *Clock) timeBeforePause() time.Time { return time.UnixMilli(c.lastPause.
 // departs from the time of the cluster.
 func (c *Clock) Run(ctx context.Context) {
 	wasWrong := false
-	for range wait.Ticks(ctx, c.options.Heartbeat) {
+	for range wait.Ticks(ctx, wait.CheckInterval) {
 		// After a failure, the last measurement stays valid, and the next tick
 		// tries again.
 		if err := c.Sync(ctx); err != nil {

@@ -25,6 +25,7 @@ func TestConsensus_FindsBugs(t *testing.T) {
 const (
 	outboxFile      = "fsm/internal/replica/rafttransport/outbox.go"
 	inboxFile       = "fsm/internal/replica/rafttransport/inbox.go"
+	electionFile    = "fsm/internal/replica/rafttransport/election.go"
 	snapshotFile    = "fsm/internal/replica/rafttransport/snapshot.go"
 	snapshotLogFile = "fsm/internal/raftlog/snapshotlog.go"
 )
@@ -77,6 +78,10 @@ var plantedBugs = map[string][]mutant.Edit{
 	},
 	"compaction deletes the last entry of the snapshot": {
 		{File: snapshotLogFile, Old: "to--"},
+	},
+	"a campaign replaces raft's check of the log": {
+		{File: electionFile, Old: "req.LeadershipTransfer = true", New: "req.LeadershipTransfer, req.LastLogTerm = true, req.Term"},
+		{File: "fsm/internal/replica/rafttransport/campaign.go", Old: "err == nil && resp.Granted", New: "err == nil"},
 	},
 	"a vote takes two writes": {
 		{File: "fsm/internal/raftlog/log.go", Old: "&voteStore{Store: checksumStore{batchedDeletes{s}}}", New: "s"},

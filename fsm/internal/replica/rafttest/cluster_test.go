@@ -31,7 +31,8 @@ type rates struct {
 // cluster is a set of nodes, the links between them, and their history.
 type cluster struct {
 	shape
-	pending atomic.Int64 // requests without a response, and unfinished shutdowns
+	pending atomic.Int64  // requests without a response, and unfinished shutdowns
+	created chan struct{} // closed when all nodes exist
 
 	mu sync.Mutex // guards the fields below, and the disks and FSMs of the nodes
 	history
@@ -44,6 +45,7 @@ type cluster struct {
 func newCluster(seed uint64, s shape) *cluster {
 	c := &cluster{
 		shape:    s,
+		created:  make(chan struct{}),
 		history:  newHistory(),
 		dice:     rand.New(rand.NewPCG(seed, 1)),
 		cutUntil: map[[2]int]time.Time{},
@@ -68,6 +70,7 @@ func newCluster(seed uint64, s shape) *cluster {
 		nodes = append(nodes, startNode(c, len(nodes), &disk{}))
 	}
 	c.locked(func() { c.nodes = nodes })
+	close(c.created)
 	return c
 }
 
@@ -84,6 +87,7 @@ func (c *cluster) locked(f func()) {
 
 // node returns the node that currently runs for a server.
 func (c *cluster) node(id raft.ServerID) (n *node) {
+	<-c.created
 	c.locked(func() { n = c.nodes[id[0]-'0'] })
 	return n
 }

@@ -17,7 +17,7 @@ import (
 	"example.com/chat/internal/dev/must"
 )
 
-const heartbeatTimeout = 300 * time.Millisecond
+const heartbeatTimeout = time.Second // the default of a node
 
 // node is one run of raft, from a start to a crash. Its goroutines continue for
 // a while after the crash, but have no effect any more.
@@ -61,6 +61,7 @@ func startNode(c *cluster, id int, d *disk) *node {
 	n.storage.SetRestart(restart)
 
 	t := rafttransport.NewTransport(network{n}, rafttransport.Options{
+		LocalID:          server(id).ID,
 		HeartbeatTimeout: heartbeatTimeout,
 		Snapshot:         n.storage.Snapshot,
 		Restart:          restart,

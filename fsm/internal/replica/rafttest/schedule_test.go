@@ -59,6 +59,7 @@ func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values)
 func (s *schedule) disturb() {
 	faults := []func(){
 		s.partition, s.partition, s.partition, s.cutOneWay, s.stallDisk, s.stallDisk, s.crash, s.transferLeadership,
+		s.reportLeaderGone, s.reportLeaderGone,
 	}
 	if s.reconfigures {
 		faults = append(faults, s.reconfigure, s.reconfigure, s.reconfigure)
@@ -143,6 +144,17 @@ func (s *schedule) stallDisk() {
 }
 
 func (s *schedule) crash() { s.restart(s.randomNode()) }
+
+// reportLeaderGone tells some nodes that their leader is gone, which is usually
+// false.
+func (s *schedule) reportLeaderGone() {
+	for _, n := range s.nodes {
+		if s.rng.IntN(4) > 0 {
+			s.locked(func() { s.trace("%d takes its leader for gone", n.id) })
+			n.transport.LeaderGone(n.raft.CurrentTerm())
+		}
+	}
+}
 
 func (s *schedule) transferLeadership() { s.onLeaders(func(n *node) { n.raft.LeadershipTransfer() }) }
 

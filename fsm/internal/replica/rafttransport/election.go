@@ -3,7 +3,6 @@ package rafttransport
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,6 +22,35 @@ import (
 //     the candidate, and the cluster could stay without a leader (raft thesis,
 //     section 4.1). Pre-votes still keep removed servers from deposing a
 //     leader.
+
+// preVote responds to a request for a pre-vote. The caller holds the slot.
+func (i *inbox) preVote(req *raft.RequestPreVoteRequest) (any, error) {
+	response, err := i.callRaft(i.admitPreVote(*req), nil)
+	resp, ok := response.(*raft.RequestPreVoteResponse)
+
+	switch {
+	case !ok || !resp.Granted:
+	case i.campaigner.outranks(req):
+		resp.Granted = false
+	default:
+		// The candidate needs a round trip to begin its election. From then on,
+		// it outranks this node.
+		i.campaigner.yield(i.watch.timeout / 2)
+	}
+	return response, err
+}
+
+// vote responds to a request for a vote. The caller holds the slot.
+func (i *inbox) vote(req *raft.RequestVoteRequest) (any, error) {
+	response, err := i.callRaft(i.admitVote(*req), nil)
+
+	// A campaign for the next term would depose the winner of this election,
+	// even if this node has not voted for it.
+	if _, isOver := i.watch.leaderOf(req.Term); !isOver && req.Term == i.raft.CurrentTerm() {
+		i.campaigner.yield(i.watch.timeout)
+	}
+	return response, err
+}
 
 // admitPreVote returns the request that raft receives in the place of req.
 func (i *inbox) admitPreVote(req raft.RequestPreVoteRequest) *raft.RequestPreVoteRequest {
@@ -58,13 +86,16 @@ func (i *inbox) checkLeader(req *raft.TimeoutNowRequest) error {
 }
 
 // recordLeaderContact notes a request from the leader of a term.
-func (i *inbox) recordLeaderContact(term uint64) {
+func (i *inbox) recordLeaderContact(from raft.RPCHeader, term uint64, isHeartbeat bool) {
 	if term >= i.raft.CurrentTerm() {
-		i.lastLeaderContact.Store(new(time.Now()))
+		i.watch.recordRequest(from, term, isHeartbeat)
+		i.campaigner.endYield()
 	}
 }
 
+// hasLostLeader also applies to a candidate. After TimeoutNow, raft follows the
+// winner in that state. If the winner fails meanwhile, raft never forgets it, and
+// would reject all other candidates.
 func (i *inbox) hasLostLeader() bool {
-	last := i.lastLeaderContact.Load()
-	return i.raft.State() == raft.Follower && (last == nil || time.Since(*last) > i.leaderTimeout)
+	return i.raft.State() != raft.Leader && i.watch.timeLeft() <= 0
 }

@@ -6,60 +6,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An idle cluster uses CPU time only for the messages of raft. The leader sends
-// each follower a heartbeat every tenth to fifth of the heartbeat timeout, and
-// an empty message with the commit index every one to two CommitTimeouts.
-// Transport delays both kinds of messages, so that raft sends fewer of them. It
-// never responds to such a message in the place of a follower.
+// An idle cluster uses CPU time only for the messages of raft. Beside the
+// heartbeats, the leader sends each follower an empty message with the commit
+// index every one to two CommitTimeouts. Transport delays these messages, so
+// that raft sends fewer of them. It never responds to such a message in the
+// place of a follower.
 
-const (
-	// heartbeatDelayDivisor determines the longest delay of a heartbeat, which
-	// is the heartbeat timeout divided by this number. Even with raft's longest
-	// interval, a follower then receives two heartbeats within the timeout. The
-	// leader receives two responses within its lease, which is as long as the
-	// timeout.
-	heartbeatDelayDivisor = 6
+// maxEmptyDelay is the longest delay of an empty message that tells the follower
+// nothing new.
+const maxEmptyDelay = 2 * time.Second
 
-	// maxEmptyDelay is the longest delay of an empty message that tells the
-	// follower nothing new.
-	maxEmptyDelay = 2 * time.Second
-)
-
-// sendHeartbeat sends a heartbeat after its delay, and records the result.
+// sendHeartbeat sends a heartbeat, and records the result.
 func (t *Transport) sendHeartbeat(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	t.delayHeartbeat()
 	err := t.outbox.AppendEntries(id, address, req, resp)
 	t.recordHeartbeat(id, err)
 	if err != nil {
 		t.forgetFollower(id)
 	}
 	return err
-}
-
-// delayHeartbeat waits until a heartbeat must be sent. Most of the cost of a
-// heartbeat is that the process wakes up. So the heartbeats to all followers
-// are released together, when the first of them has waited for heartbeatDelay.
-func (t *Transport) delayHeartbeat() {
-	t.mu.Lock()
-	release := t.heartbeatRelease
-	if release == nil {
-		release = make(chan struct{})
-		t.heartbeatRelease = release
-		time.AfterFunc(t.heartbeatDelay, func() {
-			t.mu.Lock()
-			t.heartbeatRelease = nil
-			t.mu.Unlock()
-			close(release)
-		})
-	}
-	t.mu.Unlock()
-
-	select {
-	case <-release:
-	case <-t.closed:
-	}
 }
 
 // forgetFollower deletes the progress of a follower after a failed heartbeat,

@@ -1,90 +1,12 @@
 package rafttransport
 
 import (
-	"errors"
-	"math/rand/v2"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
 )
-
-// Heartbeats to all followers are sent together and often enough, also if one
-// follower does not respond. After Close they are not delayed.
-func TestHeartbeat_Delay(t *testing.T) {
-	const timeout = testHeartbeatTimeout
-	synctest.Test(t, func(t *testing.T) {
-		inner := &heartbeatRecorder{unblock: make(chan struct{}), times: map[raft.ServerID][]time.Time{}}
-		leader := newTestTransport(inner)
-		start := time.Now()
-		end := start.Add(time.Minute)
-
-		var heartbeats sync.WaitGroup
-		for _, id := range []raft.ServerID{"b", "c", "d", "unresponsive"} {
-			heartbeats.Go(func() {
-				for time.Now().Before(end) {
-					time.Sleep(timeout/10 + rand.N(timeout/10)) // raft's interval
-					// Calls to the unresponsive follower fail.
-					_ = leader.AppendEntries(id, "", new(raft.AppendEntriesRequest), new(raft.AppendEntriesResponse))
-				}
-			})
-		}
-		time.Sleep(time.Until(end))
-		close(inner.unblock)
-		heartbeats.Wait()
-
-		total := 0
-		distinct := map[time.Time]bool{}
-		for _, id := range []raft.ServerID{"b", "c", "d"} {
-			last := start
-			for _, at := range inner.times[id] {
-				distinct[at] = true
-				if at.Sub(last) > 2*timeout/10+leader.heartbeatDelay {
-					t.Errorf("%s received no heartbeat for %v", id, at.Sub(last))
-				}
-				last = at
-			}
-			if last.Before(end) {
-				t.Errorf("%s received its last heartbeat %v before the end", id, end.Sub(last))
-			}
-			total += len(inner.times[id])
-		}
-		if total > 3*60*14 || len(distinct) > total/2 {
-			t.Errorf("sent %d heartbeats at %d different times", total, len(distinct))
-		}
-
-		assert.NoError(t, leader.Close())
-		closed := time.Now()
-		if err := leader.AppendEntries("b", "", new(raft.AppendEntriesRequest), new(raft.AppendEntriesResponse)); err != nil || time.Since(closed) > 0 {
-			t.Errorf("heartbeat after Close: delayed by %v, error %v", time.Since(closed), err)
-		}
-	})
-}
-
-// heartbeatRecorder records when each follower receives heartbeats. The
-// follower "unresponsive" does not respond.
-type heartbeatRecorder struct {
-	Network
-	unblock chan struct{}
-	mu      sync.Mutex // guards times
-	times   map[raft.ServerID][]time.Time
-}
-
-func (h *heartbeatRecorder) AppendEntries(id raft.ServerID, _ raft.ServerAddress, _ *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) error {
-	if id == "unresponsive" {
-		<-h.unblock
-		return errors.New("no response")
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.times[id] = append(h.times[id], time.Now())
-	return nil
-}
-
-func (*heartbeatRecorder) Close() error { return nil }
 
 func newEmptyRequest(prev, commit uint64) *raft.AppendEntriesRequest {
 	return &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: prev, PrevLogTerm: 3, LeaderCommitIndex: commit}
@@ -137,6 +59,7 @@ func TestEmptyMessage_HeartbeatFails(t *testing.T) {
 		leader, b := newLeader(t)
 		time.Sleep(time.Second)
 		failHeartbeat := func() {
+			synctest.Wait() // until the empty message is delayed
 			result := sendToB(leader, &raft.AppendEntriesRequest{Term: 3})
 			m := <-b.messages
 			if m.PrevLogEntry != 0 {

@@ -3,7 +3,6 @@ package rafttransport
 import (
 	"io"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -34,10 +33,8 @@ type inbox struct {
 
 	heartbeatPending atomic.Bool // a copy of a heartbeat is waiting for raft
 
-	// leaderTimeout is the time without a request from the leader after which
-	// this node may vote for another leader.
-	leaderTimeout     time.Duration
-	lastLeaderContact atomic.Pointer[time.Time] // nil before the first one
+	watch      *leaderWatch
+	campaigner *campaigner
 }
 
 func (i *inbox) run() {
@@ -70,12 +67,12 @@ func (i *inbox) handle(request any, data io.Reader) (any, error) {
 
 	switch req := request.(type) {
 	case *raft.AppendEntriesRequest:
-		i.recordLeaderContact(req.Term)
+		i.recordLeaderContact(req.RPCHeader, req.Term, isHeartbeat(req))
 		if resp := i.answerHeartbeat(req); resp != nil {
 			return resp, nil
 		}
 	case *raft.InstallSnapshotRequest:
-		i.recordLeaderContact(req.Term)
+		i.recordLeaderContact(req.RPCHeader, req.Term, false)
 		// Other requests pass while this node finishes a snapshot of its own.
 		if !i.acquire(i.snapshots.slot) {
 			return nil, raft.ErrTransportShutdown
@@ -106,9 +103,9 @@ func (i *inbox) deliver(request any, data io.Reader) (any, error) {
 	case *raft.InstallSnapshotRequest:
 		return i.installSnapshot(req, data)
 	case *raft.RequestPreVoteRequest:
-		request = i.admitPreVote(*req)
+		return i.preVote(req)
 	case *raft.RequestVoteRequest:
-		request = i.admitVote(*req)
+		return i.vote(req)
 	case *raft.TimeoutNowRequest:
 		if err := i.checkLeader(req); err != nil {
 			return nil, err

@@ -60,17 +60,19 @@ func (emptyFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.New("n
 func (emptyFSM) Restore(io.ReadCloser) error         { return errors.New("no snapshots here") }
 
 type member struct {
-	id    string
-	raft  *raft.Raft
-	trans *memNetwork
-	inbox *inbox // nil for raft alone
-	logs  *raft.InmemStore
-	delay atomic.Int64 // delay of each write to the log
+	id      string
+	raft    *raft.Raft
+	trans   *memNetwork
+	wrapped *Transport // nil for raft alone
+	inbox   *inbox     // nil for raft alone
+	logs    *raft.InmemStore
+	delay   atomic.Int64 // delay of each write to the log
 }
 
 // newMembers starts a cluster of three servers.
 func newMembers(t *testing.T, withInbox bool) []*member {
 	t.Helper()
+	t.Cleanup(func() { time.Sleep(time.Second) }) // for the calls of campaigns
 	var all []*member
 	var c raft.Configuration
 	for _, id := range []string{"a", "b", "c"} {
@@ -84,7 +86,9 @@ func newMembers(t *testing.T, withInbox bool) []*member {
 		var transport raft.Transport = m.trans
 		if withInbox {
 			transport = inboxOnly{m.trans, wrapped}
+			m.wrapped = wrapped
 			m.inbox = wrapped.inbox
+			m.inbox.campaigner.localID = raft.ServerID(id)
 		}
 
 		conf := raft.DefaultConfig()
@@ -237,16 +241,17 @@ func TestInbox_LostLeader(t *testing.T) {
 	for name, tt := range map[string]struct {
 		withInbox    bool
 		disconnected time.Duration
+		timedOut     bool // for the inbox, while raft still has its leader
 		leader       bool // the leader is asked for its vote
 		old          bool // the candidate's log lacks an entry
 		want         bool
 	}{
-		"with contact":           {true, 0, false, false, false},
-		"after a lost heartbeat": {true, 150 * time.Millisecond, false, false, false},
-		"without contact":        {true, 240 * time.Millisecond, false, false, true},
-		"without the inbox":      {false, 240 * time.Millisecond, false, false, false},
-		"at the leader":          {true, 0, true, false, false},
-		"an older log":           {true, 240 * time.Millisecond, false, true, false},
+		"with contact":          {true, 0, false, false, false, false},
+		"after lost heartbeats": {true, 200 * time.Millisecond, false, false, false, false},
+		"after the timeout":     {true, 200 * time.Millisecond, true, false, false, true},
+		"without the inbox":     {false, 200 * time.Millisecond, false, false, false, false},
+		"at the leader":         {true, 0, true, true, false, false},
+		"an older log":          {true, 200 * time.Millisecond, true, false, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -268,6 +273,13 @@ func TestInbox_LostLeader(t *testing.T) {
 				if tt.disconnected > 0 {
 					l.trans.DisconnectAll()
 					time.Sleep(tt.disconnected)
+				}
+				if tt.timedOut {
+					asked.inbox.campaigner.yield(time.Minute) // it is no rival
+					watch := asked.inbox.watch
+					watch.mu.Lock()
+					watch.heardAt = time.Now().Add(-testHeartbeatTimeout)
+					watch.mu.Unlock()
 				}
 
 				header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(asks.id), Addr: []byte(asks.id)}

@@ -10,6 +10,7 @@
 //   - Messages are limited in bytes, and the size of the log is known in bytes,
 //     so that it can be limited.
 //   - A server learns that it has no vote only after that is committed.
+//   - An election begins as soon as a quorum has lost its leader.
 //
 // DESIGN.md has the invariant and the gain of each mechanism.
 package rafttransport
@@ -50,6 +51,9 @@ type Network interface {
 
 // Options configure a [Transport]. All fields are required.
 type Options struct {
+	// LocalID is the value of [raft.Config.LocalID].
+	LocalID raft.ServerID
+
 	// HeartbeatTimeout is the value of [raft.Config.HeartbeatTimeout].
 	HeartbeatTimeout time.Duration
 
@@ -72,12 +76,11 @@ type Options struct {
 // use.
 type Transport struct {
 	outbox
-	inbox          *inbox
-	raft           atomic.Pointer[raft.Raft] // nil before Start
-	spawn          func(func()) bool
-	heartbeatDelay time.Duration
-	closed         chan struct{} // closed by Close
-	closeOnce      sync.Once
+	inbox     *inbox
+	raft      atomic.Pointer[raft.Raft] // nil before Start
+	spawn     func(func()) bool
+	closed    chan struct{} // closed by Close
+	closeOnce sync.Once
 
 	mu            sync.Mutex // guards the fields below
 	followers     map[raft.ServerID]*followerProgress
@@ -88,9 +91,7 @@ type Transport struct {
 	lastConfiguration *raft.Log     // last one after the snapshot at raft's start, or nil
 	nextCommit        chan struct{} // closed when lastCommitted changes; may be nil
 
-	// Closing these channels sends the delayed empty messages and the delayed
-	// heartbeats. heartbeatRelease is nil while no heartbeat waits.
-	emptyRelease, heartbeatRelease chan struct{}
+	emptyRelease chan struct{} // closing it sends the delayed empty messages
 
 	// silentSince has the followers whose last heartbeat has failed, each with
 	// the time of the first failure since the last success.
@@ -113,14 +114,13 @@ var (
 // and [Transport.Start] must follow.
 func NewTransport(network Network, o Options) *Transport {
 	t := &Transport{
-		spawn:          o.Spawn,
-		heartbeatDelay: o.HeartbeatTimeout / heartbeatDelayDivisor,
-		closed:         make(chan struct{}),
-		followers:      map[raft.ServerID]*followerProgress{},
-		emptyRelease:   make(chan struct{}),
-		openResponses:  map[raft.ServerID]uint64{},
-		catchUps:       map[raft.ServerID]*catchUp{},
-		silentSince:    map[raft.ServerID]time.Time{},
+		spawn:         o.Spawn,
+		closed:        make(chan struct{}),
+		followers:     map[raft.ServerID]*followerProgress{},
+		emptyRelease:  make(chan struct{}),
+		openResponses: map[raft.ServerID]uint64{},
+		catchUps:      map[raft.ServerID]*catchUp{},
+		silentSince:   map[raft.ServerID]time.Time{},
 	}
 
 	currentTerm := func() uint64 {
@@ -132,17 +132,23 @@ func NewTransport(network Network, o Options) *Transport {
 	t.outbox = outbox{Network: network, currentTerm: currentTerm}
 
 	t.inbox = &inbox{
-		network:       network,
-		lastSnapshot:  o.Snapshot,
-		snapshots:     &snapshotLock{slot: make(chan struct{}, 1)},
-		out:           make(chan raft.RPC),
-		slot:          make(chan struct{}, 1),
-		closed:        t.closed,
-		leaderTimeout: o.HeartbeatTimeout * 2 / 3,
+		network:      network,
+		lastSnapshot: o.Snapshot,
+		snapshots:    &snapshotLock{slot: make(chan struct{}, 1)},
+		out:          make(chan raft.RPC),
+		slot:         make(chan struct{}, 1),
+		closed:       t.closed,
+		watch:        &leaderWatch{timeout: o.HeartbeatTimeout},
 		restart: func() {
 			_ = t.Close() // the restart closes the network again
 			o.Restart()
 		},
+	}
+	t.inbox.campaigner = &campaigner{
+		inbox:   t.inbox,
+		localID: o.LocalID,
+		timeout: o.HeartbeatTimeout,
+		wake:    make(chan struct{}, 1),
 	}
 	return t
 }
@@ -153,6 +159,7 @@ func (t *Transport) Start(r *raft.Raft) {
 	t.raft.Store(r)
 	t.inbox.raft = r
 	go t.inbox.run()
+	go t.inbox.campaigner.run()
 }
 
 // Consumer returns the channel from which raft receives requests.
@@ -165,7 +172,7 @@ func (t *Transport) Close() error {
 	return t.outbox.Close()
 }
 
-// AppendEntries sends a message of raft to a follower. It delays heartbeats and
+// AppendEntries sends a message of raft to a follower. It delays empty
 // messages without news. If the follower has already confirmed all entries of
 // the message, AppendEntries returns without sending them again. It may shorten
 // req.Entries to the entries that the follower has confirmed.
