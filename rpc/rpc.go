@@ -59,6 +59,8 @@ type Options struct {
 
 	// AcceptsOldSecret is true if the node has a second cluster secret.
 	AcceptsOldSecret bool
+	// IgnoresStarvation turns the finding CPU_STARVED off, for tests.
+	IgnoresStarvation bool
 
 	// Policy has the application's hooks and rules for the calls of users.
 	Policy Policy
@@ -112,6 +114,7 @@ func NewServer(o Options) *Server {
 		Advertise:          o.Advertise,
 		PeerTLS:            o.PeerTLS,
 		AcceptsOldSecret:   o.AcceptsOldSecret,
+		IgnoresStarvation:  o.IgnoresStarvation,
 		CheckAuthenticator: o.CheckAuthenticator,
 		Machine:            m,
 		Membership:         o.Membership,

@@ -120,6 +120,9 @@ const (
 	// DiskHangs means that a disk operation of a node has lasted longer than
 	// DiskTimeout. The node is not ready until the operation ends.
 	DiskHangs Code = "DISK_HANGS"
+	// CPUStarved means that the goroutines of the node's process have had to wait
+	// for a CPU during most of the last 15 seconds, which makes all calls slow.
+	CPUStarved Code = "CPU_STARVED"
 	// LowMemory means that a node has closed connections of clients in the last
 	// ten minutes, because its process was about to run out of memory.
 	LowMemory Code = "LOW_MEMORY"

@@ -37,6 +37,10 @@ type Knobs struct {
 	// of milliseconds. Such hashes do not protect passwords.
 	CheapHashes bool
 
+	// IgnoresStarvation turns the finding CPU_STARVED off. A test in fake time
+	// keeps all CPUs busy, although its nodes lose no time.
+	IgnoresStarvation bool
+
 	// Crash makes Close stop the node without a drain, and lose the state since
 	// its last flush.
 	Crash atomic.Bool
@@ -44,7 +48,7 @@ type Knobs struct {
 
 // InMemory returns knobs with cheap hashes and an empty disk for dataDir.
 func InMemory(dataDir string) *Knobs {
-	return &Knobs{Disk: memdisk.New(), DiskDir: dataDir, CheapHashes: true}
+	return &Knobs{Disk: memdisk.New(), DiskDir: dataDir, CheapHashes: true, IgnoresStarvation: true}
 }
 
 // DiskFor returns the disk of a data directory, or nil for the file system.

@@ -16,6 +16,7 @@ const logDelay = 10 * time.Second
 // logDelays replaces logDelay for some findings. Most of them are normal for a
 // longer time, while operators start, restart or upgrade the nodes.
 var logDelays = map[cluster.Code]time.Duration{
+	cluster.CPUStarved:         time.Second,     // its detection has waited already
 	cluster.SetupWrong:         7 * time.Second, // with its detection, at most 15 s
 	cluster.WaitingForNodes:    time.Minute,
 	cluster.NoFailureTolerated: time.Minute,

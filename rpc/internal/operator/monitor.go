@@ -208,7 +208,7 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 		findings = append(findings, cluster.Finding{
 			Code: cluster.LeaderChanges,
 			Text: fmt.Sprintf("the cluster had %d leaders in the last hour", n),
-			Fix:  "use machines and disks that are less busy, or give all nodes a longer heartbeat timeout",
+			Fix:  "look for restarts and packet loss, and use machines and disks that are less busy",
 		})
 	}
 	return findings

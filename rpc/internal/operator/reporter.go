@@ -40,6 +40,8 @@ type Options struct {
 	PeerTLS           *tls.Config
 	// AcceptsOldSecret is true if the node has a second cluster secret.
 	AcceptsOldSecret bool
+	// IgnoresStarvation turns the finding CPU_STARVED off, for tests.
+	IgnoresStarvation bool
 
 	Machine    *fsm.Machine
 	Membership *membership.Membership
@@ -60,6 +62,7 @@ type Reporter struct {
 	options    Options
 	createTime time.Time
 	monitor    *monitor
+	starvation *starvationMonitor
 	log        *findingLog // used only by Update
 
 	// These fields are set before the node starts.
@@ -79,6 +82,7 @@ func NewReporter(o Options) *Reporter {
 		options:    o,
 		createTime: time.Now(),
 		monitor:    newMonitor(o.NodeID, m.Dir.Space, m.Jobs.Disk.Low, o.PeerTLS),
+		starvation: &starvationMonitor{nodeID: o.NodeID},
 		log:        newFindingLog(o.Logger.Named("diagnosis")),
 		finders: []func() []cluster.Finding{
 			m.Replica.Findings, m.Jobs.ConsistencyCheck.Findings, m.Bucket.Findings, m.Backup.Findings,
@@ -86,6 +90,7 @@ func NewReporter(o Options) *Reporter {
 		},
 	}
 
+	r.RegisterFindings(r.starvation.Findings)
 	m.Replica.OnLogWrite(r.monitor.ObserveLogWrite)
 	o.Peers.Tunnels.OnOtherCluster(r.handleOtherCluster)
 	o.Membership.OnOtherCluster(r.probeOtherCluster)
@@ -109,6 +114,9 @@ func (r *Reporter) RegisterFindings(find func() []cluster.Finding) {
 func (r *Reporter) Update(now time.Time) {
 	r.updateRejection()
 	r.monitor.Update(r.options.Machine.Replica.Leader(), r.options.Machine.Replica.Term(), now)
+	if !r.options.IgnoresStarvation {
+		r.starvation.Update(readSchedulerLatencies())
+	}
 	r.log.Update(r.findProblems(r.options.Membership.Status()), now)
 }
 
