@@ -81,7 +81,6 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 		ClusterSecret:   []byte(config.Job.Secret),
 		PublicDirectory: true,
 		Authenticator:   authenticateByName,
-		Heartbeat:       config.Job.System.Heartbeat,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	}
 

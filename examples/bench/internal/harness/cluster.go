@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -173,6 +174,17 @@ func (c *Cluster) Kill(i int) {
 		p.kill()
 		c.processes[i] = nil
 	}
+}
+
+// freeze stops the process of a node with SIGSTOP, which leaves its connections
+// open. It returns when all threads have stopped.
+func (c *Cluster) freeze(i int) error {
+	p := c.processes[i].cmd.Process
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	_, err := syscall.Wait4(p.Pid, nil, syscall.WUNTRACED, nil)
+	return err
 }
 
 // IsDown reports whether a node was killed, and has not been started again.

@@ -62,9 +62,6 @@ type System struct {
 	// pattern that matches one of its files. Without them, it is omitted.
 	Packages map[string]string
 
-	// Heartbeat is the option of chat, or 0 for its default.
-	Heartbeat time.Duration
-
 	// Backup gives the nodes of chat a continuous backup to a directory.
 	Backup bool
 }
@@ -244,22 +241,16 @@ var Profiles = []Profile{
 		Help: `n users in rooms of ten have a connection with TLS to one follower, and
 			watch the presence of their room. After -warm, the follower is killed,
 			and they resume at the other nodes with the delays of client.js.`,
-		Systems: append(withEachProtocol(3), System{
-			Title:      "Heartbeat 1 s",
-			Driver:     "chat",
-			Protocol:   WebSocket,
-			Nodes:      3,
-			Authorizer: true,
-			Heartbeat:  time.Second,
-		}),
+		Systems:     withEachProtocol(3),
 		N:           []int{10_000},
 		Warm:        2 * time.Second,
 		Repetitions: 3,
 	},
 	{
 		Name: "failover",
-		Help: `The leader is killed n times, and a client sends immediately. Before
-			each round, the killed node restarts and has -warm to catch up.`,
+		Help: `The leader is killed n times, and then frozen n times. A client sends
+			immediately. Before each round, the former leader restarts and has
+			-warm to catch up.`,
 		Systems:     []System{chat, nats, etcd},
 		N:           []int{3},
 		Warm:        2 * time.Second,

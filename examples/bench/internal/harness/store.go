@@ -118,9 +118,19 @@ func (r storeRun) measureSends(ctx context.Context, nodes ...int) error {
 }
 
 func (r storeRun) measureFailovers(ctx context.Context) error {
+	if err := r.measureOutages(ctx, "kill -9", r.killLeader); err != nil {
+		return err
+	}
+	return r.measureOutages(ctx, "SIGSTOP", r.freezeLeader)
+}
+
+// measureOutages calls failLeader n times, and adds the figures of this fault.
+func (r storeRun) measureOutages(
+	ctx context.Context, fault string, failLeader func(context.Context) (time.Duration, error),
+) error {
 	var outages []time.Duration
 	for round := range r.N {
-		r.ShowProgress("failover %d of %d", round+1, r.N)
+		r.ShowProgress("%s, failover %d of %d", fault, round+1, r.N)
 		if err := r.StartMissingNodes(ctx); err != nil {
 			return err
 		}
@@ -128,15 +138,15 @@ func (r storeRun) measureFailovers(ctx context.Context) error {
 			return err
 		}
 
-		outage, err := r.killLeader(ctx)
+		outage, err := failLeader(ctx)
 		if err != nil {
 			return err
 		}
 		outages = append(outages, outage)
 	}
 
-	r.AddFigure("kill -9 to the next receipt, median ms", Milliseconds(percentile(outages, 50)))
-	r.AddFigure("kill -9 to the next receipt, maximum ms", Milliseconds(percentile(outages, 100)))
+	r.AddFigure(fault+" to the next receipt, median ms", Milliseconds(percentile(outages, 50)))
+	r.AddFigure(fault+" to the next receipt, maximum ms", Milliseconds(percentile(outages, 100)))
 	return nil
 }
 
@@ -160,6 +170,34 @@ func (r storeRun) killLeader(ctx context.Context) (outage time.Duration, err err
 	start := time.Now()
 	r.Kill(leader)
 	err = send(0)
+	return time.Since(start), err
+}
+
+// freezeLeader returns the time from the freeze of the leader to the next
+// receipt, and then kills that leader. The client uses a follower, so that the
+// result does not depend on how fast it detects a frozen node.
+func (r storeRun) freezeLeader(ctx context.Context) (outage time.Duration, err error) {
+	leader, err := r.store.Leader(ctx)
+	if err != nil {
+		return 0, err
+	}
+	client, err := r.store.Connect(ctx, (leader+1)%len(r.Addrs), firstRoom)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, client.Close()) }()
+
+	send := func(ctx context.Context) error { return client.Send(ctx, 0, NewText()) }
+	if err := ForEach(ctx, sendsBeforeFailover, 1, func(int) error { return Retry(ctx, 2*time.Second, send) }); err != nil {
+		return 0, err
+	}
+
+	defer r.Kill(leader)
+	start := time.Now()
+	if err := r.freeze(leader); err != nil {
+		return 0, err
+	}
+	err = Retry(ctx, AttemptTimeout, send)
 	return time.Since(start), err
 }
 
