@@ -70,7 +70,7 @@ func TestUploader_Idle(t *testing.T) {
 // The leader fails at any moment of an upload, and no other one is elected.
 func TestUploader_TwoSeconds(t *testing.T) {
 	const step = 50 * time.Millisecond
-	const detection = 900 * time.Millisecond // raft's longest wait for a heartbeat
+	const detection = time.Second // the default of Options.Heartbeat
 	for phase := time.Duration(0); phase <= uploadInterval; phase += 2 * step {
 		withCluster(t, func(t *testing.T, c *fakeCluster) {
 			c.onPut("", delay(200*time.Millisecond))

@@ -20,7 +20,7 @@ const (
 	// new entries. Two seconds must also suffice for an upload that fails with
 	// its leader, the time until the followers miss that leader, and another
 	// upload.
-	uploadInterval = 700 * time.Millisecond
+	uploadInterval = 600 * time.Millisecond
 	// maxUploadBackoff is the longest backoff after an upload has failed.
 	maxUploadBackoff = 5 * time.Second
 	// entryOverhead is about what an entry needs in memory besides its data.
