@@ -242,7 +242,7 @@ var Profiles = []Profile{
 			watch the presence of their room. After -warm, the follower is killed,
 			and they resume at the other nodes with the delays of client.js.`,
 		Systems:     withEachProtocol(3),
-		N:           []int{10_000},
+		N:           []int{5000, 10_000},
 		Warm:        2 * time.Second,
 		Repetitions: 3,
 	},
