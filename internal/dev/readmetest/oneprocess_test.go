@@ -176,6 +176,7 @@ func (s *shop) loseDisk() {
 	empty := s.start(0, "./chapter1")
 	s.awaitOutput(empty, "WARN this node has no data")
 	assert.Contains(s, empty.output(), emergencies)
+	s.awaitStatus(0, "/chat/ready", http.StatusServiceUnavailable) // by now, it handles signals
 	s.stop(empty)
 
 	s.run(s.emergencyCommand("./standalone restore --take-bucket"))
