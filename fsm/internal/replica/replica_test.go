@@ -440,6 +440,27 @@ func TestReplica_StuckTransfer(t *testing.T) {
 	})
 }
 
+// TestReplica_TransferToLaggingVoter: attempts to transfer the leadership to a
+// voter that receives no entries block no write, and leak no goroutine of raft.
+func TestReplica_TransferToLaggingVoter(t *testing.T) {
+	runSimulation(t, func(s *simulation, l *clientLoad) {
+		leader := s.leader()
+		target := s.followers()[0]
+		target.isolate()
+		time.Sleep(5 * time.Second)
+		must.Get(l.sendThrough(leader, "before"))
+
+		for range 2 {
+			result := make(chan error, 1)
+			go func() { result <- leader.node().replica.TransferLeadership(s.t.Context(), target.id) }()
+			time.Sleep(100 * time.Millisecond)
+
+			assert.NoError(s.t, leader.node().replica.raft.Load().Barrier(0).Error())
+			assert.IsError(s.t, <-result, chaterr.ErrUnknownOutcome)
+		}
+	})
+}
+
 type fakeProgress struct {
 	state              raft.RaftState
 	term, last, commit uint64

@@ -281,8 +281,7 @@ func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 		}
 
 		tried = true
-		r.raft.Load().LeadershipTransferToServer(raft.ServerID(s.ServerID), raft.ServerAddress(s.Address))
-		if err := r.awaitStepDown(ctx); err != nil || !r.Leading() {
+		if err := r.tryTransfer(ctx, s); err != nil || !r.Leading() {
 			return err
 		}
 	}
@@ -293,16 +292,38 @@ func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 	return nil
 }
 
-// awaitStepDown waits until this node is no longer the leader, but not longer
-// than a transfer may take. Raft gives a transfer up after an election timeout,
-// and rejects other transfers until then.
-func (r *Replica) awaitStepDown(ctx context.Context) error {
-	timeout := time.NewTimer(3 * r.options.Heartbeat / 2)
+// tryTransfer makes one attempt to transfer the leadership to a voter. It fails
+// only if ctx ends.
+//
+// Raft rejects all writes while it waits for the voter to catch up, and a second
+// attempt for a voter that receives nothing blocks a goroutine of raft forever.
+// So raft gets the request only when the voter has the present log.
+func (r *Replica) tryTransfer(ctx context.Context, to nodeinfo.Server) error {
+	run := r.raft.Load()
+	id := raft.ServerID(to.ServerID)
+	last := run.LastIndex()
+	hasCaughtUp := func() bool { return run.replication.Confirmed(id) >= last }
+
+	isSettled := func() bool { return hasCaughtUp() || !r.Leading() }
+	if err := r.waitAtMost(ctx, r.options.Heartbeat, isSettled); err != nil || !hasCaughtUp() {
+		return err
+	}
+
+	// Raft gives a transfer up after an election timeout, and rejects other
+	// transfers until then.
+	run.LeadershipTransferToServer(id, raft.ServerAddress(to.Address))
+	return r.waitAtMost(ctx, 3*r.options.Heartbeat/2, func() bool { return !r.Leading() })
+}
+
+// waitAtMost waits until isDone returns true, the limit has passed, or the node
+// has failed. It fails only if ctx ends.
+func (r *Replica) waitAtMost(ctx context.Context, limit time.Duration, isDone func() bool) error {
+	timeout := time.NewTimer(limit)
 	defer timeout.Stop()
 	tick := time.NewTicker(wait.PollInterval / 5)
 	defer tick.Stop()
 
-	for r.Leading() {
+	for !isDone() {
 		select {
 		case <-tick.C:
 		case <-r.failure.done:

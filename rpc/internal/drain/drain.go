@@ -177,8 +177,8 @@ func (d *Drainer) awaitLeader(ctx context.Context) {
 	}
 }
 
-// successors returns the other voters. Unresponsive ones come last, because
-// raft rejects all writes during each attempt of a transfer.
+// successors returns the other voters. Unresponsive ones come last, because an
+// attempt to reach them takes a second.
 func (d *Drainer) successors() []nodeinfo.Server {
 	known := d.options.Membership.Status().Servers
 	var healthy, others []nodeinfo.Server
