@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/tunnel"
+	"example.com/chat/membership"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/membership/finding"
 	"example.com/chat/rpc/adminpb"
@@ -97,16 +98,25 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 	}
 	s.Findings = collectFindings(ctx, s.Findings, examined, r.diagnoseServer)
 
-	answering := 0
+	var silentVoters []string
 	for i, server := range s.Servers {
 		isDead := func(f cluster.Finding) bool { return f.Code == cluster.DeadServer && f.Node == server.ID }
 		isInDoubt := s.Role != cluster.Leader || slices.ContainsFunc(s.Findings, isDead)
 		if isInDoubt && !reaches(server.ID) {
 			s.Servers[i].Alive = false
 		}
-		if s.Servers[i].Alive && server.Role == cluster.Voter {
-			answering++
+		if !s.Servers[i].Alive && server.Role == cluster.Voter {
+			silentVoters = append(silentVoters, server.ID)
 		}
+	}
+
+	// A leader needs a second to notice that it has lost its quorum.
+	answering := s.Voters - len(silentVoters)
+	if s.Role == cluster.Leader && answering <= s.Voters/2 {
+		s.Findings = slices.DeleteFunc(s.Findings, func(f cluster.Finding) bool {
+			return namesUnresponsiveVoters(f) || (f.Code == cluster.DeadServer && slices.Contains(silentVoters, f.Node))
+		})
+		s.Findings = slices.Insert(s.Findings, 0, membership.NewNoQuorumFinding(s.Voters, silentVoters))
 	}
 
 	s.FailuresTolerated = min(s.FailuresTolerated, max(answering-s.Voters/2-1, -1))
