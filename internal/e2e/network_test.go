@@ -179,6 +179,72 @@ func clientAt(t *testing.T, c *chattest.Cluster, user string, n *chattest.Node, 
 	return cl
 }
 
+// TestTwoFrozenNodes freezes two of five nodes, which the sender would try
+// first. Sends and deliveries must continue within 8 s.
+func TestTwoFrozenNodes(t *testing.T) {
+	heavy.OrRace(t)
+	// Node 0 is the leader. The sender knows the nodes in this order.
+	for name, tt := range map[string]struct{ order, frozen []int }{
+		"two followers":             {[]int{1, 2}, []int{1, 2}},
+		"the leader and a follower": {[]int{0, 1}, []int{0, 1}},
+		"behind a working node":     {[]int{2, 1, 0}, []int{0, 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 5)
+				c.Until("five nodes vote", func() bool {
+					status := must.Get(c.Leader().Admin().Status(t.Context()))
+					return !slices.ContainsFunc(status.Servers, func(s cluster.Server) bool { return s.Role != cluster.Voter })
+				})
+				nodes := append([]*chattest.Node{c.Leader()}, c.Others(c.Leader())...)
+				sender := clientAt(t, c, "alice", nodes[0], false)
+				reader := clientAt(t, c, "bob", nodes[4], false)
+
+				// An open connection gives a frozen node the longest timeout.
+				for _, i := range slices.Backward(tt.order) {
+					must.Do(sender.Prefer(nodes[i].Addr))
+					must.Get(sender.Status(t.Context()))
+				}
+
+				checkTraffic(t, sender, reader, 8*time.Second, func() {
+					for _, i := range tt.frozen {
+						c.Isolate(nodes[i])
+						c.Cut("client", nodes[i].Name)
+					}
+				})
+			})
+		})
+	}
+}
+
+// TestVanishedReadReplicas kills the node of a client that has discovered six
+// read replicas whose machines are gone. Clients must not wait for them.
+func TestVanishedReadReplicas(t *testing.T) {
+	heavy.OrRace(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		for range 6 {
+			c.Add(func(o *chat.Options) { o.ReadReplica = true })
+		}
+		c.WaitStable()
+		replicas := c.Others(c.Nodes[0])
+		c.Add(nil)
+		last := c.Add(nil)
+		c.WaitStable()
+
+		for _, n := range replicas {
+			n.Kill()
+			c.Cut("client", n.Name)
+		}
+		time.Sleep(time.Minute)
+
+		leader := c.Leader()
+		sender := clientAt(t, c, "alice", leader, false)
+		reader := clientAt(t, c, "bob", last, false)
+		checkTraffic(t, sender, reader, 8*time.Second, leader.Kill)
+	})
+}
+
 // TestSingleFault lets each kind of fault hit the node of two clients, or the
 // leader behind that node. It expects that sends and deliveries continue within
 // 8 s, or within 15 s if all nodes share an address.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -60,6 +61,37 @@ type failure struct {
 
 // isOpen reports whether the handshakes are complete. c may be nil.
 func (c *connection) isOpen() bool { return c != nil && c.GetState() == connectivity.Ready }
+
+// awaitOpen waits while the connection opens, and returns an error if the node
+// is silent for responseTimeout, or if ctx ends. If the connection fails, it
+// returns nil, because the call then reports the cause.
+//
+// The timeout of a call grows, and that of a transfer is long, because the
+// cluster may only be slow. A node that is frozen or gone must not get all that
+// time, or a few such nodes would use up the time of the call.
+func (c *connection) awaitOpen(ctx context.Context) error {
+	state := c.GetState()
+	if state != connectivity.Idle && state != connectivity.Connecting {
+		return nil
+	}
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := newWatchdog(c, responseTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer watchdog.stop()
+
+	c.Connect()
+	if state == connectivity.Idle && c.WaitForStateChange(ctx, connectivity.Idle) {
+		state = c.GetState()
+	}
+	if state == connectivity.Connecting {
+		c.WaitForStateChange(ctx, connectivity.Connecting)
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("%s has not responded: %w", c.endpoint.addr, context.Cause(ctx))
+	}
+	return nil
+}
 
 // acquireLocked returns the connection for a new call to an endpoint.
 func (l *endpointList) acquireLocked(ep *endpoint) (*connection, error) {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,15 +92,25 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 // from a ready node, it also removes discovered endpoints that have left the
 // cluster.
 func (c *Client) updateEndpoints(status *chatpb.GetStatusResponse) {
-	var addrs []string
+	var alive, down []string
+	isAlive := map[string]bool{}
 	for _, server := range status.Servers {
-		// The address is empty if another node has taken it.
-		if server.Address != "" && !isURL(server.Address) {
-			addrs = append(addrs, server.Address)
+		switch {
+		case server.Address == "": // another node has taken it
+			continue
+		case isURL(server.Address):
+			continue
+		case server.Alive:
+			alive = append(alive, server.Address)
+		default:
+			down = append(down, server.Address)
 		}
+		isAlive[server.Address] = server.Alive
 	}
+
+	addrs := slices.Concat(alive, down)           // the list may have no room for all
 	if len(addrs) > 0 && !c.options.noDiscovery { // there are none without a session
-		c.endpoints.update(addrs, status.Ready)
+		c.endpoints.update(addrs, isAlive, status.Ready)
 	}
 }
 
@@ -112,6 +123,6 @@ func isURL(addr string) bool { return strings.Contains(addr, "://") }
 // the client may not be able to ask this node later.
 func (c *Client) addServers(trailer metadata.MD) {
 	if addrs := trailer.Get("chat-servers"); len(addrs) > 0 && !c.options.noDiscovery {
-		c.endpoints.update(addrs, false)
+		c.endpoints.update(addrs, nil, false)
 	}
 }

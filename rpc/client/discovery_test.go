@@ -296,7 +296,7 @@ func TestEndpointList_Update(t *testing.T) {
 	l := endpointList{dial: (&Client{}).dialNode}
 	update := func(current bool, servers []string, want ...string) {
 		t.Helper()
-		l.update(servers, current)
+		l.update(servers, nil, current)
 		if got := l.addrs(); !slices.Equal(got, want) {
 			t.Errorf("after the list %q: got %q, want %q", servers, got, want)
 		}

@@ -41,7 +41,7 @@ type Download struct {
 // A download may take any time. If its node fails, or nothing arrives for 10
 // seconds, the download continues on another node at the same position. If ctx
 // has no deadline, the download gives up when its attempts have got no further
-// for 30 seconds, or about a minute if the nodes are unresponsive.
+// for 30 seconds, or a few minutes if the nodes are unresponsive.
 //
 // Errors, also of [Download.Read]: [ErrNoSuchFile], [ErrNoBucket],
 // [ErrBucketUnavailable], [ErrFileCorrupt].

@@ -203,7 +203,8 @@ type transfer struct {
 
 // run calls attempt for one node after another, as tryNodes does. The time
 // limit of tryNodes ends no attempt, and begins anew when an attempt has got
-// further than all attempts before it.
+// further than all attempts before it. A few silent nodes would use up that
+// limit, so it also begins anew after a stall while a node is still untried.
 //
 // attempt must update t.position, and must pause the watchdog while it waits
 // for the program. To end the transfer with an error that is not the fault of
@@ -212,6 +213,7 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 	attempt func(context.Context, *connection, *watchdog) error) error {
 	t.stallTimeout = minStallTimeout
 	var furthest int64
+	tried := map[*endpoint]bool{}
 	_, err := tryNodes(ctx, t.client, req, func(_ context.Context, conn *connection,
 		_ time.Duration) (result attemptResult[struct{}]) {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -219,6 +221,7 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 		watchdog := newWatchdog(conn, t.stallTimeout, func() { cancel(errStalled) })
 		defer watchdog.stop()
 
+		tried[conn.endpoint] = true
 		result.err = attempt(t.client.withCallMetadata(ctx, t.client.Token()), conn, watchdog)
 		if final, ok := errors.AsType[finalError](result.err); ok {
 			return attemptResult[struct{}]{err: final.error, isFinal: true}
@@ -233,8 +236,9 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 		}
 
 		result.err = fmt.Errorf("%s: %w for %v", conn.endpoint.addr, errStalled, t.stallTimeout)
-		if t.stallTimeout < maxStallTimeout/2 {
-			result.hasProgressed = true // the next attempt is more patient
+		willWaitLonger := t.stallTimeout < maxStallTimeout/2
+		if willWaitLonger || t.client.endpoints.hasUntried(tried) {
+			result.hasProgressed = true
 		}
 		t.stallTimeout = min(2*t.stallTimeout, maxStallTimeout)
 		return result

@@ -528,14 +528,23 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 // setServersTrailer sends the addresses of the servers to a client whose stream
 // ends, so that the client knows where to continue. The client may know only
 // servers that have left the cluster, and may have no time to call GetStatus
-// before this node stops.
+// before this node stops. The servers that are alive come first, because the
+// client tries new addresses in this order.
 func (s *Service) setServersTrailer(stream grpc.ServerStream) {
-	trailer := metadata.MD{}
+	var alive, down []string
 	for _, server := range s.options.Status().Servers {
-		if server.Address != "" && !nodeinfo.IsURL(server.Address) { // gRPC clients cannot dial a URL
-			trailer.Append(serversKey, server.Address)
+		switch {
+		case server.Address == "":
+		case nodeinfo.IsURL(server.Address): // gRPC clients cannot dial a URL
+		case server.Alive:
+			alive = append(alive, server.Address)
+		default:
+			down = append(down, server.Address)
 		}
 	}
+
+	trailer := metadata.MD{}
+	trailer.Append(serversKey, append(alive, down...)...)
 	stream.SetTrailer(trailer)
 }
 

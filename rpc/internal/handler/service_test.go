@@ -597,3 +597,24 @@ func TestCreateRoom_ClosedAfterCommit(t *testing.T) {
 		assert.IsError(t, grpcerr.FromStatus(err), chaterr.ErrUnknownOutcome)
 	})
 }
+
+// trailerStream records the trailer of a stream.
+type trailerStream struct {
+	grpc.ServerStream
+	trailer metadata.MD
+}
+
+func (s *trailerStream) SetTrailer(trailer metadata.MD) { s.trailer = trailer }
+
+// A client tries new addresses in the order of the trailer, and each server
+// that is gone costs it a timeout.
+func TestServersTrailer_AliveFirst(t *testing.T) {
+	var s Service
+	s.options.Status = func() *chatpb.GetStatusResponse {
+		return &chatpb.GetStatusResponse{Servers: []*chatpb.Server{{Address: "n1:1"}, {Address: "n2:1", Alive: true}}}
+	}
+
+	var stream trailerStream
+	s.setServersTrailer(&stream)
+	assert.Equal(t, []string{"n2:1", "n1:1"}, stream.trailer.Get(serversKey))
+}
