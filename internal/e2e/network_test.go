@@ -242,6 +242,22 @@ func TestVanishedReadReplicas(t *testing.T) {
 		sender := clientAt(t, c, "alice", leader, false)
 		reader := clientAt(t, c, "bob", last, false)
 		checkTraffic(t, sender, reader, 8*time.Second, leader.Kill)
+
+		// The client of an operator loses its node, too.
+		follower := c.Nodes[7]
+		if follower == c.Leader() {
+			follower = last
+		}
+		operator := must.Get(admin.Dial(t.Context(), admin.Options{
+			Addresses:     []string{follower.Addr},
+			ClusterSecret: follower.Options.ClusterSecret,
+			Dial:          c.Dialer("client.sim:8443"),
+		}))
+		defer operator.Close()
+		c.Cut("client", follower.Name)
+		if status, err := operator.Status(within(t, 8*time.Second)); err != nil || status.NodeID != c.Leader().Name {
+			t.Errorf("the status is from %q, %v; want that of the leader", status.NodeID, err)
+		}
 	})
 }
 

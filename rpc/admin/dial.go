@@ -150,8 +150,15 @@ func (c remoteConn) getStatus(ctx context.Context, resp *adminpb.GetStatusRespon
 	}
 
 	c.SetCluster(resp.Status.ClusterId)
-	for _, server := range resp.Status.Servers {
-		c.AddAddress(server.Address)
+
+	// Each address whose machine is gone costs a timeout, so the servers that
+	// are alive come first.
+	for _, alive := range []bool{true, false} {
+		for _, server := range resp.Status.Servers {
+			if server.Alive == alive {
+				c.AddAddress(server.Address)
+			}
+		}
 	}
 	return nil
 }
