@@ -21,6 +21,9 @@ export interface Endpoint {
   /** The time, as in Date.now, before which the client avoids the node. */
   retryAt: number;
 
+  /** Whether the last attempt has timed out. */
+  isSilent: boolean;
+
   /** The watchdogs of the event streams that the node serves. */
   readonly watchdogs: Set<Watchdog>;
 
@@ -40,7 +43,15 @@ export class EndpointList {
     // a failed node over the other nodes.
     for (const baseUrl of baseUrls) {
       const place = Math.floor(Math.random() * (this.#endpoints.length + 1));
-      this.#endpoints.splice(place, 0, { baseUrl, failures: 0, retryAt: 0, watchdogs: new Set(), sockets: new Set() });
+      const e: Endpoint = {
+        baseUrl,
+        failures: 0,
+        retryAt: 0,
+        isSilent: false,
+        watchdogs: new Set(),
+        sockets: new Set(),
+      };
+      this.#endpoints.splice(place, 0, e);
     }
   }
 
@@ -77,15 +88,30 @@ export class EndpointList {
   markWorking(e: Endpoint) {
     e.failures = 0;
     e.retryAt = 0;
+    e.isSilent = false;
+  }
+
+  /** hasUntried reports whether a node that is not silent is missing in tried. */
+  hasUntried(tried: Set<Endpoint>): boolean {
+    return this.#endpoints.some((e) => !tried.has(e) && !e.isSilent);
   }
 
   /**
    * markFailed records that a node could not serve a call, and sets the time of
    * its next attempt. responded is true if the node itself has reported the
-   * failure. Concurrent calls that fail together count as one failure.
+   * failure, and watchdog is that of the attempt. Concurrent calls that fail
+   * together count as one failure.
    */
-  markFailed(e: Endpoint, responded: boolean) {
+  markFailed(e: Endpoint, responded: boolean, { startTime, timedOut }: Watchdog) {
     const now = Date.now();
+    e.isSilent = timedOut;
+
+    // The backoff of one node can end while a call waits for another node. So
+    // two nodes that fail slowly would get all attempts, unless they move to
+    // the back. After a timeout, the nodes that respond come first again.
+    if (timedOut || now - startTime >= steadyRetryDelay) this.moveToBack(e);
+    if (timedOut) this.#endpoints.sort((a, b) => Number(a.isSilent) - Number(b.isSilent));
+
     if (now < e.retryAt) return;
 
     e.failures++;

@@ -125,7 +125,6 @@ async function* readStreams(
 
     const { fields, changed } = o.request;
     const headers = t.session.headers(token, polls ? { "Connect-Timeout-Ms": String(pollTime) } : undefined);
-    const startTime = Date.now();
     let firstFrameTime = 0;
     let cause: unknown;
     try {
@@ -165,7 +164,7 @@ async function* readStreams(
       if (isEndedByNode && (polls || firstFrameTime)) {
         // Polling continues if the frames have arrived only at the end. It also
         // stops if no frame has arrived, because the node needs more time.
-        polls = firstFrameTime - startTime > 0.9 * pollTime;
+        polls = firstFrameTime - watchdog.startTime > 0.9 * pollTime;
         if (firstFrameTime) continue;
       }
 
@@ -188,7 +187,7 @@ async function* readStreams(
         timeout = Math.min(2 * timeout, maxResponseTimeout);
         polls = true;
       }
-      t.endpoints.markFailed(endpoint, errorClass === "notDone");
+      t.endpoints.markFailed(endpoint, errorClass === "notDone", watchdog);
     } finally {
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();

@@ -228,6 +228,7 @@ export class FailoverTransport implements Transport {
     // lastError is from the last attempt that the time limit has not cut short.
     let lastError: ChatError | undefined;
     let furthest = 0; // position of the transfer
+    const tried = new Set<Endpoint>();
     const denied = new Streak();
     const maxTimeout = transfer ? maxStallTimeout : maxResponseTimeout;
 
@@ -240,6 +241,7 @@ export class FailoverTransport implements Transport {
       }
 
       const endpoint = this.endpoints.pick(isFirst);
+      tried.add(endpoint);
       const headers = this.session.headers(token, call.header);
       const watchdog = new Watchdog(timeout, this.fetch);
       const limit = transfer ? signal : ended;
@@ -257,10 +259,11 @@ export class FailoverTransport implements Transport {
         watchdog.stop();
       }
 
-      // A transfer gets more time if it has got further than before, or if its
-      // next attempt will be more patient.
-      const willWaitLonger = watchdog.timedOut && timeout < maxTimeout / 2;
-      if (transfer && (transfer.position > furthest || willWaitLonger)) {
+      // A transfer gets more time if it has got further than before. After a
+      // timeout, it also does if its next attempt will be more patient, or if a
+      // node is still untried.
+      const isWorthRetrying = watchdog.timedOut && (timeout < maxTimeout / 2 || this.endpoints.hasUntried(tried));
+      if (transfer && (transfer.position > furthest || isWorthRetrying)) {
         furthest = Math.max(furthest, transfer.position);
         ({ deadline, ended } = startTimeLimit(call));
       }
@@ -308,7 +311,7 @@ export class FailoverTransport implements Transport {
         const deniedTime = denied.update(failure.denied);
         if (deniedTime >= maxDeniedTime) throw rejectionError(failure, maybeDone);
 
-        this.endpoints.markFailed(endpoint, failure.errorClass === "notDone");
+        this.endpoints.markFailed(endpoint, failure.errorClass === "notDone", watchdog);
         if (watchdog.timedOut) {
           timeout = Math.min(2 * timeout, maxTimeout);
           this.endpoints.checkStreams(endpoint, responseTimeout);

@@ -21,6 +21,9 @@ export class Watchdog {
   /** Whether the watchdog has aborted the call because it was idle. */
   timedOut = false;
 
+  /** When the call has begun, as in Date.now. */
+  readonly startTime = Date.now();
+
   #fetch?: typeof fetch;
   #call = new AbortController();
   #lastProgress = Date.now();
