@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	runtimemetrics "runtime/metrics"
 	"slices"
 	"sync"
 	"time"
@@ -59,8 +60,9 @@ type Options struct {
 
 	// AcceptsOldSecret is true if the node has a second cluster secret.
 	AcceptsOldSecret bool
-	// IgnoresStarvation turns the finding CPU_STARVED off, for tests.
-	IgnoresStarvation bool
+	// SchedulerLatencies replaces the metric of Go's runtime in tests. It may be
+	// nil.
+	SchedulerLatencies func() *runtimemetrics.Float64Histogram
 
 	// Policy has the application's hooks and rules for the calls of users.
 	Policy Policy
@@ -114,7 +116,7 @@ func NewServer(o Options) *Server {
 		Advertise:          o.Advertise,
 		PeerTLS:            o.PeerTLS,
 		AcceptsOldSecret:   o.AcceptsOldSecret,
-		IgnoresStarvation:  o.IgnoresStarvation,
+		SchedulerLatencies: o.SchedulerLatencies,
 		CheckAuthenticator: o.CheckAuthenticator,
 		Machine:            m,
 		Membership:         o.Membership,

@@ -4,6 +4,7 @@
 package testknobs
 
 import (
+	"runtime/metrics"
 	"sync/atomic"
 	"time"
 
@@ -37,18 +38,25 @@ type Knobs struct {
 	// of milliseconds. Such hashes do not protect passwords.
 	CheapHashes bool
 
-	// IgnoresStarvation turns the finding CPU_STARVED off. A test in fake time
-	// keeps all CPUs busy, although its nodes lose no time.
-	IgnoresStarvation bool
+	// SchedulerLatencies replaces Go's metric /sched/latencies:seconds, from
+	// which the finding CPU_STARVED comes. A test in fake time keeps all CPUs
+	// busy, although its nodes lose no time.
+	SchedulerLatencies func() *metrics.Float64Histogram
 
 	// Crash makes Close stop the node without a drain, and lose the state since
 	// its last flush.
 	Crash atomic.Bool
 }
 
-// InMemory returns knobs with cheap hashes and an empty disk for dataDir.
+// InMemory returns knobs with cheap hashes, an empty disk for dataDir, and a
+// scheduler in which no goroutine waits.
 func InMemory(dataDir string) *Knobs {
-	return &Knobs{Disk: memdisk.New(), DiskDir: dataDir, CheapHashes: true, IgnoresStarvation: true}
+	return &Knobs{
+		Disk:               memdisk.New(),
+		DiskDir:            dataDir,
+		CheapHashes:        true,
+		SchedulerLatencies: func() *metrics.Float64Histogram { return &metrics.Float64Histogram{} },
+	}
 }
 
 // DiskFor returns the disk of a data directory, or nil for the file system.

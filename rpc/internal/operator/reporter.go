@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	runtimemetrics "runtime/metrics"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,8 +41,9 @@ type Options struct {
 	PeerTLS           *tls.Config
 	// AcceptsOldSecret is true if the node has a second cluster secret.
 	AcceptsOldSecret bool
-	// IgnoresStarvation turns the finding CPU_STARVED off, for tests.
-	IgnoresStarvation bool
+	// SchedulerLatencies replaces the metric of Go's runtime in tests. It may be
+	// nil.
+	SchedulerLatencies func() *runtimemetrics.Float64Histogram
 
 	Machine    *fsm.Machine
 	Membership *membership.Membership
@@ -77,6 +79,10 @@ type Reporter struct {
 // NewReporter returns the Reporter of a node, and subscribes it to the parts in
 // o. Call [Reporter.RegisterHandlers] before these parts start.
 func NewReporter(o Options) *Reporter {
+	if o.SchedulerLatencies == nil {
+		o.SchedulerLatencies = readSchedulerLatencies
+	}
+
 	m := o.Machine
 	r := &Reporter{
 		options:    o,
@@ -114,9 +120,7 @@ func (r *Reporter) RegisterFindings(find func() []cluster.Finding) {
 func (r *Reporter) Update(now time.Time) {
 	r.updateRejection()
 	r.monitor.Update(r.options.Machine.Replica.Leader(), r.options.Machine.Replica.Term(), now)
-	if !r.options.IgnoresStarvation {
-		r.starvation.Update(readSchedulerLatencies())
-	}
+	r.starvation.Update(r.options.SchedulerLatencies())
 	r.log.Update(r.findProblems(r.options.Membership.Status()), now)
 }
 
