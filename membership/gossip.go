@@ -104,8 +104,16 @@ func (m *Membership) updateMetadata() error {
 	if !changed || list == nil {
 		return nil
 	}
-	if err := list.UpdateNode(metadataTimeout); err != nil {
-		m.log.Debug("cannot send the gossip metadata", zap.Error(err))
+
+	// UpdateNode has no context, and a shutdown does not end its wait.
+	sent := make(chan error, 1)
+	go func() { sent <- list.UpdateNode(metadataTimeout) }()
+	select {
+	case err := <-sent:
+		if err != nil {
+			m.log.Debug("cannot send the gossip metadata", zap.Error(err))
+		}
+	case <-m.ctx.Done():
 	}
 	return nil
 }
@@ -132,30 +140,38 @@ func (d delegate) NotifyLeave(n *memberlist.Node) { d.m.options.AddressBook.remo
 func (m *Membership) Alive() []nodeinfo.Info { return m.options.AddressBook.Alive() }
 
 // gossipLoop repeatedly connects gossip to the seeds and servers that gossip
-// does not see, until Close.
+// does not see, until Close. An address that drops packets fails only after ten
+// seconds, so each attempt has its own goroutine, for which no round waits.
 func (m *Membership) gossipLoop() {
 	for pause := joinInterval; ; pause = min(2*pause, reconnectInterval) {
-		connected := true
 		addrs := m.missingAddresses()
 		m.pruneGossipErrors(addrs)
 		for _, addr := range addrs {
-			_, err := m.list.Load().Join([]string{m.options.SeedName(addr)})
-			m.recordGossipResult(addr, err)
-			if err != nil {
-				connected = false
-				m.reportOtherCluster(addr, err)
-				m.log.Debug("gossip cannot connect to an address", zap.String("address", addr), zap.Error(err))
-			}
+			m.goroutines.Go(func() { m.connectGossip(addr) })
 		}
-		m.triggerUpdate()
 
-		if connected {
-			pause = reconnectInterval
-		}
 		if !wait.Sleep(m.ctx, pause) {
 			return
 		}
 	}
+}
+
+// connectGossip exchanges the state of gossip with the node at an address,
+// unless an earlier attempt is still running.
+func (m *Membership) connectGossip(addr string) {
+	if _, isRunning := m.connecting.LoadOrStore(addr, true); isRunning {
+		return
+	}
+	defer m.connecting.Delete(addr)
+
+	_, err := m.list.Load().Join([]string{m.options.SeedName(addr)})
+	m.recordGossipResult(addr, err)
+	if err != nil {
+		m.reportOtherCluster(addr, err)
+		m.log.Debug("gossip cannot connect to an address", zap.String("address", addr), zap.Error(err))
+		return
+	}
+	m.triggerUpdate()
 }
 
 // reportOtherCluster calls onOtherCluster if a connection has failed

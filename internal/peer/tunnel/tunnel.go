@@ -135,10 +135,11 @@ type Endpoint struct {
 
 	mu           sync.Mutex // guards the fields below
 	closed       bool
-	rejecting    bool    // see StopAccepting
-	spares       []spare // oldest first
-	handlers     map[Purpose]func(*Conn)
+	rejecting    bool                    // see StopAccepting
+	spares       []spare                 // oldest first
+	handlers     map[Purpose]func(*Conn) // nil for a disabled purpose
 	openConns    map[*Conn]struct{}
+	dials        map[*runningDial]struct{}
 	pool         map[poolKey]*pooledConn
 	holders      map[poolKey]*time.Timer // each timer ends a tunnel of holdConn
 	socketServer *socketServer           // nil until the first socket
@@ -169,6 +170,7 @@ func NewEndpoint(o Options) *Endpoint {
 		cancel:       cancel,
 		handlers:     map[Purpose]func(*Conn){hold: serveHold},
 		openConns:    map[*Conn]struct{}{},
+		dials:        map[*runningDial]struct{}{},
 		pool:         map[poolKey]*pooledConn{},
 		holders:      map[poolKey]*time.Timer{},
 	}
@@ -310,10 +312,44 @@ func (e *Endpoint) authenticateCaller(c *Conn) error {
 // accepted. ctx limits only the opening of the tunnel. The error wraps
 // [chaterr.ErrPeerRejected] if the other node rejects this node.
 func (e *Endpoint) Dial(ctx context.Context, p Purpose, node, addr string) (*Conn, error) {
+	ctx, done := e.untilDisabled(ctx, p)
+	defer done()
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("open a tunnel for %s to node %q at %s: %w", p, node, addr, context.Cause(ctx))
+	}
+
 	if c, err := e.dialSpare(ctx, p, node, addr); !errors.Is(err, errNoSpare) {
 		return c, err
 	}
 	return e.dialOn(ctx, poolKey{addr, p}, p, node)
+}
+
+// runningDial is a call of [Endpoint.Dial] that has not returned.
+type runningDial struct {
+	purpose Purpose
+	cancel  context.CancelCauseFunc
+}
+
+// untilDisabled returns a context that also ends when a purpose is disabled.
+// Raft and memberlist dial without a context, and wait for their dials when they
+// shut down. An address that drops packets would delay that by ten seconds.
+func (e *Endpoint) untilDisabled(ctx context.Context, p Purpose) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	d := &runningDial{p, cancel}
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.dials[d] = struct{}{}
+	if handler, ok := e.handlers[p]; ok && handler == nil {
+		cancel(net.ErrClosed)
+	}
+
+	return ctx, func() {
+		cancel(nil)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		delete(e.dials, d)
+	}
 }
 
 // dialOn opens a tunnel on the connection with a key.
@@ -435,13 +471,19 @@ func (e *Endpoint) addConn(c *Conn) (handler func(*Conn), ok bool) {
 	return handler, true
 }
 
-// Disable aborts all tunnels of the given purposes and removes their handlers.
-// No such tunnel can be opened or accepted until Handle is called again.
+// Disable aborts all tunnels and dials of the given purposes, and removes their
+// handlers. No such tunnel can be opened or accepted until Handle is called
+// again.
 func (e *Endpoint) Disable(purposes ...Purpose) {
 	e.mu.Lock()
 	var aborted []*Conn
 	for _, p := range purposes {
-		delete(e.handlers, p)
+		e.handlers[p] = nil
+		for d := range e.dials {
+			if d.purpose == p {
+				d.cancel(net.ErrClosed)
+			}
+		}
 		for c := range e.openConns {
 			if c.local.Purpose == p {
 				aborted = append(aborted, c)
