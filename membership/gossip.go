@@ -23,6 +23,10 @@ const (
 	// does not look for it again.
 	reconnectInterval = 5 * time.Second
 
+	// rejoinInterval replaces reconnectInterval for the IP addresses of a seed
+	// that have worked, while this node has a leader.
+	rejoinInterval = time.Minute
+
 	// nodeReclaimTime is how long a node must have been dead before gossip
 	// accepts its name at another address.
 	nodeReclaimTime = 10 * time.Second
@@ -147,12 +151,26 @@ func (m *Membership) gossipLoop() {
 		addrs := m.missingAddresses()
 		m.pruneGossipErrors(addrs)
 		for _, addr := range addrs {
-			m.goroutines.Go(func() { m.connectGossip(addr) })
+			m.goroutines.Go(func() { m.connectAll(m.resolveSeed(addr)) })
 		}
 
 		if !wait.Sleep(m.ctx, pause) {
 			return
 		}
+	}
+}
+
+// connectAll starts an attempt for each address of a seed or a server.
+func (m *Membership) connectAll(s seed) {
+	m.mu.Lock()
+	maps.DeleteFunc(m.gossipErrors, func(addr, _ string) bool {
+		name, _ := nodeinfo.SplitVia(addr)
+		return name == s.name && !slices.Contains(s.addresses, addr)
+	})
+	m.mu.Unlock()
+
+	for _, addr := range s.addresses {
+		m.goroutines.Go(func() { m.connectGossip(addr) })
 	}
 }
 
@@ -172,6 +190,18 @@ func (m *Membership) connectGossip(addr string) {
 		return
 	}
 	m.triggerUpdate()
+
+	// No node advertises the IP addresses of a seed, so they always seem to be
+	// missing. Without this wait, all nodes would call all nodes in each round.
+	if _, ip := nodeinfo.SplitVia(addr); ip.IsValid() {
+		ctx, cancel := context.WithTimeout(m.ctx, rejoinInterval)
+		defer cancel()
+		for range wait.Ticks(ctx, updateInterval) {
+			if m.options.Raft.Leader() == "" {
+				return
+			}
+		}
+	}
 }
 
 // reportOtherCluster calls onOtherCluster if a connection has failed
@@ -217,12 +247,15 @@ func (m *Membership) gossipError(addr string) string {
 	return m.gossipErrors[addr]
 }
 
-// pruneGossipErrors forgets the errors of all addresses that are not in
+// pruneGossipErrors forgets the errors of all seeds and servers that are not in
 // missing.
 func (m *Membership) pruneGossipErrors(missing []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.gossipErrors, func(addr, _ string) bool { return !slices.Contains(missing, addr) })
+	maps.DeleteFunc(m.gossipErrors, func(addr, _ string) bool {
+		name, _ := nodeinfo.SplitVia(addr)
+		return !slices.Contains(missing, name)
+	})
 }
 
 // describeSeeds lists the seeds for the text of an error. Each seed is followed
@@ -232,12 +265,33 @@ func (m *Membership) describeSeeds() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	texts := slices.Clone(m.options.Seeds)
-	for i, addr := range texts {
-		if reason := m.gossipErrors[addr]; reason != "" {
-			texts[i] = fmt.Sprintf("%s (%s)", addr, reason)
+	for i, name := range texts {
+		if reasons := m.seedErrorsLocked(name); len(reasons) > 0 {
+			texts[i] = fmt.Sprintf("%s (%s)", name, strings.Join(reasons, "; "))
 		}
 	}
 	return strings.Join(texts, ", ")
+}
+
+// maxSeedErrors limits the IP addresses of one seed that describeSeeds names.
+const maxSeedErrors = 4
+
+// seedErrorsLocked returns the errors of the addresses of a seed.
+func (m *Membership) seedErrorsLocked(name string) (reasons []string) {
+	for addr, reason := range m.gossipErrors {
+		switch withName, ip := nodeinfo.SplitVia(addr); {
+		case addr == name:
+			reasons = append(reasons, reason)
+		case withName == name:
+			reasons = append(reasons, ip.String()+": "+reason)
+		}
+	}
+
+	slices.Sort(reasons)
+	if more := len(reasons) - maxSeedErrors; more > 0 {
+		reasons = append(reasons[:maxSeedErrors], fmt.Sprintf("%d more", more))
+	}
+	return reasons
 }
 
 // missingAddresses returns the addresses of seeds and servers that gossip does

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -36,6 +37,12 @@ func TestDescribeSeeds(t *testing.T) {
 	if got := len(m.describeSeeds()); got > maxGossipError+100 || len(m.gossipErrors) != 1 {
 		t.Errorf("%d bytes, %d errors", got, len(m.gossipErrors))
 	}
+
+	for i := range 6 {
+		m.recordGossipResult(fmt.Sprint("c:1 via 10.0.0.", i), errors.New("down"))
+	}
+	m.pruneGossipErrors([]string{"c:1"})
+	want("a:1, b:1, c:1 (10.0.0.0: down; 10.0.0.1: down; 10.0.0.2: down; 10.0.0.3: down; 2 more)")
 }
 
 // Without a transport, memberlist would listen on a TCP and a UDP port, and

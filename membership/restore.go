@@ -45,29 +45,46 @@ type restoreBackoff struct {
 // waitReason is the last result of explainWait.
 type waitReason struct {
 	text  string
-	until time.Time // when it is replaced
+	since time.Time // when the wait began
+	until time.Time // when the text is replaced
 }
 
 // explainWait returns why the proposer probably forms no cluster, as the end of
 // a sentence. It asks nothing during the short wait of a normal start.
-func (m *Membership) explainWait() string {
+func (m *Membership) explainWait(candidates []nodeinfo.Info) string {
 	r := &m.waitReason
-	check := m.options.CheckNoCluster
 	switch {
 	case m.options.Restorer != nil:
 		return ", or to restore it; that node reports the progress"
 	case r.until.IsZero():
-		r.until = time.Now().Add(callTimeout)
-	case check != nil && time.Now().After(r.until):
-		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
-		defer cancel()
+		r.since = time.Now()
+		r.until = r.since.Add(callTimeout)
+	case time.Now().After(r.until):
 		r.text = ""
-		if err := check(ctx); err != nil {
+		if err := m.findObstacle(candidates); err != nil {
 			r.text = "; " + err.Error()
 		}
 		r.until = time.Now().Add(recheckInterval)
 	}
 	return r.text
+}
+
+// findObstacle returns why this node would form no cluster as the proposer.
+func (m *Membership) findObstacle(candidates []nodeinfo.Info) error {
+	if check := m.options.CheckNoCluster; check != nil {
+		ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
+		defer cancel()
+		if err := check(ctx); err != nil {
+			return err
+		}
+	}
+
+	// The calls of all nodes to all seeds would slow down a normal start, in
+	// which the proposer needs some seconds to claim the bucket.
+	if time.Since(m.waitReason.since) < recheckInterval {
+		return nil
+	}
+	return m.checkSeeds(candidates)
 }
 
 // restore makes one attempt to restore a cluster in place of forming one with

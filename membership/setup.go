@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
@@ -24,14 +25,22 @@ type setupMistake struct{ text, fix string }
 // fixInText is the fix of a mistake whose text already says what to change.
 const fixInText = "correct that, and restart the nodes that you have changed"
 
+// recordDelay is how long the DNS record of a new node may take to appear. DNS
+// servers cache the absence of a record, in Kubernetes for 30 seconds.
+const recordDelay = time.Minute
+
 // survey is what a new node has found at the addresses that it knows.
 type survey struct {
 	self  nodeinfo.Info
-	seeds []string
+	seeds []string // all their addresses
 
 	// Each called address is in one of these maps.
 	nodes  map[string]nodeinfo.Info
 	errors map[string]*nodeinfo.DialError
+
+	// unresolvedSince has the addresses whose names do not resolve, with the
+	// time of the first such survey.
+	unresolvedSince map[string]time.Time
 }
 
 // checkSetupLoop looks for mistakes until this node has heard of a leader.
@@ -41,11 +50,13 @@ func (m *Membership) checkSetupLoop() {
 		return
 	}
 
+	var s survey
 	for range wait.Ticks(m.ctx, updateInterval) {
 		if !m.isNew() {
 			return
 		}
-		m.mistake.Store(m.takeSurvey().findMistake())
+		s = m.takeSurvey(s)
+		m.mistake.Store(s.findMistake())
 	}
 }
 
@@ -62,12 +73,14 @@ func (m *Membership) currentMistake() *setupMistake {
 
 // takeSurvey calls the seeds and the nodes in gossip, which include this node.
 // Then it calls the addresses that the responses advertise.
-func (m *Membership) takeSurvey() survey {
+func (m *Membership) takeSurvey(previous survey) survey {
 	s := survey{
 		self:   m.Self(),
-		seeds:  m.options.Seeds,
+		seeds:  addressesOf(m.resolveSeeds()),
 		nodes:  map[string]nodeinfo.Info{},
 		errors: map[string]*nodeinfo.DialError{},
+
+		unresolvedSince: map[string]time.Time{},
 	}
 
 	targets := m.Alive()
@@ -76,6 +89,12 @@ func (m *Membership) takeSurvey() survey {
 	}
 	m.extendSurvey(s, targets)
 	m.extendSurvey(s, s.runningNodes())
+
+	for addr, err := range s.errors {
+		if err.Kind == nodeinfo.Unresolved {
+			s.unresolvedSince[addr] = cmp.Or(previous.unresolvedSince[addr], time.Now())
+		}
+	}
 	return s
 }
 
@@ -178,9 +197,9 @@ func (s survey) checkAddress(n nodeinfo.Info) *setupMistake {
 	switch {
 	case responds && found.ServerID != n.ServerID:
 		return &setupMistake{text + "it leads to " + found.ID, fix}
-	case err == nil:
+	case err == nil, s.mayGetRecord(n.Address):
 		return nil
-	case err.Kind != nodeinfo.Unreachable:
+	case err.Kind == nodeinfo.Dropped, err.Kind == nodeinfo.Rejected:
 		return &setupMistake{text + err.Text, fixInText}
 	case n.ServerID != s.self.ServerID:
 		return &setupMistake{text + err.Text, fix}
@@ -191,6 +210,17 @@ func (s survey) checkAddress(n nodeinfo.Info) *setupMistake {
 	default:
 		return nil
 	}
+}
+
+// mayGetRecord reports whether the name in an address may only be late. If the
+// nodes share a name, a node can appear there before its own name resolves.
+func (s survey) mayGetRecord(addr string) bool {
+	hasSharedName := slices.ContainsFunc(s.seeds, func(seed string) bool {
+		_, ip := nodeinfo.SplitVia(seed)
+		return ip.IsValid()
+	})
+	since, isUnresolved := s.unresolvedSince[addr]
+	return hasSharedName && isUnresolved && time.Since(since) < recordDelay
 }
 
 func (s survey) hasSeenWorkingCluster() bool {
@@ -214,18 +244,19 @@ func (s survey) findWrongExpect() *setupMistake {
 		values = append(values, fmt.Sprintf("%d on %s", n.Expect, n.ID))
 	}
 	disagree := slices.ContainsFunc(nodes, func(n nodeinfo.Info) bool { return n.Expect != 0 && n.Expect != highest })
-	allSeedsRespond := !slices.ContainsFunc(s.seeds, func(addr string) bool { return s.errors[addr] != nil })
+
+	// A seed that no node advertises may lead to further nodes later: a name
+	// gets more records, and a load balancer chooses another node.
+	knowsAllSeeds := !slices.ContainsFunc(s.seeds, func(addr string) bool { return s.nodes[addr].Address != addr })
 
 	const afterLoss = "; nodes that have lost the data of a cluster need a restore instead"
 	switch {
-	case allSeedsRespond && len(s.runningNodes()) == 1:
-		return nil // all seeds are this node, and the others have yet to call it
-	case allSeedsRespond && highest == 0:
+	case knowsAllSeeds && highest == 0:
 		return &setupMistake{
 			text: "none of the nodes " + strings.Join(ids, ", ") + " has a cluster, and none may form one",
 			fix:  "for a new cluster, set BootstrapExpect (--expect) on each node to the number of nodes" + afterLoss,
 		}
-	case disagree, allSeedsRespond && len(nodes) >= highest:
+	case disagree, knowsAllSeeds && len(nodes) >= highest:
 		return &setupMistake{
 			text: "BootstrapExpect is " + strings.Join(values, ", ") + ", so these nodes form no cluster",
 			fix:  "for a new cluster, give all its first nodes the same BootstrapExpect (--expect)" + afterLoss,

@@ -207,6 +207,8 @@ func (g *GossipTransport) dialNode(p tunnel.Purpose, a memberlist.Address, timeo
 	case seed: // accept any node at this address
 		node = ""
 		addr, _ = url.PathUnescape(addr) // SeedName has escaped it
+		// Behind a load balancer, the last node may have known no cluster.
+		g.tunnels.Disconnect(p, addr)
 	case !ok:
 		return nil, fmt.Errorf("gossip: address of node %q unknown", node)
 	default:

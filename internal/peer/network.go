@@ -16,6 +16,9 @@ package peer
 import (
 	"context"
 	"errors"
+	"net"
+	"net/netip"
+	"strings"
 
 	"go.uber.org/zap"
 
@@ -39,8 +42,22 @@ func NewNetwork(o tunnel.Options, audit *zap.Logger) *Network {
 	return &Network{Tunnels: tunnels, Calls: calls}
 }
 
+// LookupSeed returns the IP addresses of the host in an address. It returns none
+// if they are unknown, and a dial to the address then reports the reason.
+func (n *Network) LookupSeed(ctx context.Context, addr string) []netip.Addr {
+	lookup := n.Tunnels.Options().LookupHost
+	host, _, err := net.SplitHostPort(nodeinfo.HostPort(addr))
+	if lookup == nil || err != nil {
+		return nil
+	}
+	ips, _ := lookup(ctx, host)
+	return ips
+}
+
 // ProbeAnyCluster returns the description of the node at an address, also if it
-// belongs to another cluster with the same name.
+// belongs to another cluster with the same name. Each call opens a new
+// connection. If the address leads to this node, the error is a
+// [*nodeinfo.DialError] of the kind Loop.
 func (n *Network) ProbeAnyCluster(ctx context.Context, addr string) (nodeinfo.Info, error) {
 	options := n.Tunnels.Options()
 	// A node rejects a caller that has the node's own ID, and the other node
@@ -52,7 +69,11 @@ func (n *Network) ProbeAnyCluster(ctx context.Context, addr string) (nodeinfo.In
 
 	o := NewOperator(options, nil)
 	defer func() { _ = o.Close() }() // only read
-	return o.calls.Probe(ctx, "", addr)
+	info, err := o.calls.Probe(ctx, "", addr)
+	if err != nil && strings.Contains(err.Error(), nodeinfo.OwnAddress) {
+		err = &nodeinfo.DialError{Text: nodeinfo.OwnAddress, Kind: nodeinfo.Loop}
+	}
+	return info, err
 }
 
 // Identify returns the description of the node at an address. If this node

@@ -78,6 +78,18 @@ func (d *TCPDialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.dialFirst(ctx, ips, port)
 }
 
+// LookupHost returns the IP addresses from which [TCPDialer.Dial] would choose.
+func (d *TCPDialer) LookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
+	found, err := d.resolve(ctx, host)
+	var ips []netip.Addr
+	for _, a := range found {
+		if ip, ok := netip.AddrFromSlice(a.IP); ok {
+			ips = append(ips, ip.Unmap().WithZone(a.Zone))
+		}
+	}
+	return ips, err
+}
+
 // resolve returns the addresses of a host, in the order in which to dial them.
 // It always asks the DNS server, but uses the previous response if the new
 // response takes longer than lookupPatience or fails.

@@ -4,6 +4,8 @@
 package testknobs
 
 import (
+	"context"
+	"net/netip"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,10 @@ type Knobs struct {
 
 	// WallClock replaces the wall clock.
 	WallClock func() time.Time
+
+	// LookupHost replaces the DNS for the names of seeds, also beside
+	// Options.Dial.
+	LookupHost func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	// Level is the highest feature level of the node, which then acts as
 	// another version.

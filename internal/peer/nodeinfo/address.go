@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strconv"
@@ -72,6 +73,24 @@ func HostPort(address string) string {
 		return ""
 	}
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
+}
+
+// viaSeparator is part of no valid address.
+const viaSeparator = " via "
+
+// Via returns an address that leads to one IP address of the name in address,
+// such as "chat:8443 via 10.0.0.7". TLS and HTTP still use the name. Nodes dial
+// such addresses, but never advertise them.
+func Via(address string, ip netip.Addr) string { return address + viaSeparator + ip.String() }
+
+// SplitVia reverses [Via]. For other addresses, ip is the zero value.
+func SplitVia(address string) (withName string, ip netip.Addr) {
+	withName, text, _ := strings.Cut(address, viaSeparator)
+	ip, err := netip.ParseAddr(text)
+	if err != nil {
+		return address, netip.Addr{}
+	}
+	return withName, ip
 }
 
 // parseURL returns nil unless address is a valid URL of a handler.

@@ -18,6 +18,10 @@ const (
 	// shutting down.
 	Unreachable DialErrorKind = iota
 
+	// Unresolved means that the name in the address has no IP address. A new
+	// record may take some time to appear.
+	Unresolved
+
 	// Dropped means that a server has accepted the connection, and has then
 	// closed it or has responded with a gateway error. A proxy does so while its
 	// node is down. If the node runs, the setup is wrong.
@@ -30,3 +34,7 @@ const (
 	// Loop means that the address leads to the caller itself.
 	Loop
 )
+
+// OwnAddress is the text with which a node rejects its own call. gRPC keeps only
+// the text of a failed connection.
+const OwnAddress = "this is the node's own address"

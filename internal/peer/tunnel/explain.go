@@ -64,6 +64,8 @@ func explainSocketError(err error) connectError {
 		return connectError{nodeinfo.Unreachable, "connection refused", err}
 	case isTLSError(err):
 		return connectError{nodeinfo.Rejected, err.Error(), err}
+	case errors.As(err, new(*net.DNSError)):
+		return connectError{nodeinfo.Unresolved, err.Error(), err}
 	case errors.As(err, new(net.Error)):
 		return connectError{nodeinfo.Unreachable, err.Error(), err}
 	default:
@@ -107,6 +109,8 @@ func explainGRPCError(addr string, err error) error {
 			"if it is an HTTP server, use the URL of the node's handler, such as http://" + addr + "/chat/", err}
 	case errno.InText(err, syscall.ECONNREFUSED):
 		return connectError{nodeinfo.Unreachable, "connection refused", err}
+	case has("Error while dialing: ") && has("lookup "):
+		return connectError{nodeinfo.Unresolved, after("Error while dialing: "), err}
 	case has("Error while dialing: "):
 		return connectError{nodeinfo.Unreachable, after("Error while dialing: "), err}
 	}

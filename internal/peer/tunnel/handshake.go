@@ -57,7 +57,7 @@ func (e *Endpoint) clientHandshake(c *Conn) error {
 		From:      e.localID(c.local.Purpose),
 		To:        c.remote.Node,
 		Purpose:   string(c.local.Purpose),
-		Nonce:     slices.Concat(e.noncePrefix, newNonce()),
+		Nonce:     slices.Concat(e.options.noncePrefix, newNonce()),
 	})
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ var errNotInCluster = status.Error(codes.FailedPrecondition, "the two nodes are 
 
 // errLoop rejects a tunnel that a node has opened to itself, for example
 // because a seed is a second name for its own address.
-var errLoop = status.Error(codes.FailedPrecondition, "this is the node's own address")
+var errLoop = status.Error(codes.FailedPrecondition, nodeinfo.OwnAddress)
 
 // checkHello rejects hellos that are meant for another node or come from
 // another cluster. For raft, both nodes must have a cluster ID, because a raft
@@ -229,7 +229,7 @@ func (e *Endpoint) checkHello(hello *peerpb.Hello) error {
 	case hello.Name != e.options.Cluster:
 		return reject("node %q is in the cluster named %q, not %q; give all nodes the same ClusterName",
 			self, e.options.Cluster, hello.Name)
-	case bytes.HasPrefix(hello.Nonce, e.noncePrefix):
+	case bytes.HasPrefix(hello.Nonce, e.options.noncePrefix):
 		return errLoop
 	case caller == "" || caller == self:
 		return reject("node %q cannot accept a caller with the ID %q; give each node its own NodeID (--id)",

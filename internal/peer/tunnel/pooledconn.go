@@ -88,8 +88,10 @@ func (e *Endpoint) acquireConn(key poolKey) (*pooledConn, error) {
 // server or, if addr is a URL, through a WebSocket.
 func (e *Endpoint) newPooledConn(addr string) (pooled *pooledConn, err error) {
 	pooled = &pooledConn{users: 1}
+	withName, _ := nodeinfo.SplitVia(addr)
 	if !nodeinfo.IsURL(addr) {
-		pooled.conn, err = grpcdial.New(addr, connlimit.MarkAsNode(e.options.TLS), e.options.Dial, IdleTimeout)
+		dial := func(ctx context.Context, _ string) (net.Conn, error) { return e.dialNetwork(ctx, addr) }
+		pooled.conn, err = grpcdial.New(withName, connlimit.MarkAsNode(e.options.TLS), dial, IdleTimeout)
 		return pooled, err
 	}
 
@@ -102,16 +104,28 @@ func (e *Endpoint) newPooledConn(addr string) (pooled *pooledConn, err error) {
 		pooled.socketErr.Store(nil)
 		return conn, nil
 	}
-	pooled.conn, err = grpcdial.New(nodeinfo.HostPort(addr), nil, dial, IdleTimeout,
+	pooled.conn, err = grpcdial.New(nodeinfo.HostPort(withName), nil, dial, IdleTimeout,
 		grpc.WithTransportCredentials(socketCredentials{}))
 	return pooled, err
+}
+
+// dialNetwork opens the network connection for an address.
+func (e *Endpoint) dialNetwork(ctx context.Context, addr string) (net.Conn, error) {
+	withName, ip := nodeinfo.SplitVia(addr)
+	hostPort := nodeinfo.HostPort(withName)
+	if ip.IsValid() {
+		_, port, _ := net.SplitHostPort(hostPort) // without a port, the dial fails
+		hostPort = net.JoinHostPort(ip.String(), port)
+	}
+	return e.options.Dial(ctx, hostPort)
 }
 
 // explain returns the cause of an error with which no tunnel to addr has
 // opened.
 func (p *pooledConn) explain(addr string, err error) error {
 	if !nodeinfo.IsURL(addr) {
-		return explainGRPCError(addr, err)
+		withName, _ := nodeinfo.SplitVia(addr)
+		return explainGRPCError(withName, err)
 	}
 	if socketErr := p.socketErr.Load(); socketErr != nil && status.Code(err) == codes.Unavailable {
 		return *socketErr
@@ -130,6 +144,18 @@ func (e *Endpoint) releaseConn(pooled *pooledConn) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	pooled.users--
+}
+
+// Disconnect closes the connection of a purpose to addr, unless it has tunnels
+// or is not open. A load balancer chooses a node for each connection, so the
+// next tunnel may then reach another node.
+func (e *Endpoint) Disconnect(p Purpose, addr string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	key := poolKey{addr, p}
+	if pooled := e.pool[key]; pooled != nil && pooled.users == 0 && pooled.conn.GetState() == connectivity.Ready {
+		e.removeConnLocked(key)
+	}
 }
 
 // removeBrokenConns removes connections that have failed, so that the next call

@@ -28,7 +28,8 @@ const maxResponseSize = 32 << 10
 
 // dialSocket opens a WebSocket to the handler at a URL.
 func (e *Endpoint) dialSocket(ctx context.Context, addr string) (net.Conn, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeinfo.NormalizeAddress(addr)+socketPath, nil)
+	withName, _ := nodeinfo.SplitVia(addr)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, nodeinfo.NormalizeAddress(withName)+socketPath, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +41,7 @@ func (e *Endpoint) dialSocket(ctx context.Context, addr string) (net.Conn, error
 	token := e.keys.signHello([]byte(tokenText))
 	req.Header.Set(tokenHeader, base64.RawURLEncoding.EncodeToString(token))
 
-	conn, err := e.options.Dial(ctx, nodeinfo.HostPort(addr))
+	conn, err := e.dialNetwork(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

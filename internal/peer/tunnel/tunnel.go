@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -112,9 +113,18 @@ type Options struct {
 	// Dial opens a network connection to a host:port. nil uses TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
+	// LookupHost returns the IP addresses of a name. If Dial and LookupHost are
+	// nil, it uses the resolver of the system. Another Dial has no default,
+	// because only that function knows what its names mean.
+	LookupHost func(ctx context.Context, host string) ([]netip.Addr, error)
+
 	// Logger receives a line for a rejected tunnel. After the first three
 	// rejections, it receives at most one such line per minute.
 	Logger *zap.Logger
+
+	// noncePrefix is random, and lets a node recognize its own hellos. Those
+	// include the hellos of an endpoint that has copied [Endpoint.Options].
+	noncePrefix []byte
 }
 
 // Endpoint opens and accepts the tunnels of one node. It is safe for concurrent
@@ -123,7 +133,6 @@ type Endpoint struct {
 	peerpb.UnsafeTunnelServiceServer
 	options      Options
 	keys         keyring
-	noncePrefix  []byte    // random; lets the node recognize its own hellos
 	keyLog       io.Writer // receives the keys of TLS sessions; set only by tests
 	pending      pendingHandshakes
 	shutdowns    *httpshutdown.Watcher
@@ -155,15 +164,21 @@ var _ peerpb.TunnelServiceServer = (*Endpoint)(nil)
 // NewEndpoint returns the Endpoint of a node. It opens no connection.
 func NewEndpoint(o Options) *Endpoint {
 	o.ServerID = cmp.Or(o.ServerID, o.ID)
+	if o.noncePrefix == nil {
+		o.noncePrefix = newNonce()
+	}
 	if o.Dial == nil {
-		o.Dial = grpcdial.NewTCPDialer().Dial
+		dialer := grpcdial.NewTCPDialer()
+		o.Dial = dialer.Dial
+		if o.LookupHost == nil {
+			o.LookupHost = dialer.LookupHost
+		}
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Endpoint{
 		options:      o,
 		keys:         newKeyring(o),
-		noncePrefix:  newNonce(),
 		rejectionLog: rate.Sometimes{First: 3, Interval: time.Minute},
 		shutdowns:    httpshutdown.NewWatcher(context.Background()),
 		ctx:          ctx,
@@ -308,9 +323,10 @@ func (e *Endpoint) authenticateCaller(c *Conn) error {
 }
 
 // Dial opens a tunnel to the node at addr, and returns after the handshake.
-// node is the ID that the other node must have; if it is empty, any node is
-// accepted. ctx limits only the opening of the tunnel. The error wraps
-// [chaterr.ErrPeerRejected] if the other node rejects this node.
+// addr may come from nodeinfo.Via. node is the ID that the other node must
+// have; if it is empty, any node is accepted. ctx limits only the opening of
+// the tunnel. The error wraps [chaterr.ErrPeerRejected] if the other node
+// rejects this node.
 func (e *Endpoint) Dial(ctx context.Context, p Purpose, node, addr string) (*Conn, error) {
 	ctx, done := e.untilDisabled(ctx, p)
 	defer done()
