@@ -3,6 +3,8 @@ package diskfs
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -10,6 +12,8 @@ import (
 // can find an operation that hangs. The zero value is ready to use. Calls is
 // safe for concurrent use.
 type Calls struct {
+	spaceWaiters atomic.Int32 // operations that wait for free space
+
 	mu         sync.Mutex // guards the field below
 	inProgress map[*Call]bool
 }
@@ -68,7 +72,8 @@ func (w *Watchdog) Interval() time.Duration {
 	return min(max(w.Limit/8, time.Millisecond), 2*time.Second)
 }
 
-// Check returns an error that names the overdue operation, or nil.
+// Check returns an error that names the overdue operation, or nil. The error
+// wraps [syscall.ENOSPC] while an operation waits for free space.
 func (w *Watchdog) Check() error {
 	oldest := w.Calls.oldest()
 	if oldest != w.previous {
@@ -83,7 +88,12 @@ func (w *Watchdog) Check() error {
 	if oldest == nil || w.checks < 3 || time.Since(oldest.start) < w.Limit {
 		return nil
 	}
-	return fmt.Errorf("%s has waited for the disk for %v", oldest, time.Since(oldest.start).Round(time.Millisecond))
+
+	err := fmt.Errorf("%s has waited for the disk for %v", oldest, time.Since(oldest.start).Round(time.Millisecond))
+	if w.Calls.spaceWaiters.Load() > 0 {
+		return fmt.Errorf("%w: %w", err, syscall.ENOSPC)
+	}
+	return err
 }
 
 // String returns the operation and the file.

@@ -2,12 +2,13 @@ package diskfs
 
 import (
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
 // compactionScheduler allows one compaction at a time, as Pebble's own
-// scheduler does. It differs in three ways:
+// scheduler does. It differs in four ways:
 //
 //   - No compaction starts while Pebble opens. Open would wait until all
 //     compactions have ended, which takes seconds with a large state
@@ -15,7 +16,8 @@ import (
 //   - No compaction starts after a fault. Pebble would retry the failed
 //     compaction without backoff until it is closed (compaction.go,
 //     handleCompactFailure).
-//   - There is no timer, which would wake an idle node ten times a second.
+//   - No compaction starts for a while after one has found the disk full.
+//   - There is no ticker, which would wake an idle node ten times a second.
 type compactionScheduler struct {
 	db pebble.DBForCompaction // set by Register
 
@@ -26,6 +28,7 @@ type compactionScheduler struct {
 	stopped bool           // there was a fault, or Pebble is being closed
 	running bool           // a compaction runs
 	calls   sync.WaitGroup // calls to db
+	resume  *time.Timer    // ends a pause; nil if there is none
 }
 
 // start allows compactions.
@@ -41,6 +44,29 @@ func (s *compactionScheduler) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopped = true
+	if s.resume != nil {
+		s.resume.Stop()
+	}
+}
+
+// compactionPause is the time after a compaction that has found the disk full,
+// in which no compaction starts.
+const compactionPause = 30 * time.Second
+
+// pause allows no compaction for compactionPause.
+func (s *compactionScheduler) pause() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped || s.resume != nil {
+		return
+	}
+
+	s.resume = time.AfterFunc(compactionPause, func() {
+		s.mu.Lock()
+		s.resume = nil
+		s.mu.Unlock()
+		s.scheduleNext()
+	})
 }
 
 // Register implements [pebble.CompactionScheduler].
@@ -62,7 +88,7 @@ func (*compactionScheduler) UpdateGetAllowedWithoutPermission() {}
 func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.started || s.stopped || s.running {
+	if !s.started || s.stopped || s.running || s.resume != nil {
 		return false, nil
 	}
 	s.running = true

@@ -32,13 +32,19 @@ func OpenPebble(on FS, dir string, o *pebble.Options, log *zap.Logger, onFault f
 		scheduler.stop()
 		onFault(err)
 	}}
+	faults.onCancel = func() {
+		scheduler.pause()
+		log.Warn("a compaction has found the disk full, and is retried later; add disk space", zap.String("dir", dir))
+	}
 
 	o.FS = pebbleFS{on.FS, faults}
 	o.FormatMajorVersion = pebble.FormatValueSeparation
 	o.Experimental.CompactionScheduler = scheduler
 	o.Logger = zaplog.Pebble{L: log.Named("pebble"), Fatal: faults.add}
 	o.EventListener = &pebble.EventListener{
-		WALCreated: cmp.Or(o.EventListener, &pebble.EventListener{}).WALCreated,
+		WALCreated:      cmp.Or(o.EventListener, &pebble.EventListener{}).WALCreated,
+		WriteStallBegin: func(pebble.WriteStallBeginInfo) { faults.isStalled.Store(true) },
+		WriteStallEnd:   func() { faults.isStalled.Store(false) },
 		// A failed flush must be a fault. A database without a write-ahead log
 		// would otherwise accept writes until the memory is full.
 		BackgroundError: func(err error) { faults.add(fmt.Errorf("pebble in %s: %w", dir, err)) },

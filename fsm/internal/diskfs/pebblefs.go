@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -28,6 +29,9 @@ import (
 // calls near the end of Open: after an error there, another goroutine panics
 // (table_stats.go, with a closed file cache).
 //
+// A compaction that finds the disk full is no fault. pebbleFS cancels it, so
+// that Pebble deletes its tables, and repeats it later; see cancelable.
+//
 // pebbleFS also makes the name of a MANIFEST durable before Pebble creates the
 // marker file that points to it. Pebble syncs the directory only once for both
 // files. On a file system that does not keep the order of changes, a power loss
@@ -40,8 +44,11 @@ type pebbleFS struct {
 // faults handles the faults of a Pebble database. It is safe for concurrent
 // use.
 type faults struct {
-	report func(error) // must not block
-	first  atomic.Pointer[error]
+	report   func(error) // must not block
+	onCancel func()      // is called when a compaction is canceled
+	first    atomic.Pointer[error]
+
+	isStalled atomic.Bool // Pebble blocks writes until it has caught up
 
 	mu     sync.Mutex        // guards the field below
 	tables map[string]vfs.FS // tables in no MANIFEST yet, by name
@@ -96,18 +103,36 @@ func (f *faults) err() error {
 }
 
 // runWrite runs an operation that changes the disk, and reports its error.
-// After a fault it does nothing.
-func (f *faults) runWrite(op, name string, write func() error) {
+// After a fault it does nothing. It returns an error only to cancel a
+// compaction.
+func (f *faults) runWrite(op, name string, write func() error) error {
 	if f.err() != nil {
-		return
+		return nil
 	}
-	if err := write(); err != nil {
+
+	err := write()
+	if errors.Is(err, errCanceled) {
+		f.onCancel()
+		return pebble.ErrCancelledCompaction
+	}
+	if err != nil {
 		f.add(addFileName(err, op, name))
 	}
+	return nil
 }
 
+// compactionCategory is Pebble's category for the tables of a compaction
+// (compaction.go, getDiskWriteCategoryForCompaction).
+const compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
+
 func (fs pebbleFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	f := fs.openForWrite("create", name, func() (vfs.File, error) {
+	// If writes wait for the compaction, it must wait for the disk. Otherwise
+	// the node would hang without a disk operation that shows the cause.
+	if c == compactionCategory && !fs.faults.isStalled.Load() {
+		c = cancelable
+	}
+
+	f, err := fs.openForWrite("create", name, func() (vfs.File, error) {
 		f, err := fs.FS.Create(name, c)
 		if err == nil && strings.HasPrefix(filepath.Base(name), "MANIFEST-") {
 			if err = (FS{FS: fs.FS}).SyncDir(filepath.Dir(name)); err != nil {
@@ -116,6 +141,9 @@ func (fs pebbleFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 		}
 		return f, err
 	})
+	if err != nil {
+		return nil, err
+	}
 
 	if filepath.Ext(name) == ".sst" {
 		fs.faults.addTable(fs.FS, name)
@@ -132,25 +160,28 @@ func (fs pebbleFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.
 			return fs.FS.Create(to, c)
 		}
 		return f, err
-	}), nil
+	})
 }
 
 // openForWrite opens a file for writing. If that fails, it returns a file whose
-// content is discarded.
-func (fs pebbleFS) openForWrite(op, name string, open func() (vfs.File, error)) vfs.File {
+// content is discarded. Its error is that of runWrite.
+func (fs pebbleFS) openForWrite(op, name string, open func() (vfs.File, error)) (vfs.File, error) {
 	var f vfs.File
-	fs.faults.runWrite(op, name, func() error {
+	err := fs.faults.runWrite(op, name, func() error {
 		opened, err := open()
 		if err == nil {
 			f = opened
 		}
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
 
 	if f == nil {
 		f, _ = vfs.NewMem().Create("discarded", vfs.WriteCategoryUnspecified) // never fails
 	}
-	return &pebbleFile{f, name, fs.faults}
+	return &pebbleFile{f, name, fs.faults}, nil
 }
 
 func (fs pebbleFS) OpenDir(name string) (vfs.File, error) {
@@ -172,13 +203,11 @@ func (fs pebbleFS) List(dir string) ([]string, error) {
 }
 
 func (fs pebbleFS) MkdirAll(dir string, perm os.FileMode) error {
-	fs.faults.runWrite("make", dir, func() error { return fs.FS.MkdirAll(dir, perm) })
-	return nil
+	return fs.faults.runWrite("make", dir, func() error { return fs.FS.MkdirAll(dir, perm) })
 }
 
 func (fs pebbleFS) Rename(from, to string) error {
-	fs.faults.runWrite("rename", from, func() error { return fs.FS.Rename(from, to) })
-	return nil
+	return fs.faults.runWrite("rename", from, func() error { return fs.FS.Rename(from, to) })
 }
 
 // Link returns its error to Pebble, which then copies the file. The error is no
@@ -217,18 +246,24 @@ func (f *pebbleFile) Write(p []byte) (int, error) {
 	if strings.HasPrefix(filepath.Base(f.name), "MANIFEST-") {
 		f.faults.keepTables()
 	}
-	f.faults.runWrite("write", f.name, func() error {
+	err := f.faults.runWrite("write", f.name, func() error {
 		_, err := f.File.Write(p)
 		return err
 	})
+	if err != nil {
+		return 0, err
+	}
 	return len(p), nil
 }
 
 func (f *pebbleFile) WriteAt(p []byte, off int64) (int, error) {
-	f.faults.runWrite("write", f.name, func() error {
+	err := f.faults.runWrite("write", f.name, func() error {
 		_, err := f.File.WriteAt(p, off)
 		return err
 	})
+	if err != nil {
+		return 0, err
+	}
 	return len(p), nil
 }
 
@@ -242,21 +277,19 @@ func (f *pebbleFile) Preallocate(off, length int64) error {
 }
 
 func (f *pebbleFile) Sync() error {
-	f.faults.runWrite("sync", f.name, f.File.Sync)
-	return nil
+	return f.faults.runWrite("sync", f.name, f.File.Sync)
 }
 
 func (f *pebbleFile) SyncData() error {
-	f.faults.runWrite("sync", f.name, f.File.SyncData)
-	return nil
+	return f.faults.runWrite("sync", f.name, f.File.SyncData)
 }
 
-func (f *pebbleFile) SyncTo(length int64) (full bool, _ error) {
-	f.faults.runWrite("sync", f.name, func() (err error) {
+func (f *pebbleFile) SyncTo(length int64) (full bool, err error) {
+	err = f.faults.runWrite("sync", f.name, func() (err error) {
 		full, err = f.File.SyncTo(length)
 		return err
 	})
-	return full, nil
+	return full, err
 }
 
 // Close closes the file, even after a fault. It reports a failure as a fault.

@@ -21,7 +21,7 @@ import (
 //
 // A call that finds no free file descriptor is retried: see [AwaitDescriptor].
 // From OnFailure until the first failure, it waits without a limit, like a call
-// to a slow disk.
+// to a slow disk. During that time, so does a write that finds no free space.
 type Watched struct {
 	vfs.FS
 	Calls
@@ -55,9 +55,10 @@ func (w *Watched) Fail(err error) {
 // Unwrap returns the underlying file system, for [vfs.Root].
 func (w *Watched) Unwrap() vfs.FS { return w.FS }
 
+func (w *Watched) isRunning() bool { return w.onFailure.Load() != nil && w.firstFault.Load() == nil }
+
 func (w *Watched) mayAwaitDescriptor(waited time.Duration) bool {
-	isRunning := w.onFailure.Load() != nil && w.firstFault.Load() == nil
-	return isRunning || waited < descriptorTimeout
+	return w.isRunning() || waited < descriptorTimeout
 }
 
 // runRead runs an operation whose failure is no fault of the node, such as a
@@ -73,10 +74,17 @@ func (w *Watched) runRead(op, name string, f func() error) error {
 func (w *Watched) runWrite(op, name string, f func() error) error {
 	err := w.runRead(op, name, f)
 	// An existing or missing file is not a fault of the disk.
-	if err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {
+	isHarmless := errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errCanceled)
+	if err != nil && !isHarmless {
 		w.Fail(err)
 	}
 	return err
+}
+
+// runRetriedWrite is like runWrite, for an operation that can be retried while
+// the disk is full. c is the category of its file.
+func (w *Watched) runRetriedWrite(op, name string, c vfs.DiskWriteCategory, f func() error) error {
+	return w.runWrite(op, name, func() error { return w.awaitSpace(c, f) })
 }
 
 // addFileName adds the operation and the file to an error that does not contain
@@ -92,24 +100,26 @@ func addFileName(err error, op, file string) error {
 
 func (w *Watched) openFile(name string, open func() (vfs.File, error)) (f vfs.File, err error) {
 	err = w.runRead("open", name, func() error {
-		f, err = open()
-		return err
+		return w.awaitSpace(vfs.WriteCategoryUnspecified, func() error { // it may create or rename the file
+			f, err = open()
+			return err
+		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &watchedFile{f, w, name}, nil
+	return &watchedFile{f, w, name, vfs.WriteCategoryUnspecified}, nil
 }
 
 func (w *Watched) Create(name string, c vfs.DiskWriteCategory) (f vfs.File, err error) {
-	err = w.runWrite("create", name, func() error {
+	err = w.runRetriedWrite("create", name, c, func() error {
 		f, err = w.FS.Create(name, c)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &watchedFile{f, w, name}, nil
+	return &watchedFile{f, w, name, c}, nil
 }
 
 func (w *Watched) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -161,11 +171,11 @@ func (w *Watched) Remove(name string) error {
 }
 
 func (w *Watched) Rename(from, to string) error {
-	return w.runWrite("rename", from, func() error { return w.FS.Rename(from, to) })
+	return w.runRetriedWrite("rename", from, vfs.WriteCategoryUnspecified, func() error { return w.FS.Rename(from, to) })
 }
 
 func (w *Watched) MkdirAll(dir string, perm os.FileMode) error {
-	return w.runWrite("make", dir, func() error { return w.FS.MkdirAll(dir, perm) })
+	return w.runRetriedWrite("make", dir, vfs.WriteCategoryUnspecified, func() error { return w.FS.MkdirAll(dir, perm) })
 }
 
 func (w *Watched) List(dir string) (names []string, err error) {
@@ -187,8 +197,9 @@ func (w *Watched) Stat(name string) (i vfs.FileInfo, err error) {
 // watchedFile is a file of a Watched file system.
 type watchedFile struct {
 	vfs.File
-	w    *Watched
-	name string
+	w        *Watched
+	name     string
+	category vfs.DiskWriteCategory
 }
 
 func (f *watchedFile) Read(p []byte) (n int, err error) {
@@ -210,15 +221,16 @@ func (f *watchedFile) ReadAt(p []byte, off int64) (n int, err error) {
 }
 
 func (f *watchedFile) Write(p []byte) (n int, err error) {
-	err = f.w.runWrite("write", f.name, func() (err error) {
-		n, err = f.File.Write(p)
+	err = f.w.runRetriedWrite("write", f.name, f.category, func() error {
+		written, err := f.File.Write(p[n:])
+		n += written
 		return err
 	})
 	return n, err
 }
 
 func (f *watchedFile) WriteAt(p []byte, off int64) (n int, err error) {
-	err = f.w.runWrite("write", f.name, func() (err error) {
+	err = f.w.runRetriedWrite("write", f.name, f.category, func() (err error) {
 		n, err = f.File.WriteAt(p, off)
 		return err
 	})

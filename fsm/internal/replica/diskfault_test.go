@@ -90,6 +90,10 @@ var callNames = map[errorfs.OpKind]string{
 // file, it copies the file, and it takes another snapshot later.
 var reportedCalls = regexp.MustCompile(`^(create|rename|reuse|make directory|write|sync|close written|set) `)
 
+// retriedCalls matches the kinds of calls that a running node retries while its
+// disk is full.
+var retriedCalls = regexp.MustCompile(`^(create|rename|reuse|make directory|write) `)
+
 var (
 	snapshotNames = regexp.MustCompile(`snapshots/[-0-9a-f]+`)
 	numbers       = regexp.MustCompile(`[0-9]+`)
@@ -350,7 +354,12 @@ func TestDiskFault(t *testing.T) {
 	r := rand.New(rand.NewPCG(*diskFaultSeed, 8))
 	failed := 0
 	arm := func(d *faultyDisk, kind string, calls int) {
-		d.arm(kind, r.IntN(calls), []error{syscall.ENOSPC, syscall.EIO}[r.IntN(2)])
+		skip := r.IntN(calls)
+		err := []error{syscall.ENOSPC, syscall.EIO}[r.IntN(2)]
+		if retriedCalls.MatchString(kind) {
+			err = syscall.EIO
+		}
+		d.arm(kind, skip, err)
 	}
 
 	for range *diskFaults {

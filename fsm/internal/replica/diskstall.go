@@ -40,11 +40,17 @@ func (r *Replica) DiskFindings() []cluster.Finding {
 		return nil
 	}
 
+	path := r.options.Dir.Path()
+	advice := fmt.Sprintf("check the volume of %s, and whether the process has free file descriptors; "+
+		"the node continues by itself when the operation ends", path)
+	if diskfs.LacksSpace(stall) {
+		advice = fmt.Sprintf("enlarge the volume of %s, or free space there, but delete nothing in that directory; "+
+			"the node then continues by itself", path)
+	}
+
 	id := r.options.NodeID
-	return []cluster.Finding{finding.Critical(cluster.DiskHangs, id,
-		fmt.Sprintf("%s sends its clients away: %v", id, stall),
-		fmt.Sprintf("check the volume of %s, and whether the process has free file descriptors; "+
-			"the node continues by itself when the operation ends", r.options.Dir.Path()))}
+	text := fmt.Sprintf("%s sends its clients away: %v", id, stall)
+	return []cluster.Finding{finding.Critical(cluster.DiskHangs, id, text, advice)}
 }
 
 // watchDisk keeps DiskStall up to date until Close. It logs at once, because a

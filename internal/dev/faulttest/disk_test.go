@@ -133,7 +133,8 @@ func findNode(t *testing.T, members []*clusterNode, isLeader bool) *clusterNode 
 // TestDisk fills the disk of a leader while a client sends. With the build tag
 // long, it breaks the disk of a leader or follower in four ways. The node reports
 // the fault, its streams end, the other nodes continue, and all acknowledged
-// messages exist once. A node whose disk has only stalled continues afterwards.
+// messages exist once. A node whose disk has only stalled or was full continues
+// afterwards.
 func TestDisk(t *testing.T) {
 	type breakFunc = func(*testing.T, *volume) (repair func())
 	for name, breakVolume := range heavy.Choose(
@@ -167,8 +168,9 @@ func TestDisk(t *testing.T) {
 				repair := breakVolume(t, victim.volume)
 				defer repair()
 
+				waits := name == "stalled" || name == "full"
 				hasNoticed := func() bool {
-					if name == "stalled" {
+					if waits {
 						return slices.ContainsFunc(victim.Status().Findings, func(f cluster.Finding) bool { return f.Code == cluster.DiskHangs })
 					}
 					return wait.IsClosed(victim.Done())
@@ -191,7 +193,7 @@ func TestDisk(t *testing.T) {
 
 				// A stalled node accepts short streams, so a client without another node
 				// stays connected. TestRecovery_DiskStall checks the end of a stream.
-				if name != "stalled" {
+				if !waits {
 					select {
 					case <-disconnected:
 					case <-time.After(testTimeout):
@@ -213,7 +215,7 @@ func TestDisk(t *testing.T) {
 					t.Errorf("got %d messages, want the %d acknowledged ones", n, sent)
 				}
 
-				if name == "stalled" {
+				if waits {
 					repair()
 					assert.NoError(t, victim.Ready(ctx))
 				}
@@ -275,7 +277,8 @@ func subscribe(ctx context.Context, t *testing.T, addr, token string) (disconnec
 	return disconnected
 }
 
-// fillVolume writes a file until the volume is full.
+// fillVolume writes a file until the volume is full. The returned function
+// removes the file.
 func fillVolume(t *testing.T, v *volume) func() {
 	f, err := os.Create(filepath.Join(v.dir, "filler"))
 	assert.NoError(t, err)
@@ -285,7 +288,7 @@ func fillVolume(t *testing.T, v *volume) func() {
 		}
 	}
 	_ = f.Close() // fails on a full volume
-	return func() {}
+	return sync.OnceFunc(func() { assert.NoError(t, os.Remove(f.Name())) })
 }
 
 // remountReadOnly makes a volume read-only while it is in use, as ext4 does

@@ -22,6 +22,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
 
@@ -30,7 +31,8 @@ import (
 const nodeEnv = "CHAT_NODE"
 
 // runNode runs a node on the listener in file descriptor 3 until standard input
-// ends. It prints a line when the node is ready, and another one if it fails.
+// ends. It prints a line when the node is ready, when it waits for free
+// space, and when it fails.
 func runNode(args string) error {
 	id, rest, _ := strings.Cut(args, " ")
 	dir, addrs, _ := strings.Cut(rest, " ")
@@ -47,6 +49,7 @@ func runNode(args string) error {
 		BootstrapExpect: 3,
 		ClusterSecret:   bytes.Repeat([]byte("s"), 32),
 		MinFreeDisk:     -1,
+		DiskTimeout:     diskTimeout,
 		Limits:          chat.Limits{MessagesPerSecond: -1, MessageBytesPerSecond: -1, RoomsPerDay: -1},
 	})
 	if err != nil {
@@ -70,6 +73,16 @@ func runNode(args string) error {
 		<-n.Done()
 		fmt.Println("failed:", n.Err())
 	}()
+	go func() {
+		for range time.Tick(100 * time.Millisecond) {
+			for _, f := range n.Status().Findings {
+				if f.Code == cluster.DiskHangs && strings.Contains(f.Text, "no space left on device") {
+					fmt.Println("full:", f.Text)
+					return
+				}
+			}
+		}
+	}()
 
 	_, err = io.Copy(io.Discard, os.Stdin)
 	return err
@@ -80,6 +93,7 @@ type process struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	ready  chan struct{} // closed when the node is ready
+	full   chan string   // receives the finding of a node that waits for space
 	failed chan string   // receives the error of a failed node
 	output bytes.Buffer  // standard error
 }
@@ -89,6 +103,7 @@ func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *pro
 	p := &process{
 		cmd:    exec.Command(os.Args[0], "-test.run=^TestSmallDisks$"),
 		ready:  make(chan struct{}),
+		full:   make(chan string, 1),
 		failed: make(chan string, 1),
 	}
 	p.cmd.Env = append(os.Environ(), nodeEnv+"="+strings.Join(append([]string{id, dir}, addrs...), " "))
@@ -107,6 +122,8 @@ func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *pro
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			if failure, ok := strings.CutPrefix(lines.Text(), "failed: "); ok {
 				p.failed <- failure
+			} else if finding, ok := strings.CutPrefix(lines.Text(), "full: "); ok {
+				p.full <- finding
 			} else if lines.Text() == "ready" {
 				close(p.ready)
 			}
@@ -126,8 +143,9 @@ func (p *process) stop(t *testing.T) {
 }
 
 // TestSmallDisks fills the disks of three processes with messages. No process
-// ends or hangs, and each failed node names its disk. After a restart with free
-// space the cluster has all acknowledged messages and accepts new ones.
+// ends, each node that waits names its disk, and Close ends that wait. After a
+// restart with free space the cluster has all acknowledged messages and accepts
+// new ones.
 func TestSmallDisks(t *testing.T) {
 	heavy.Only(t) // TestDisk fills a disk, too
 	if args := os.Getenv(nodeEnv); args != "" {
@@ -182,18 +200,21 @@ func TestSmallDisks(t *testing.T) {
 	room := createUserAndRoom(ctx, t, c)
 
 	sendCtx, stop := context.WithCancel(ctx)
-	// returns when two nodes have failed, because the third one cannot
+	// returns when two nodes wait for space, because the third one cannot
 	// acknowledge messages alone
 	go func() {
 		defer stop()
 		for remaining := 2; remaining > 0; {
 			for i, n := range nodes {
 				select {
-				case failure := <-n.failed:
+				case finding := <-n.full:
 					remaining--
-					if !strings.Contains(failure, volumes[i].dir) || !strings.Contains(failure, "no space left on device") {
-						t.Errorf("node %d has failed: %s", i+1, failure)
+					if !strings.Contains(finding, volumes[i].dir) {
+						t.Errorf("node %d does not name its disk: %s", i+1, finding)
 					}
+				case failure := <-n.failed:
+					t.Errorf("node %d has failed: %s", i+1, failure)
+					return
 				case <-ctx.Done():
 					return
 				case <-time.After(time.Millisecond):
