@@ -134,6 +134,7 @@ func TestOptions_Faults(t *testing.T) {
 		"a heartbeat back in time": {func(o *Options) { o.Heartbeat = -time.Second }, "Heartbeat -1s"},
 		"an impatient disk":        {func(o *Options) { o.DiskTimeout = 99 * time.Millisecond }, "DiskTimeout 99ms: want 100ms or more"},
 		"an even number of voters": {func(o *Options) { o.MaxVoters = 4 }, "MaxVoters 4: want a positive odd number"},
+		"a zone with a space":      {func(o *Options) { o.Zone = "us east" }, `Zone "us east": want 1 to 64 letters`},
 		"less than no voters":      {func(o *Options) { o.MaxVoters = -3 }, "MaxVoters -3"},
 	} {
 		t.Run(name, func(t *testing.T) {

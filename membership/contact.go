@@ -5,15 +5,26 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
-// silentAfter is the number of unanswered calls in a row after which a server
-// counts as failed.
-const silentAfter = 3
+const (
+	// silentAfter is the number of unanswered calls in a row after which a
+	// server counts as failed.
+	silentAfter = 3
+
+	// downWait is how long contactServers waits for servers that are down. A
+	// call to a machine that has vanished takes callTimeout, and would delay
+	// each change of the servers.
+	downWait = 100 * time.Millisecond
+
+	// A server flaps after maxShortRuns runs in a row that were shorter than
+	// shortRun, until it has run for that long.
+	shortRun     = 5 * time.Minute
+	maxShortRuns = 3
+)
 
 // contact is what the leader knows about a server from its calls. The leader
 // calls every server once a second.
@@ -46,6 +57,45 @@ type contact struct {
 	// clockError is how far the wall clock of the server was ahead of the
 	// cluster time, at the last response.
 	clockError time.Duration
+
+	// A run of the server lasts from a response until the server drains or has
+	// failed. runStart is zero between two runs, and runEnd is the end of the
+	// last one. shortRuns counts those in a row that were shorter than shortRun.
+	runStart, runEnd time.Time
+	shortRuns        int
+
+	// next receives the contact after the running call. It is nil if no call
+	// runs.
+	next chan contact
+}
+
+// isDown reports whether the server has failed or has shut down.
+func (c contact) isDown() bool {
+	return c.unanswered >= silentAfter || (c.unanswered > 0 && c.info.Draining)
+}
+
+// flaps reports whether the server stops or fails again and again.
+func (c contact) flaps(now time.Time) bool {
+	hasRecovered := !c.runStart.IsZero() && now.Sub(c.runStart) >= shortRun
+	return c.shortRuns >= maxShortRuns && !hasRecovered
+}
+
+// recordRun notes, after a call, that a run of the server has begun or ended.
+func (c *contact) recordRun(now time.Time) {
+	hasEnded := c.info.Draining || c.unanswered >= silentAfter
+	switch {
+	case c.runStart.IsZero():
+		if c.unanswered == 0 && !hasEnded {
+			c.runStart = now
+		}
+	case hasEnded:
+		c.shortRuns++
+		if now.Sub(c.runStart) >= shortRun {
+			c.shortRuns = 0
+		}
+		c.runStart = time.Time{}
+		c.runEnd = now
+	}
 }
 
 // silence returns the time since the last response of a server that has failed.
@@ -58,27 +108,29 @@ func (c contact) silence(now time.Time) time.Duration {
 }
 
 // contactServers calls all servers concurrently, waits for the calls, and
-// replaces m.contacts with the results.
+// replaces m.contacts with the results. The call to a server that is down may
+// continue, and a later round takes its result.
 func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.progress.record(m.options.Raft.Applied())
 
 	previous := m.currentContacts()
-	results := make([]contact, len(servers))
-	var calls sync.WaitGroup
-	for i, s := range servers {
+	contacts := map[string]contact{}
+	for _, s := range servers {
 		c, known := previous[s.ServerID]
 		if !known {
-			c.lastResponse = time.Now()
+			c = newContact(s, previous == nil)
 		}
-		calls.Go(func() { results[i] = m.contactServer(s, c) })
+		if c.next == nil {
+			c.next = m.startCall(s, c)
+		}
+		contacts[s.ServerID] = c
 	}
-	calls.Wait()
 
-	contacts := map[string]contact{}
+	downDeadline := time.Now().Add(downWait)
 	places := map[string]string{}
-	for i, s := range servers {
-		contacts[s.ServerID] = results[i]
-		places[s.ServerID] = results[i].info.Place
+	for id, c := range contacts {
+		contacts[id] = c.awaitCall(downDeadline)
+		places[id] = contacts[id].info.Place
 	}
 	m.reportPlaces(places)
 
@@ -87,14 +139,54 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.contacts = contacts
 }
 
+// newContact returns the contact of a server before the first call.
+//
+// A new leader cannot know why a standby is down. It assumes a graceful stop
+// until the standby responds, because that is what platforms do all day.
+func newContact(s nodeinfo.Server, isNewLeader bool) contact {
+	now := time.Now()
+	return contact{
+		info:         nodeinfo.Info{Draining: isNewLeader && !s.Voter},
+		lastResponse: now,
+		runEnd:       now,
+	}
+}
+
+// startCall calls a server in the background. The result is [contact.next].
+func (m *Membership) startCall(s nodeinfo.Server, c contact) chan contact {
+	next := make(chan contact, 1)
+	target := m.target
+	m.goroutines.Go(func() {
+		c = m.contactServer(s, c, target)
+		c.recordRun(time.Now())
+		next <- c
+	})
+	return next
+}
+
+// awaitCall returns the contact after the running call. If the server is down,
+// and the call has not ended by the deadline, it returns c.
+func (c contact) awaitCall(downDeadline time.Time) contact {
+	if !c.isDown() || len(c.next) > 0 {
+		return <-c.next
+	}
+	select {
+	case next := <-c.next:
+		return next
+	case <-time.After(time.Until(downDeadline)):
+		return c
+	}
+}
+
 func (m *Membership) reportPlaces(places map[string]string) {
 	if m.options.Places != nil {
 		m.options.Places(places)
 	}
 }
 
-// contactServer calls a server and returns the new state of the contact.
-func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
+// contactServer calls a server and returns the new state of the contact. The
+// server keeps up if it has applied the log up to target.
+func (m *Membership) contactServer(s nodeinfo.Server, c contact, target uint64) contact {
 	info, works := m.checkServer(m.ctx, s)
 	if !works {
 		c.unanswered++
@@ -111,7 +203,7 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact) contact {
 	c.lags = m.progress.lag(info.Applied) > 0
 
 	switch {
-	case info.Applied >= m.target:
+	case info.Applied >= target:
 		c.behindSince = time.Time{}
 		if c.caughtUpSince.IsZero() {
 			c.caughtUpSince = c.lastResponse
@@ -210,4 +302,5 @@ func (m *Membership) forgetContacts() {
 	defer m.mu.Unlock()
 	m.contacts = nil
 	m.waitsFor = nil
+	m.mayStop = nil
 }

@@ -30,7 +30,9 @@ func (*joiningNode) Clock() (wall, now time.Time) { return time.Now(), time.Now(
 func (*joiningNode) Formed() bool    { return true }
 func (*joiningNode) Leading() bool   { return false }
 func (*joiningNode) Applied() uint64 { return 0 }
-func (*joiningNode) Leader() string  { return "b" }
+
+func (*joiningNode) LastIndex() uint64 { return 0 }
+func (*joiningNode) Leader() string    { return "b" }
 
 func (n *joiningNode) Servers() ([]nodeinfo.Server, uint64, error) {
 	if !n.hasSnapshot.Load() {

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -42,40 +41,11 @@ func (m *Membership) probeLeaderLoop() {
 			m.leaderLink.forgetLeader()
 		}
 
-		missing := m.findMissingVoters()
+		result := m.callVoters()
 		m.mu.Lock()
-		m.missing = missing
+		m.rollCall = result
 		m.mu.Unlock()
 	}
-}
-
-// findMissingVoters calls all voters while no leader is known, and returns the
-// server IDs of the voters that do not respond. Gossip cannot replace these
-// calls: it is slow to notice the failure of several nodes, and its pings do
-// not show that a node has another data directory.
-func (m *Membership) findMissingVoters() (missing []string) {
-	if m.options.Raft.Leader() != "" {
-		return nil
-	}
-
-	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for _, s := range servers {
-		if !s.Voter {
-			continue
-		}
-		calls.Go(func() {
-			s.Address, _ = m.options.AddressBook.serverAddr(s.ID)
-			if info, err := m.probeServer(m.ctx, s); err != nil || info.ServerID != s.ServerID {
-				mu.Lock()
-				defer mu.Unlock()
-				missing = append(missing, s.ServerID)
-			}
-		})
-	}
-	calls.Wait()
-	return missing
 }
 
 // transferIfUnreachable transfers the leadership to another voter if a quorum

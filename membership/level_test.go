@@ -29,6 +29,7 @@ func (l *fakeServers) Formed() bool                 { return true }
 func (l *fakeServers) Leading() bool                { return true }
 func (l *fakeServers) Leader() string               { return "a" }
 func (l *fakeServers) Applied() uint64              { return 1 }
+func (l *fakeServers) LastIndex() uint64            { return 1 }
 func (l *fakeServers) Clock() (wall, now time.Time) { return wall, now }
 func (l *fakeServers) RaiseLevel(_ context.Context, to uint32) error {
 	l.level = to

@@ -22,10 +22,11 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 		return
 	}
 
-	leaving, err := m.findLeaving(servers)
 	// A new leader may not have applied yet the command with which an operator
-	// has kept these servers.
-	if len(leaving) > 0 {
+	// has kept a server, nor committed the demotion of a draining server.
+	leaving, err := m.findLeaving(servers)
+	isDraining := func(s serverState) bool { return s.Draining && s.Answers }
+	if len(leaving) > 0 || slices.ContainsFunc(m.serverStates(servers, nil), isDraining) {
 		leaving, err = m.confirmLeaving(m.ctx, servers)
 	}
 	if err != nil {
@@ -37,9 +38,13 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	next, waitsFor, ok := planChange(states, m.options.Self.ServerID, m.maxVoters())
 	m.mu.Lock()
 	m.waitsFor = waitsFor
+	m.mayStop = findMayStop(states)
 	m.mu.Unlock()
 	if !ok {
 		return
+	}
+	if next.kind == transferLeadership && m.isDraining.Load() {
+		return // package drain does that, when the bots and sinks have finished
 	}
 
 	after, _ := next.apply(states, m.options.Self.ServerID)
@@ -93,6 +98,10 @@ func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (
 			ReadReplica: c.info.ReadReplica,
 			Ready:       keepsUp && (s.Voter || isFitToVote),
 			LowDisk:     c.info.LowDisk,
+			Draining:    c.info.Draining,
+			DrainingFor: now.Sub(c.runEnd),
+			Flaps:       c.flaps(now),
+			Zone:        c.info.Zone,
 		})
 	}
 	return states

@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +21,7 @@ func checkChange(t *testing.T, c serverChange, leader string) {
 	s := c.server
 	switch c.kind {
 	case addVoter:
-		if s.Voter || !s.Ready || !s.isEligible() {
+		if s.Voter || !s.Ready || !s.mayVote() || s.Draining {
 			t.Errorf("%+v became a voter", s)
 		}
 	case demoteVoter:
@@ -51,7 +53,7 @@ func toleratedIf(servers []serverState, answers func(serverState) bool) int {
 
 // checkPlan carries out all changes of planChange. They must end, never cost
 // the quorum, and never tolerate fewer failures than both the first and the
-// last configuration. If all servers respond, all requested changes are made.
+// last configuration. checkResult has the goal of the changes.
 func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int) {
 	t.Helper()
 	before := servers
@@ -71,7 +73,7 @@ func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int
 			break
 		}
 		changes = append(changes, fmt.Sprint(c.kind, " ", c.server.ServerID))
-		if len(changes) > 7 {
+		if len(changes) > 12 {
 			t.Fatalf("%+v, leader %s: the changes do not end: %v", before, leader, changes)
 		}
 		checkChange(t, c, leader)
@@ -90,49 +92,122 @@ func checkPlan(t *testing.T, servers []serverState, leader string, maxVoters int
 		}
 	}
 
-	missing := slices.ContainsFunc(before, func(s serverState) bool { return !s.Ready })
-	if missing || !slices.ContainsFunc(before, serverState.isEligible) {
-		return
-	}
-	voters := 0
-	for _, s := range servers {
-		if s.Voter {
-			voters++
-		}
-		if s.Leaving || (s.Voter && s.ReadReplica) {
-			t.Fatalf("%+v, leader %s, at most %d voters: after the changes %v, there is %+v", before, leader, maxVoters, changes, s)
-		}
-	}
-	if voters != neededVoters(servers, maxVoters) {
-		t.Fatalf("%+v, leader %s, at most %d voters: after the changes %v, there are %d voters", before, leader, maxVoters, changes, voters)
+	if wrong := checkResult(before, servers, maxVoters); wrong != "" {
+		t.Fatalf("%+v, leader %s, at most %d voters: after the changes %v, %s", before, leader, maxVoters, changes, wrong)
 	}
 }
 
-// TestPlanChange_AllClusters checks every cluster that has a quorum, with up to
-// four servers and in the full form with five.
+// checkResult returns what is wrong with the servers after the last change, or
+// "". It expects nothing while a server that stays is not ready.
+func checkResult(before, after []serverState, maxVoters int) string {
+	staying := filterServers(after, serverState.stays)
+	voters := filterServers(after, func(s serverState) bool { return s.Voter })
+	isNotReady := func(s serverState) bool { return !s.Ready }
+	allWork := !slices.ContainsFunc(before, func(s serverState) bool { return !s.Ready || s.Draining })
+
+	switch {
+	case len(staying) == 0 || slices.ContainsFunc(staying, isNotReady):
+		return ""
+	case len(staying) == 2 && maxVoters > 1 && countServers(voters, serverState.stays) <= len(voters)/2:
+		return "the two servers that stay are no quorum"
+	case len(staying) < 3 && !allWork:
+		return ""
+	case slices.ContainsFunc(after, func(s serverState) bool { return s.Leaving }):
+		return "a server is still leaving"
+	case countServers(voters, serverState.stays) < len(voters):
+		return "a server that does not stay votes"
+	case len(findMayStop(after)) != countServers(after, func(s serverState) bool { return s.Draining && s.Answers }):
+		return "a draining server may not stop"
+	}
+
+	candidates := filterServers(staying, func(s serverState) bool { return s.Voter || !s.Flaps })
+	counted := max(len(candidates), min(len(staying), 3))
+	if want := min([]int{0, 1, 2, 3, 3, 5}[min(counted, 5)], maxVoters); len(voters) != want {
+		return fmt.Sprintf("there are %d voters, want %d", len(voters), want)
+	}
+	if fewer := largestZone(voters) - 1; seats(candidates, fewer) >= len(voters) && fewer > 0 {
+		return fmt.Sprintf("a zone has more than %d voters", fewer)
+	}
+	return ""
+}
+
+// zoneSizes returns the number of servers in each zone.
+func zoneSizes(servers []serverState) map[string]int {
+	sizes := map[string]int{}
+	for _, s := range servers {
+		sizes[cmp.Or(s.Zone, "only "+s.ServerID)]++
+	}
+	return sizes
+}
+
+func largestZone(servers []serverState) int {
+	return slices.Max(slices.Collect(maps.Values(zoneSizes(servers))))
+}
+
+// seats returns how many of the servers can vote if no zone has more than
+// perZone voters.
+func seats(servers []serverState, perZone int) (n int) {
+	for _, size := range zoneSizes(servers) {
+		n += min(size, perZone)
+	}
+	return n
+}
+
+// TestPlanChange_AllClusters checks every cluster that has a quorum and consists
+// of certain kinds of servers. The fewer the kinds, the larger the clusters.
 func TestPlanChange_AllClusters(t *testing.T) {
 	heavy.OrRace(t)
 	const answers = -1
-	var kinds []serverState
+	var operators, platforms, zones []serverState
 	for _, voter := range []bool{true, false} {
 		for _, silence := range []time.Duration{answers, 0, time.Second, time.Hour, forgetAfter} {
-			for _, leaving := range []bool{false, true} {
-				for _, replica := range []bool{false, true} {
-					kinds = append(kinds, serverState{
-						Server:      nodeinfo.Server{Voter: voter},
-						Answers:     silence == answers,
-						Silence:     max(silence, 0),
-						Ready:       silence == answers,
-						Leaving:     leaving,
-						ReadReplica: replica,
-					})
-				}
+			s := serverState{
+				Server:  nodeinfo.Server{Voter: voter},
+				Answers: silence == answers,
+				Silence: max(silence, 0),
+				Ready:   silence == answers,
 			}
+			with := func(change func(*serverState)) serverState {
+				changed := s
+				change(&changed)
+				return changed
+			}
+
+			operators = append(operators, s,
+				with(func(s *serverState) { s.Leaving = true }),
+				with(func(s *serverState) { s.ReadReplica = true }),
+				with(func(s *serverState) { s.Leaving, s.ReadReplica = true, true }))
+			if silence != forgetAfter {
+				platforms = append(platforms, s)
+			}
+			if silence <= time.Second {
+				platforms = append(platforms, with(func(s *serverState) { s.Draining = true }))
+			}
+			if silence != answers {
+				continue
+			}
+
+			notReady := with(func(s *serverState) { s.Ready = false })
+			draining := with(func(s *serverState) { s.Draining = true })
+			operators = append(operators, notReady, draining)
+			platforms = append(platforms, notReady, with(func(s *serverState) { s.Flaps = true }))
+			zones = append(zones, s)
+			for _, zone := range []string{"x", "y", "z"} {
+				zones = append(zones, with(func(s *serverState) { s.Zone = zone }))
+			}
+			draining.Zone = "x"
+			zones = append(zones, draining)
 		}
 	}
-	// not ready
-	kinds = append(kinds, serverState{Answers: true}, serverState{Server: nodeinfo.Server{Voter: true}, Answers: true})
 
+	t.Run("operators", func(t *testing.T) { checkAllClusters(t, operators, heavy.Choose(4, 5)) })
+	t.Run("platforms", func(t *testing.T) { checkAllClusters(t, platforms, heavy.Choose(5, 7)) })
+	t.Run("zones", func(t *testing.T) { checkAllClusters(t, zones, heavy.Choose(6, 9)) })
+}
+
+// checkAllClusters calls checkPlan for each cluster with up to size servers of
+// these kinds, under each leader.
+func checkAllClusters(t *testing.T, kinds []serverState, size int) {
 	count := 0
 	var extend func(servers []serverState, next int)
 	extend = func(servers []serverState, next int) {
@@ -146,7 +221,7 @@ func TestPlanChange_AllClusters(t *testing.T) {
 				}
 			}
 		}
-		if len(servers) == heavy.Choose(4, 5) {
+		if len(servers) == size {
 			return
 		}
 		for k := next; k < len(kinds); k++ {

@@ -186,6 +186,7 @@ func NewServer(o Options) *Server {
 		Machine:    m,
 		Membership: o.Membership,
 		Tunnels:    o.Peers.Tunnels,
+		Logger:     o.Logger.Named("drain"),
 	})
 	o.Peers.Tunnels.OnServerShutdown(drainer.Reverse)
 

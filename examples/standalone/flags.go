@@ -25,7 +25,7 @@ type flags struct {
 	secretFile, configFile          string
 	origins, proxies, metrics, push string
 	port, expect                    int
-	bucket                          string
+	bucket, zone                    string
 	heartbeat, backupWindow         time.Duration
 	leave, readReplica, restore     bool
 	verbose, stopWithStdin          bool
@@ -159,6 +159,8 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 
 	s.BoolVar(&f.leave, "leave", false, "when the node is stopped, remove it from its cluster for good")
 	s.BoolVar(&f.readReplica, "read-replica", false, "never become a voter, but have all data and serve clients")
+	s.StringVar(&f.zone, "zone", "", "the `name` of the node's availability zone, such as eu-west-1a; "+
+		"the cluster spreads its voters over the zones")
 	f.tls.AddFlags(s)
 	f.backend.addFlags(s)
 	s.BoolVar(&f.verbose, "verbose", false, "log also informational messages")

@@ -20,6 +20,7 @@ func (f flags) nodeOptions() (o chat.Options, err error) {
 		NodeID:          f.id,
 		DataDir:         cmp.Or(f.dataDir, filepath.Join("data", f.id)),
 		ReadReplica:     f.readReplica,
+		Zone:            f.zone,
 		Heartbeat:       f.heartbeat,
 		PublicDirectory: true, // users can list all accounts and public rooms
 	}

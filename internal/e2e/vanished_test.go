@@ -38,6 +38,8 @@ func TestVanished_Close(t *testing.T) {
 			defer events.Close()
 			must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
 
+			// One call of the leader must show that no replica can take the vote.
+			expectWithin(t, 4*time.Second, func() { must.Do(n.Drain(t.Context())) })
 			expectWithin(t, 500*time.Millisecond, func() { must.Do(n.Close()) })
 			n.Kill() // stops its server
 			n.Restart()

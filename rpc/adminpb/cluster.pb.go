@@ -454,8 +454,14 @@ type Server struct {
 	// The time of the server's last response. Unset if the node knows of no
 	// response.
 	LastResponseTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_response_time,json=lastResponseTime,proto3" json:"last_response_time,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The failure domain of the server. Empty if it has none, or if the node does
+	// not know it.
+	Zone string `protobuf:"bytes,8,opt,name=zone,proto3" json:"zone,omitempty"`
+	// Whether the server is a non-voter that has shut down gracefully. Only the
+	// leader knows it.
+	Stopped       bool `protobuf:"varint,9,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Server) Reset() {
@@ -535,6 +541,20 @@ func (x *Server) GetLastResponseTime() *timestamppb.Timestamp {
 		return x.LastResponseTime
 	}
 	return nil
+}
+
+func (x *Server) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Server) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
 }
 
 // Finding is a problem of the cluster that needs an operator.
@@ -1224,7 +1244,7 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"base_bytes\x18\x04 \x01(\x03R\tbaseBytes\x12\x1f\n" +
 	"\vstate_bytes\x18\x05 \x01(\x03R\n" +
 	"stateBytes\x12@\n" +
-	"\x0eread_back_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\freadBackTime\"\xf1\x01\n" +
+	"\x0eread_back_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\freadBackTime\"\x9f\x02\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x121\n" +
@@ -1232,7 +1252,9 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05alive\x18\x04 \x01(\bR\x05alive\x12\x18\n" +
 	"\aleaving\x18\x05 \x01(\bR\aleaving\x12\x10\n" +
 	"\x03lag\x18\x06 \x01(\x04R\x03lag\x12H\n" +
-	"\x12last_response_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x10lastResponseTime\"x\n" +
+	"\x12last_response_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x10lastResponseTime\x12\x12\n" +
+	"\x04zone\x18\b \x01(\tR\x04zone\x12\x18\n" +
+	"\astopped\x18\t \x01(\bR\astopped\"x\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1a\n" +

@@ -36,6 +36,8 @@ spec:
       enableServiceLinks: false # the Service chat would set CHAT_PORT to a URL
       securityContext:
         {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+      topologySpreadConstraints: # evenly over the zones, if the machines have any
+        - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: chat}}}
       affinity: # never two nodes on one machine
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -54,6 +56,7 @@ spec:
           env:
             - {name: CHAT_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: CHAT_HOST, value: $(CHAT_ID).chat-nodes}
+            - {name: CHAT_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}} # empty before 1.35
             - {name: CHAT_SECRET_FILE, value: /secret/cluster}
             - {name: CHAT_ORIGINS, value: http://chat:8443} # add the origin of your Ingress, such as https://chat.example
             # - {name: CHAT_PROXIES, value: 10.0.0.0/24} # the addresses of your Ingress

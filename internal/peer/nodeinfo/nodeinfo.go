@@ -56,6 +56,16 @@ type Info struct {
 	// ReadReplica is true if the node must not become a voter.
 	ReadReplica bool `json:"-"`
 
+	// Zone is the failure domain of the node, or empty.
+	Zone string `json:"-"`
+
+	// Draining is true if the node is shutting down.
+	Draining bool `json:"-"`
+
+	// MayStop has, on the leader, the server IDs of the draining nodes that need
+	// not wait for a handover of their vote any longer.
+	MayStop []string `json:"-"`
+
 	// MaxVoters is the largest number of voters that the node's options allow.
 	MaxVoters int `json:"-"`
 
@@ -85,6 +95,12 @@ type Info struct {
 
 	// Servers is the number of servers in the node's raft configuration.
 	Servers int `json:"-"`
+
+	// Voters are the server IDs of the voters among them.
+	Voters []string `json:"-"`
+
+	// LastIndex is the index of the last log entry that the node has stored.
+	LastIndex uint64 `json:"-"`
 
 	// Backup is what the node knows about the continuous backup.
 	Backup Backup `json:"-"`

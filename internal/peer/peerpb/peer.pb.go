@@ -1177,7 +1177,18 @@ type Node struct {
 	// has measured it. Otherwise 0.
 	LeaderTimeMs int64 `protobuf:"varint,19,opt,name=leader_time_ms,json=leaderTimeMs,proto3" json:"leader_time_ms,omitempty"`
 	// True if the node has failed, or while its disk hangs.
-	Faulty        bool `protobuf:"varint,20,opt,name=faulty,proto3" json:"faulty,omitempty"`
+	Faulty bool `protobuf:"varint,20,opt,name=faulty,proto3" json:"faulty,omitempty"`
+	// The failure domain of the node; may be empty.
+	Zone string `protobuf:"bytes,21,opt,name=zone,proto3" json:"zone,omitempty"`
+	// True if the node is shutting down.
+	Draining bool `protobuf:"varint,22,opt,name=draining,proto3" json:"draining,omitempty"`
+	// On the leader, the server IDs of the draining nodes that need not wait for
+	// a handover of their vote any longer.
+	MayStop []string `protobuf:"bytes,23,rep,name=may_stop,json=mayStop,proto3" json:"may_stop,omitempty"`
+	// The server IDs of the voters in the node's raft configuration.
+	Voters []string `protobuf:"bytes,24,rep,name=voters,proto3" json:"voters,omitempty"`
+	// The index of the last log entry that the node has stored.
+	LastIndex     uint64 `protobuf:"varint,25,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,6 +1361,41 @@ func (x *Node) GetFaulty() bool {
 		return x.Faulty
 	}
 	return false
+}
+
+func (x *Node) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Node) GetDraining() bool {
+	if x != nil {
+		return x.Draining
+	}
+	return false
+}
+
+func (x *Node) GetMayStop() []string {
+	if x != nil {
+		return x.MayStop
+	}
+	return nil
+}
+
+func (x *Node) GetVoters() []string {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *Node) GetLastIndex() uint64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
 }
 
 // BackupProgress is what a node knows about the continuous backup. Most fields
@@ -1729,7 +1775,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
 	"\rProbeResponse\x12*\n" +
-	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\xdf\x04\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\xe1\x05\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1754,7 +1800,13 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\x06backup\x18\x11 \x01(\v2 .raftchat.peer.v1.BackupProgressR\x06backup\x12\x14\n" +
 	"\x05place\x18\x12 \x01(\tR\x05place\x12$\n" +
 	"\x0eleader_time_ms\x18\x13 \x01(\x03R\fleaderTimeMs\x12\x16\n" +
-	"\x06faulty\x18\x14 \x01(\bR\x06faulty\"\xd8\x02\n" +
+	"\x06faulty\x18\x14 \x01(\bR\x06faulty\x12\x12\n" +
+	"\x04zone\x18\x15 \x01(\tR\x04zone\x12\x1a\n" +
+	"\bdraining\x18\x16 \x01(\bR\bdraining\x12\x19\n" +
+	"\bmay_stop\x18\x17 \x03(\tR\amayStop\x12\x16\n" +
+	"\x06voters\x18\x18 \x03(\tR\x06voters\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x19 \x01(\x04R\tlastIndex\"\xd8\x02\n" +
 	"\x0eBackupProgress\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +

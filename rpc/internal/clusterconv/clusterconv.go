@@ -44,6 +44,8 @@ func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
 			Alive:   v.Alive,
 			Leaving: v.Leaving,
 			Lag:     v.Lag,
+			Zone:    v.Zone,
+			Stopped: v.Stopped,
 		}
 		if !v.LastResponse.IsZero() {
 			server.LastResponseTime = timestamppb.New(v.LastResponse)
@@ -95,6 +97,8 @@ func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
 			Alive:   v.Alive,
 			Leaving: v.Leaving,
 			Lag:     v.Lag,
+			Zone:    v.Zone,
+			Stopped: v.Stopped,
 		}
 		if v.LastResponseTime != nil {
 			server.LastResponse = v.LastResponseTime.AsTime().Local()

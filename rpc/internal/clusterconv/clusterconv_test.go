@@ -35,6 +35,8 @@ func TestStatus_RoundTrip(t *testing.T) {
 		Alive:        true,
 		LastResponse: time.Unix(9, 8),
 		Lag:          7,
+		Zone:         "a",
+		Stopped:      true,
 	}
 	finding := cluster.Finding{Code: cluster.LowDisk, Node: "n2", Critical: true, Text: "text", Fix: "fix"}
 	want := cluster.Status{

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.uber.org/zap"
+
 	"example.com/chat/fsm"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
@@ -37,7 +39,8 @@ const (
 	// callTimeout is how long a step waits for the calls that it could fail.
 	callTimeout = time.Second
 
-	// transferTimeout limits the leadership transfer in Close.
+	// transferTimeout limits the transfer of the leadership and the vote in
+	// Close.
 	transferTimeout = 2 * time.Second
 
 	// stepDownInterval is the pause between two attempts of a drained leader to
@@ -56,16 +59,18 @@ type Options struct {
 	Machine    *fsm.Machine
 	Membership *membership.Membership
 	Tunnels    *tunnel.Endpoint
+	Logger     *zap.Logger
 }
 
 // Drainer drains one node. It is safe for concurrent use. Its goroutines are
 // Tunnels.Reverse and stepDownLoop.
 type Drainer struct {
-	options      Options
-	reverseOnce  sync.Once
-	started      atomic.Bool
-	done         chan struct{} // closed when the first call of Drain returns
-	transferring chan struct{} // one slot; held by TransferLeadership
+	options        Options
+	reverseOnce    sync.Once
+	started        atomic.Bool
+	isHandoverOver atomic.Bool   // set when it has succeeded or was given up
+	done           chan struct{} // closed when the first call of Drain returns
+	transferring   chan struct{} // one slot; held by TransferLeadership
 
 	ctx        context.Context // canceled by Close and Abort
 	cancel     context.CancelFunc
@@ -79,9 +84,9 @@ func New(o Options) *Drainer {
 	return d
 }
 
-// Drain sends the users away, hands the leader's work over, and releases the
-// application's servers. The node continues as a follower. Later calls wait for
-// the first call or for the end of ctx, and return nil.
+// Drain sends the users away, hands the leader's work and the vote over, and
+// releases the application's servers. The node continues as a follower. Later
+// calls wait for the first call or for the end of ctx, and return nil.
 func (d *Drainer) Drain(ctx context.Context) error {
 	// A context that is already canceled is usually the one whose end has begun
 	// the shutdown, and so says nothing about the time that is left.
@@ -106,11 +111,13 @@ func (d *Drainer) Drain(ctx context.Context) error {
 	forUsers, cancelUsers := context.WithTimeout(ctx, userTimeout)
 	defer cancelUsers()
 	d.Reverse() // early, because the application may have closed its listener
+	o.Membership.AnnounceDrain()
 
 	d.FinishWork(ctx)
 	waitUntil(forCalls, usersGone)
 	err := d.TransferLeadership(ctx)
 	d.goroutines.Go(d.stepDownLoop)
+	d.awaitHandover(ctx)
 	o.Tunnels.StopAccepting()
 	waitUntil(forUsers, usersGone)
 
@@ -118,6 +125,28 @@ func (d *Drainer) Drain(ctx context.Context) error {
 		return fmt.Errorf("chat: drain: %w", err)
 	}
 	return nil
+}
+
+// awaitHandover waits until the node can stop without taking a vote with it
+// that another server could have. A handover that fails is no error of the
+// shutdown: the leader replaces the voter afterwards, if it has a quorum.
+func (d *Drainer) awaitHandover(ctx context.Context) {
+	o := d.options
+	if d.isHandoverOver.Load() || o.Machine.Replica.Err() != nil {
+		return
+	}
+
+	err := o.Membership.AwaitHandover(ctx)
+	if ctx.Err() != nil {
+		return // Close tries again
+	}
+	d.isHandoverOver.Store(true)
+
+	// Without a leader, the other nodes have probably stopped, too.
+	if err != nil && !errors.Is(err, chaterr.ErrNoLeader) {
+		o.Logger.Warn("this node stops without a handover of its vote; start it again unless the others have a leader",
+			zap.Error(err))
+	}
 }
 
 // Reverse keeps the node reachable without a listener, until Close.
@@ -232,7 +261,11 @@ func (d *Drainer) Close() (err error) {
 		_ = run(ctx)
 	}
 	step(closeTimeout, d.Drain)
-	step(transferTimeout, d.TransferLeadership) // if Drain has run out of time
+	step(transferTimeout, func(ctx context.Context) error { // if Drain has run out of time
+		err := d.TransferLeadership(ctx)
+		d.awaitHandover(ctx)
+		return err
+	})
 	step(callTimeout, o.Service.Drain)
 
 	if !isAborted {

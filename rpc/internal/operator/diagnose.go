@@ -97,6 +97,10 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 		examined = append(slices.Clone(servers), nodeinfo.Server{ID: o.NodeID})
 	}
 	s.Findings = collectFindings(ctx, s.Findings, examined, r.diagnoseServer)
+	s.Findings = slices.DeleteFunc(s.Findings, func(f cluster.Finding) bool {
+		hasStopped := func(v cluster.Server) bool { return v.ID == f.Node && v.Stopped }
+		return f.Code == cluster.DeadServer && slices.ContainsFunc(s.Servers, hasStopped)
+	})
 
 	var silentVoters []string
 	for i, server := range s.Servers {

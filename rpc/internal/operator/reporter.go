@@ -183,6 +183,8 @@ func toServer(s membership.ServerStatus) cluster.Server {
 		Alive:        s.Alive,
 		LastResponse: s.LastResponse,
 		Lag:          s.Lag,
+		Zone:         s.Zone,
+		Stopped:      s.Stopped,
 	}
 }
 

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -98,6 +100,29 @@ func TestStatus_NoLeader(t *testing.T) {
 			strings.Contains(got, "do not respond") {
 			t.Errorf("%s: got %v, want %q\n%s", code, err, want, got)
 		}
+	}
+}
+
+// TestStatus_Zones: the status names the zones whose loss would end the quorum.
+func TestStatus_Zones(t *testing.T) {
+	for zones, want := range map[string]string{
+		"a b c": "survives the loss of any one zone\n",
+		"a a b": "does not survive the loss of zone a\n",
+		"a b":   "does not survive the loss of zone a or b\n",
+	} {
+		s := cluster.Status{Leader: "n1", Servers: []cluster.Server{{ID: "n9", Role: cluster.Standby, Stopped: true}}}
+		for zone := range strings.FieldsSeq(zones) {
+			s.Voters++
+			id := fmt.Sprint("n", s.Voters)
+			s.Servers = append(s.Servers, cluster.Server{ID: id, Role: cluster.Voter, Alive: true, Zone: zone})
+		}
+
+		var out strings.Builder
+		assert.NoError(t, (&call{out: &out, flags: flags{set: newNodeFlags()}}).printStatus(s))
+		assert.Contains(t, out.String(), want)
+		assert.Contains(t, out.String(), "n1    -        a     leader")
+		assert.Contains(t, out.String(), "standby, stopped")
+		assert.NotContains(t, out.String(), "is lost", "a stopped standby is no emergency")
 	}
 }
 

@@ -29,7 +29,7 @@ var (
 
 // findEmergencies returns the emergencies that can be the cause of a status.
 func findEmergencies(s cluster.Status) []emergency {
-	isMissing := func(v cluster.Server) bool { return !v.Alive && !v.Leaving }
+	isMissing := func(v cluster.Server) bool { return !v.Alive && !v.Leaving && !v.Stopped }
 	switch {
 	case hasFinding(s.Findings, cluster.SplitBrain), hasFinding(s.Findings, cluster.ClusterReplaced):
 		return nil // the data may be in another cluster

@@ -23,6 +23,7 @@ type statusObject struct {
 	PendingLevel      uint32          `json:"pending_level,omitzero"`
 	Leader            string          `json:"leader"` // empty if there is none
 	FailuresTolerated int             `json:"failures_tolerated"`
+	CriticalZones     []string        `json:"critical_zones,omitempty"`
 	Servers           []serverObject  `json:"servers"`
 	Findings          []findingObject `json:"findings"`
 	Backup            backupObject    `json:"backup,omitzero"`
@@ -47,6 +48,8 @@ type serverObject struct {
 	Alive        bool      `json:"alive"`
 	LastResponse time.Time `json:"last_response,omitzero"`
 	Lag          uint64    `json:"lag"`
+	Zone         string    `json:"zone,omitempty"`
+	Stopped      bool      `json:"stopped,omitzero"`
 }
 
 // findingObject is a finding in the output with --json.
@@ -65,7 +68,17 @@ func toServerObjects(s cluster.Status) (objects []serverObject) {
 		if v.ID == s.Leader {
 			role = cluster.Leader.String()
 		}
-		objects = append(objects, serverObject{v.ID, v.Address, role, v.Leaving, v.Alive, v.LastResponse, v.Lag})
+		objects = append(objects, serverObject{
+			ID:           v.ID,
+			Address:      v.Address,
+			Role:         role,
+			Leaving:      v.Leaving,
+			Alive:        v.Alive,
+			LastResponse: v.LastResponse,
+			Lag:          v.Lag,
+			Zone:         v.Zone,
+			Stopped:      v.Stopped,
+		})
 	}
 	slices.SortFunc(objects, func(a, b serverObject) int { return cmp.Compare(a.ID, b.ID) })
 	return objects
@@ -82,6 +95,8 @@ func listMembers(ctx context.Context, c *call) error {
 		state := "unreachable"
 		if v.Alive {
 			state = "alive"
+		} else if v.Stopped {
+			state = "stopped"
 		}
 		if v.Leaving {
 			state += " leaving"
@@ -128,6 +143,7 @@ func toStatusObject(s cluster.Status) statusObject {
 		PendingLevel:      s.PendingLevel,
 		Leader:            s.Leader,
 		FailuresTolerated: s.FailuresTolerated,
+		CriticalZones:     s.CriticalZones(),
 		Servers:           toServerObjects(s),
 		Findings:          []findingObject{},
 		Backup: backupObject{
@@ -152,6 +168,9 @@ func (c *call) printStatus(s cluster.Status) error {
 	fmt.Fprintf(&b, "cluster %s, feature level %d, leader %s\n",
 		cmp.Or(s.ClusterID, "unknown"), s.Level, cmp.Or(s.Leader, "unknown"))
 	fmt.Fprintf(&b, "the cluster %s\n", DescribeTolerance(s.FailuresTolerated))
+	if hasZones(s) && hasLeader { // only the leader knows the zones
+		fmt.Fprintln(&b, describeZoneLoss(s.CriticalZones()))
+	}
 	if s.PendingLevel > 0 {
 		fmt.Fprintf(&b, "feature level %d is pending: you can roll back until a new feature is used, "+
 			"or until you run raise-level %[1]d\n", s.PendingLevel)
@@ -163,23 +182,7 @@ func (c *call) printStatus(s cluster.Status) error {
 		fmt.Fprintf(&b, "%s responds, but is not ready: %s\n", s.NodeID, cmp.Or(s.Detail, "it cannot call the leader"))
 	}
 
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for i, v := range toServerObjects(s) {
-		if i == 0 {
-			_, _ = fmt.Fprintln(w, "node\taddress\trole\tlast response\tlag")
-		}
-		role := v.Role
-		lag := "-"
-		if v.Leaving {
-			role += ", leaving"
-		}
-		if v.Alive && hasLeader {
-			lag = strconv.FormatUint(v.Lag, 10)
-		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", v.ID, cmp.Or(v.Address, "-"), role, describeLastResponse(v), lag)
-	}
-	_ = w.Flush() // a strings.Builder never fails
-
+	writeServers(&b, s)
 	for _, f := range s.Findings {
 		fmt.Fprintln(&b, describeFinding(f))
 	}
@@ -202,6 +205,48 @@ func (c *call) printStatus(s cluster.Status) error {
 
 	_, err := io.WriteString(c.out, b.String())
 	return err
+}
+
+// writeServers writes the table of the servers, if there are any.
+func writeServers(b *strings.Builder, s cluster.Status) {
+	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	writeRow := func(id, address, zone, role, lastResponse, lag string) {
+		if hasZones(s) {
+			address += "\t" + zone
+		}
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", id, address, role, lastResponse, lag)
+	}
+
+	for i, v := range toServerObjects(s) {
+		if i == 0 {
+			writeRow("node", "address", "zone", "role", "last response", "lag")
+		}
+		role := v.Role
+		if v.Stopped {
+			role += ", stopped"
+		}
+		if v.Leaving {
+			role += ", leaving"
+		}
+		lag := "-"
+		if v.Alive && s.Leader != "" {
+			lag = strconv.FormatUint(v.Lag, 10)
+		}
+		writeRow(v.ID, cmp.Or(v.Address, "-"), cmp.Or(v.Zone, "-"), role, describeLastResponse(v), lag)
+	}
+	_ = w.Flush() // a strings.Builder never fails
+}
+
+func hasZones(s cluster.Status) bool {
+	return slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return v.Zone != "" })
+}
+
+// describeZoneLoss returns one line about [cluster.Status.CriticalZones].
+func describeZoneLoss(critical []string) string {
+	if len(critical) == 0 {
+		return "the cluster survives the loss of any one zone"
+	}
+	return "the cluster does not survive the loss of zone " + strings.Join(critical, " or ")
 }
 
 // describeBackup returns one line about the continuous backup.

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-LRKGO4F2.js";
-export * from "./ui/index-SQWJ6MER.js";
+import "./ui/chunk-MD3E6VRW.js";
+export * from "./ui/index-3RQPX6OY.js";

@@ -49,14 +49,16 @@ const renderFinding = ({ code, nodeId, critical, text, fix }: Finding) =>
     ${when(fix, html`<small>${t("adminNextStep", { text: fix })}</small>`)}
   </div></li>`;
 
-function renderServer({ id, address, role, alive, leaving, lag }: Server, leaderId: string) {
+function renderServer({ id, address, role, alive, stopped, leaving, lag, zone }: Server, leaderId: string) {
   const tags = [
     when(id === leaderId, tag(t("adminLeader"))),
-    when(!alive, tag(t("adminUnresponsive"), "bad")),
+    when(stopped, tag(t("adminStopped"))),
+    when(!alive && !stopped, tag(t("adminUnresponsive"), "bad")),
     when(leaving, tag(t("adminLeaving"), "warn")),
   ];
   const roleKey = serverRoles[role];
-  return row(id, tags, [roleKey && t(roleKey), address, lag ? t("adminNodeLag", { count: lag }) : ""]);
+  const behind = lag && !stopped ? t("adminNodeLag", { count: lag }) : "";
+  return row(id, tags, [roleKey && t(roleKey), address, zone, behind]);
 }
 
 const renderSinks = (sinks: Sink[]) =>

@@ -157,6 +157,7 @@ export const admin = {
   adminSinks: "Sinks",
   adminSinkSkips: "skips events after {duration}",
   adminStandby: "standby",
+  adminStopped: "stopped",
   adminTolerates: {
     one: "The cluster has a leader. It tolerates the failure of {count} voter.",
     other: "The cluster has a leader. It tolerates the failure of {count} voters.",

@@ -1,0 +1,228 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/membership/cluster"
+	"example.com/chat/rpc/chattest"
+)
+
+// voterIDs returns the voters as the leader knows them, such as "n1 n2 n3".
+func voterIDs(c *chattest.Cluster) string {
+	var ids []string
+	for _, s := range c.Leader().Status().Servers {
+		if s.Role == cluster.Voter {
+			ids = append(ids, s.ID)
+		}
+	}
+	slices.Sort(ids)
+	return strings.Join(ids, " ")
+}
+
+func untilVoters(c *chattest.Cluster, want string) {
+	c.Until("the voters are "+want, func() bool { return voterIDs(c) == want })
+}
+
+// closeTogether closes nodes without a call of Drain.
+func closeTogether(nodes ...*chattest.Node) {
+	var closes sync.WaitGroup
+	for _, n := range nodes {
+		closes.Go(func() { must.Do(n.Close()) })
+	}
+	closes.Wait()
+	for _, n := range nodes {
+		n.Stop()
+	}
+}
+
+// stopAfterDrain stops a node, whose Drain may take up to limit.
+func stopAfterDrain(t *testing.T, n *chattest.Node, limit time.Duration) {
+	t.Helper()
+	expectWithin(t, limit, func() { must.Do(n.Drain(t.Context())) })
+	n.Stop()
+}
+
+// TestHandover_Shrink scales from five nodes to three, one of them the leader,
+// and then restarts the rest. It expects no failed send, no slow stop and no
+// warning, although the machines of the two nodes have vanished.
+func TestHandover_Shrink(t *testing.T) {
+	heavy.OrRace(t)
+	core, logs := observer.New(zap.WarnLevel)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5, withLogger(core))
+		must.Do(c.Leader().Admin().TransferLeadership(t.Context(), "n5"))
+		messages := startTraffic(t, c)
+
+		expectWithin(t, 2*time.Second, func() { closeTogether(c.Nodes[3:]...) })
+		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+		c.Isolate(c.Nodes[3])
+		c.Isolate(c.Nodes[4])
+
+		for _, n := range c.Nodes[:3] {
+			stopAfterDrain(t, n, 6*time.Second)
+			n.Restart()
+			must.Do(n.Ready(t.Context()))
+		}
+		messages.finish()
+		assert.True(t, messages.longestGap < time.Second, "no receipt for %v", messages.longestGap)
+
+		time.Sleep(90 * time.Second)
+		diagnosis := must.Get(c.Nodes[0].Admin().Diagnose(t.Context()))
+		assert.Zero(t, diagnosis.Findings)
+		assert.Equal(t, 1, diagnosis.FailuresTolerated)
+		for _, s := range diagnosis.Servers {
+			assert.Equal(t, s.ID > "n3", s.Stopped, "%+v", s)
+		}
+		assert.Zero(t, formatLogs(t, logs))
+	})
+}
+
+// TestHandover_ThreeVoters: a node of a cluster of three keeps its vote, and does
+// not wait for a read replica to take it.
+func TestHandover_ThreeVoters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		follower := c.Others(c.Leader())[0]
+		stopAfterDrain(t, follower, 100*time.Millisecond)
+
+		follower.Restart()
+		c.Add(func(o *chat.Options) { o.ReadReplica = true })
+		c.WaitStable()
+		stopAfterDrain(t, follower, 1500*time.Millisecond)
+		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+	})
+}
+
+// TestHandover_Successors replaces two machines that fail one after the other by
+// nodes with new names. The dead servers must not count.
+func TestHandover_Successors(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		for _, n := range c.Nodes[:2] {
+			n.Kill()
+			c.Add(nil)
+			time.Sleep(90 * time.Second)
+		}
+		assert.Equal(t, "n3 n4 n5", voterIDs(c))
+
+		c.Add(nil)
+		c.WaitStable()
+		assert.NoError(t, c.Nodes[2].Leave(within(t, time.Minute)))
+		c.Nodes[2].Stop()
+		assert.Equal(t, "n4 n5 n6", voterIDs(c))
+	})
+}
+
+// TestHandover_Deadline ends a Drain before the standby may vote. Drain must keep
+// its deadline, and Close finishes the handover.
+func TestHandover_Deadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		must.Do(c.Leader().Admin().TransferLeadership(t.Context(), "n1"))
+		c.Add(nil)
+		c.WaitStable()
+
+		n := c.Nodes[2]
+		expectWithin(t, 1600*time.Millisecond, func() {
+			assert.IsError(t, n.Drain(within(t, 1500*time.Millisecond)), context.DeadlineExceeded)
+		})
+		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+
+		closeTogether(n)
+		assert.Equal(t, "n1 n2 n4", voterIDs(c))
+	})
+}
+
+// TestHandover_RestartLoop restarts one of five nodes again and again. The votes
+// must come to rest, and the node gets its vote back when the loop has ended.
+func TestHandover_RestartLoop(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5)
+		n := c.Others(c.Leader())[0]
+		for i := range 6 {
+			n.Stop()
+			n.Restart()
+			time.Sleep(10 * time.Second)
+			assert.Equal(t, i < 2, c.Leader().Status().Voters == 5, "restart %d: %s", i+1, voterIDs(c))
+		}
+
+		untilVoters(c, "n1 n2 n3 n4 n5")
+	})
+}
+
+// TestHandover_NamesMissingVoters stops seven nodes one by one, and starts those
+// first that have stopped first. Each of them has outdated voters, of which most
+// may respond, and must nevertheless name the nodes for which it waits.
+func TestHandover_NamesMissingVoters(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5)
+		c.Add(nil)
+		c.Add(nil)
+		c.WaitStable()
+		for _, n := range c.Nodes {
+			n.Stop()
+		}
+
+		for _, n := range c.Nodes[:4] {
+			n.Restart()
+		}
+		time.Sleep(10 * time.Second)
+		for _, n := range c.Nodes[:4] {
+			findings := fmt.Sprint(n.Status().Findings)
+			assert.Contains(t, findings, "0 of 3 voters respond", n.Name)
+			for _, missing := range c.Nodes[4:] {
+				assert.Contains(t, findings, missing.Name, n.Name)
+			}
+		}
+
+		c.Nodes[4].Restart()
+		c.Nodes[6].Restart()
+		c.WaitStable()
+	})
+}
+
+// TestZones loses one of three zones for longer than a minute. After its return,
+// the cluster must survive the loss of each zone again.
+func TestZones(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Zone = "a" }))
+		criticalZones := func() []string { return must.Get(c.Leader().Admin().Status(t.Context())).CriticalZones() }
+		isSpread := func() bool { return c.Leader().Status().Voters == 5 && criticalZones() == nil }
+		time.Sleep(2 * time.Second)
+		assert.Equal(t, []string{"a"}, criticalZones())
+
+		for _, zone := range []string{"b", "b", "c", "c"} {
+			c.Add(func(o *chat.Options) { o.Zone = zone })
+		}
+		c.Until("the voters are spread", isSpread)
+
+		for _, n := range c.Nodes[5:] {
+			n.Kill()
+		}
+		untilVoters(c, "n1 n2 n3 n4 n5")
+		assert.Equal(t, []string{"a"}, criticalZones())
+
+		for _, n := range c.Nodes[5:] {
+			n.Restart()
+		}
+		c.Until("the voters are spread again", isSpread)
+	})
+}
