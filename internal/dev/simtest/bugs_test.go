@@ -33,6 +33,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	// Either of these two checks alone keeps the quorum.
 	unchecked := append(edit("membership/serverchange.go", isSafe, "case !hasSuccessor:"),
 		edit("membership/reconcile.go", "if responding > len(voters)/2 {", "if responding >= 0 {")...)
+	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= steadyRetryDelay {", "if false {"),
+		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
 	for name, tt := range map[string]struct {
 		edits               []mutant.Edit
 		schedule, violation string
@@ -45,6 +47,9 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a node misses a sleep":                               {edit("fsm/internal/replica/clock/measure.go", "<= maxSleep", "<= 0"), "recoveries", "has the time"},
 		"a slow disk stops a node":                            {edit("fsm/internal/replica/diskstall.go", isStall, isStall+" r.abandonDisk(stall)"), "recoveries", "has failed"},
 		"a restart brings the past back":                      {edit("rpc/internal/handler/call_freshness.go", "freshness == CaughtUp", "true"), "recoveries", "after its restart"},
+		"a node takes its vote with it":                       {edit("membership/serverchange.go", "case !s.mayVote() || s.Draining:", "case !s.mayVote():"), "fleets", "has taken its vote"},
+		"the voters ignore the zones":                         {edit("membership/serverchange.go", `isBeside := s.Zone != ""`, `isBeside := s.Zone == ""`), "fleets", "not spread"},
+		"a client alternates between silent nodes":            {alternates, "fleets", "a send of the user"},
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
 	} {
 		t.Run(name, func(t *testing.T) {

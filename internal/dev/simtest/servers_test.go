@@ -28,10 +28,11 @@ func (s *simulation) wrongServers(leader cluster.Status) string {
 	}
 
 	want := neededVoters(s.members)
-	if len(leader.Servers) != len(s.members) || leader.Voters != want || leader.FailuresTolerated != (want-1)/2 {
+	hasOthers := len(leader.Servers) != len(s.members) && !s.isUnattended
+	if hasOthers || leader.Voters != want || leader.FailuresTolerated != (want-1)/2 {
 		return fmt.Sprintf("%d failures are tolerated, and the servers are %s", leader.FailuresTolerated, describeServers(leader))
 	}
-	return ""
+	return s.wrongSpread(leader)
 }
 
 // neededVoters returns how many of the members must be voters.
@@ -50,6 +51,9 @@ func describeServers(status cluster.Status) string {
 	var texts []string
 	for _, v := range status.Servers {
 		text := v.ID + " " + v.Role.String()
+		if v.Zone != "" {
+			text += " in " + v.Zone
+		}
 		if v.Leaving {
 			text += " leaving"
 		}

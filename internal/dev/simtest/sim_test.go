@@ -3,9 +3,9 @@
 // Package simtest runs clusters of whole nodes through random schedules, in
 // fake time. The network fails, disks stall and fail, machines sleep or
 // crash, and operators add, remove and replace nodes, change their addresses
-// and lose their disks. Meanwhile clients use all nodes, and all nodes together
-// must have one history. Package rafttest runs many more schedules on raft
-// alone.
+// and lose their disks. A platform adds and stops nodes without any operator.
+// Meanwhile clients use all nodes, and all nodes together must have one history.
+// Package rafttest runs many more schedules on raft alone.
 //
 // A schedule follows from its seed, except for the order in which Go runs
 // goroutines. This repeats one of them, with its steps:
@@ -64,12 +64,17 @@ type simulation struct {
 	// stable
 	lost  int
 	hosts int // hosts that nodes have moved to
+
+	// These fields are for runFleets.
+	isUnattended bool // no operator runs a command
+	zoned        int  // nodes that have received a zone
+	user         *user
 }
 
 // singleNode stands for one node that no other node joins.
 const singleNode = 0
 
-// schedules are what TestSimulation runs. Each of those after the first four
+// schedules are what TestSimulation runs. Each of those after the first five
 // repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
@@ -82,6 +87,7 @@ var schedules = []struct {
 	{"faults", []int{1, 3, 5}, (*simulation).runFaults},
 	{"operators", []int{1, 3, 5}, (*simulation).runOperators},
 	{"recoveries", []int{singleNode, 3, singleNode, 3, 5}, (*simulation).runRecoveries},
+	{"fleets", []int{3}, (*simulation).runFleets},
 	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
@@ -97,7 +103,7 @@ var schedules = []struct {
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		n := *seeds
-		if i > 3 {
+		if i > 4 {
 			n = (n + 4) / 5
 		}
 
@@ -112,8 +118,7 @@ func TestSimulation(t *testing.T) {
 
 					defer limitRealTime(t.Name()).Stop()
 					bootstrapNodes := schedule.bootstrapNodes[seed%uint64(len(schedule.bootstrapNodes))]
-					withBackup := schedule.name == "backups"
-					synctest.Test(t, func(t *testing.T) { simulate(t, seed, bootstrapNodes, withBackup, schedule.run) })
+					synctest.Test(t, func(t *testing.T) { simulate(t, seed, bootstrapNodes, schedule.name, schedule.run) })
 				})
 			}
 		})
@@ -126,7 +131,7 @@ func TestSimulation(t *testing.T) {
 const firstMessages = 150
 
 // simulate runs a schedule on a new cluster.
-func simulate(t *testing.T, seed uint64, bootstrapNodes int, withBackup bool, schedule func(*simulation)) {
+func simulate(t *testing.T, seed uint64, bootstrapNodes int, name string, schedule func(*simulation)) {
 	s := &simulation{
 		t:       t,
 		rng:     rand.New(rand.NewPCG(seed, 0)),
@@ -134,12 +139,14 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, withBackup bool, sc
 		removed: map[*chattest.Node]bool{},
 		retired: map[*chattest.Node]bool{},
 		stalls:  map[*chattest.Node]func(){},
+
+		isUnattended: name == "fleets",
 	}
 	s.load = newLoad(s.history, seed)
 	if seed%4 < 2 {
 		s.logBytes = 8 << 10 // a node that was away needs a snapshot
 	}
-	if withBackup {
+	if name == "backups" {
 		s.bucket = buckettest.NewMemory()
 	}
 
@@ -180,6 +187,7 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, withBackup bool, sc
 func (s *simulation) configure(o *chat.Options) {
 	s.setBackup(o)
 	s.addFirewall(o)
+	s.setZone(o)
 	o.Test.LogBytes = s.logBytes
 	o.Test.WallClock = s.wallClock
 }
@@ -265,7 +273,7 @@ func (s *simulation) settle() {
 	acked := s.history.acknowledgements()
 	for i, missing := 0, "?"; missing != ""; time.Sleep(50 * time.Millisecond) {
 		i++
-		if i%100 == 0 {
+		if i%100 == 0 && !s.isUnattended {
 			s.correctServers()
 		}
 		missing = s.missing()

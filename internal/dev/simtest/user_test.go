@@ -1,0 +1,119 @@
+//go:build heavy || long || race
+
+package simtest
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+const (
+	// userHost is the user's machine on the simulated network.
+	userHost = "user"
+
+	// maxPause limits one send of the user. Each silent node that the client
+	// tries costs two seconds.
+	maxPause = 20 * time.Second
+)
+
+// user chats through an ordinary client, which knows only the first nodes, and
+// finds the others by itself. No send may fail, and its subscription must
+// receive each message once and in order.
+type user struct {
+	sim    *simulation
+	client *client.Client
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+	turn   chan struct{} // one slot; held during a send or a pause
+
+	sent     int64 // guarded by turn
+	received atomic.Int64
+}
+
+func newUser(s *simulation) *user {
+	ctx, cancel := context.WithCancel(context.Background())
+	u := &user{sim: s, cancel: cancel, turn: make(chan struct{}, 1)}
+
+	dialer := client.WithDialer(s.Dialer(userHost + ".sim:8443"))
+	u.client = must.Get(client.Dial(ctx, s.addresses()[1:], dialer))
+	must.Get(u.client.Register(ctx, "bob", chattest.Password))
+	must.Get(u.client.Login(ctx, "bob", chattest.Password))
+
+	events := must.Get(u.client.Subscribe(ctx, client.SubscribeOptions{}))
+	u.work.Go(func() { u.receive(ctx, events) })
+	u.work.Go(func() { u.sendSteadily(ctx) })
+	return u
+}
+
+func (u *user) receive(ctx context.Context, events *client.Subscription) {
+	defer func() { must.Do(events.Close()) }()
+	for e, err := range events.All(ctx) {
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			u.sim.history.recordViolation("the subscription of the user has ended: %v", err)
+		case e.Kind == client.MessageSent:
+			if want := fmt.Sprint(u.received.Add(1)); e.Message.Text != want {
+				u.sim.history.recordViolation("the user has received message %s in the place of %s", e.Message.Text, want)
+			}
+		}
+	}
+}
+
+func (u *user) sendSteadily(ctx context.Context) {
+	for wait.Sleep(ctx, 700*time.Millisecond) {
+		u.pause()
+		if ctx.Err() == nil {
+			u.send()
+		}
+		u.resume()
+	}
+}
+
+func (u *user) send() {
+	ctx, cancel := context.WithTimeout(context.Background(), maxPause)
+	defer cancel()
+
+	u.sent++
+	if _, err := u.client.Send(ctx, client.ToUser("bob"), client.Draft{Text: fmt.Sprint(u.sent)}); err != nil {
+		u.sim.history.recordViolation("a send of the user has failed: %v", err)
+	}
+}
+
+func (u *user) pause()  { u.turn <- struct{}{} }
+func (u *user) resume() { <-u.turn }
+
+// nodeID returns the node that the client uses, or "".
+func (u *user) nodeID() string {
+	ctx, cancel := context.WithTimeout(context.Background(), maxPause)
+	defer cancel()
+	status, err := u.client.Status(ctx)
+	if err != nil {
+		return ""
+	}
+	return status.NodeID
+}
+
+// stop waits for the messages that are on their way, and closes the client.
+func (u *user) stop() {
+	u.pause()
+	for begin := time.Now(); u.received.Load() < u.sent && !u.sim.history.violated(); time.Sleep(50 * time.Millisecond) {
+		if time.Since(begin) > maxPause {
+			u.sim.history.recordViolation("the user has received %d of %d messages", u.received.Load(), u.sent)
+		}
+	}
+
+	u.cancel()
+	u.resume()
+	u.work.Wait()
+	must.Do(u.client.Close())
+}
