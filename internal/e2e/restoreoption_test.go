@@ -235,6 +235,39 @@ func TestRestoreOption_Overlap(t *testing.T) {
 	})
 }
 
+// TestRestoreOption_Preview: a node that has waited long lets the next process
+// of production go first, at each deployment. It takes over if none comes.
+func TestRestoreOption_Preview(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := buckettest.NewMemory()
+		c := startRestoring(t, 1, b)
+		c.WaitStable()
+		production := c.Nodes[0]
+		sendBackedUp(t, c, c.Client("alice"), "note")
+
+		other := startRestoring(t, 1, b)
+		preview := other.Nodes[0]
+		time.Sleep(6 * time.Minute)
+
+		for _, stop := range []func(){production.Stop, production.Stop, production.Kill} {
+			stop()
+			production.Wipe()
+			time.Sleep(3 * time.Second)
+			production.Restart()
+			must.Do(production.Ready(within(t, time.Minute)))
+			time.Sleep(80 * time.Second)
+			assert.Equal(t, "", preview.Status().ClusterID)
+		}
+
+		production.Stop()
+		must.Do(preview.Ready(within(t, 130*time.Second)))
+		alice := other.Dial(preview)
+		must.Get(alice.Login(t.Context(), "alice", chattest.Password))
+		expectNotes(t, alice, "note")
+	})
+}
+
 // TestRestoreOption_NeverEmpty gives an empty node buckets that it must not
 // restore. It has to wait, say why, and change nothing.
 func TestRestoreOption_NeverEmpty(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -22,6 +23,11 @@ const (
 	// maxLoss is how long the owner of the bucket may have run after the end of
 	// the backup. A greater loss needs the decision of an operator.
 	maxLoss = 5 * time.Minute
+	// A node that has waited beside a live owner for longer than maxOverlap is
+	// no part of a deployment, and may be a preview. So it gives the owner's
+	// successor a headStart when the lease ends.
+	maxOverlap = 5 * time.Minute
+	headStart  = 2 * time.Minute
 	// reportInterval is the shortest time between two reports of one step.
 	reportInterval = 5 * time.Second
 )
@@ -45,6 +51,8 @@ type Options struct {
 // It implements membership.Restorer, and is not safe for concurrent use.
 type Restorer struct {
 	options Options
+
+	firstRenewal, lastRenewal time.Time // that the node has seen of any owner
 
 	ended  fencing.Lease // the last lease whose end was seen
 	result Result        // of the last Prepare
@@ -100,14 +108,58 @@ func (r *Restorer) awaitLease(ctx context.Context, report func(string)) error {
 			"because its cluster may still run; then this node restores the backup", max(seconds, 1)))
 	}
 	for {
-		r.ended, err = fencing.AwaitEnd(ctx, RetryingBucket{r.options.Bucket}, waiting)
+		r.ended, err = r.awaitTurn(ctx, waiting, report)
 		if !errors.Is(err, chaterr.ErrBucketInUse) {
 			return err
+		}
+
+		r.lastRenewal = time.Now()
+		if r.firstRenewal.IsZero() {
+			r.firstRenewal = r.lastRenewal
 		}
 		report(fmt.Sprintf("waiting to restore the backup: %v; stop that cluster to replace it, "+
 			"or give this node its addresses to join it", err))
 		waiting = nil
 	}
+}
+
+// awaitTurn is [fencing.AwaitEnd], followed by the headStart of newer nodes if
+// this node has waited long.
+func (r *Restorer) awaitTurn(ctx context.Context, waiting func(time.Duration), report func(string)) (fencing.Lease, error) {
+	b := RetryingBucket{r.options.Bucket}
+	for {
+		ended, err := fencing.AwaitEnd(ctx, b, waiting)
+		if err != nil || r.lastRenewal.Sub(r.firstRenewal) <= maxOverlap {
+			return ended, err
+		}
+
+		report(fmt.Sprintf("the lease of the bucket has ended; this node has waited so long that it may be a preview, "+
+			"so it restores the backup only if no newer node does within %.0f s", headStart.Seconds()))
+		switch changed, err := watchLease(ctx, b, ended, headStart); {
+		case err != nil:
+			return fencing.Lease{}, err
+		case !changed:
+			return ended, nil
+		}
+	}
+}
+
+// watchLease reports whether a lease changes within a time.
+func watchLease(ctx context.Context, b bucket.Bucket, old fencing.Lease, d time.Duration) (changed bool, err error) {
+	for start := time.Now(); time.Since(start) < d; {
+		if !wait.Sleep(ctx, reportInterval) {
+			return false, context.Cause(ctx)
+		}
+
+		l, err := fencing.ReadLease(ctx, b)
+		if err != nil {
+			return false, err
+		}
+		if l.Version != "" && l.Version != old.Version {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // checkCurrent returns an error unless the newest state can be restored, and is
