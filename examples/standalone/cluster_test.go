@@ -18,6 +18,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ import (
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
+	"example.com/chat/fsm/bucket"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 )
 
@@ -262,14 +265,51 @@ func TestTools_Cluster(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "voter two at "+c.addrs[1]+" does not run\n") || !strings.Contains(out, "--lost t") {
 		t.Errorf("recover: exit %d\n%s", code, out)
 	}
+
+	// The bucket shows that the servers only seem lost.
+	inUse := newRenewedBucket(t)
+	code, out = runProgram(t, append(recover, "--bucket", inUse)...)
+	if code != 0 || !strings.Contains(out, " --bucket ") {
+		t.Errorf("the plan with a bucket: exit %d\n%s", code, out)
+	}
+	code, out = runProgram(t, append(recover, "--bucket", inUse, "--yes")...)
+	if code != 1 || !strings.Contains(out, "renews its lease") {
+		t.Errorf("recover while the lease is renewed: exit %d\n%s", code, out)
+	}
+
+	// A bucket that cannot be read prevents no recovery.
+	recover = append(recover, "--bucket", "s3://bucket/?endpoint=http://"+c.addrs[1])
 	code, out = runProgram(t, append(recover, "--lost", "two")...)
 	if code != 1 || !strings.Contains(out, "not all other servers are named: three") {
 		t.Errorf("recover with one lost server: exit %d\n%s", code, out)
 	}
 	code, out = runProgram(t, append(recover, "--lost", "two,three")...)
-	if code != 0 || !strings.Contains(out, "start this node as before") {
+	if code != 0 || !strings.Contains(out, "warning: cannot check") || !strings.Contains(out, "start this node as before") {
 		t.Errorf("recover with both lost servers: exit %d\n%s", code, out)
 	}
+}
+
+// newRenewedBucket returns the directory of a bucket whose lease is renewed
+// until the test ends.
+func newRenewedBucket(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	b, err := bucket.OpenDir(dir)
+	assert.NoError(t, err)
+	renew := func() error {
+		lease := fmt.Sprintf(`{"version": "%d", "cluster": "c", "mark": "m"}`, time.Now().UnixNano())
+		return b.Put(context.Background(), "owner", strings.NewReader(lease), int64(len(lease)))
+	}
+	assert.NoError(t, renew())
+
+	var renewing sync.WaitGroup
+	t.Cleanup(renewing.Wait)
+	renewing.Go(func() {
+		for range wait.Ticks(t.Context(), 500*time.Millisecond) {
+			_ = renew() // the next renewal is enough
+		}
+	})
+	return dir
 }
 
 // TestTools_SplitBrain: commands that cannot be undone fail while two

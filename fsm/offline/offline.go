@@ -8,7 +8,7 @@
 //   - [RestoreAt] creates a new cluster from that backup (point-in-time
 //     recovery).
 //   - [Recover] creates a new cluster from one node, after the permanent loss
-//     of quorum.
+//     of quorum. [AwaitLeaseEnd] checks before that the cluster has stopped.
 //   - [Replay] tests an upgrade on a copy of a data directory.
 //
 // The program examples/standalone has a subcommand for each function. Backups
@@ -50,8 +50,9 @@ var (
 	// backup. Choose one of the times that the text of the error names.
 	ErrTimeNotInBackup = chaterr.ErrTimeNotInBackup
 
-	// ErrBucketInUse means that a restore has not taken the bucket, because its
-	// owner still runs. Stop that cluster, or leave the bucket to it.
+	// ErrBucketInUse means that the owner of a bucket still runs, so that a
+	// restore has not taken the bucket, or a recovery would cause a split brain.
+	// Stop that cluster, or leave the bucket to it.
 	ErrBucketInUse = chaterr.ErrBucketInUse
 
 	// ErrQuorumAlive means that [Recover] has changed nothing, because another

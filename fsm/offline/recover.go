@@ -76,7 +76,7 @@ const serverDialTimeout = 2 * time.Second
 // and returns its plan together with [ErrServersNotNamed]. Before you name a
 // server, make sure that it does not run, and that nobody will start it with
 // its old data. Recover fails with [ErrQuorumAlive] if a server accepts a
-// connection.
+// connection. If the cluster has a bucket, call [AwaitLeaseEnd] first.
 //
 // If several nodes are left, recover only the node with the newest data. To
 // find it, compare the plans that have the same [Recovery.OldClusterID],

@@ -184,14 +184,7 @@ func (o RestoreOptions) awaitLease(ctx context.Context) (fencing.Lease, error) {
 		return fencing.Lease{}, nil
 	}
 
-	total := int64(fencing.LeaseTime / time.Second)
-	var report func(int64)
-	lease, err := fencing.AwaitEnd(ctx, restore.RetryingBucket{Bucket: o.Bucket}, func(left time.Duration) {
-		if report == nil {
-			report = progressFunc(o.Progress).Step("waiting for the end of the owner's lease", "seconds", total)
-		}
-		report(total - int64(left/time.Second))
-	})
+	lease, err := awaitLeaseEnd(ctx, o.Bucket, o.Progress)
 	if errors.Is(err, ErrBucketInUse) {
 		err = fmt.Errorf("%w; stop all of its nodes first or, for a drill, do not take the bucket", err)
 	}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"maps"
@@ -238,6 +239,28 @@ func TestBucket_Recover(t *testing.T) {
 			t.Errorf("got %q, want the old file", got)
 		}
 		must.Do(download.Close())
+	})
+}
+
+// TestBucket_AwaitLeaseEnd: the check before a recovery sees a cluster that
+// runs, waits for the lease of one that has crashed, and soon gives up a bucket
+// that does not respond.
+func TestBucket_AwaitLeaseEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, b := startWithBackup(t, 1, time.Hour)
+		expectError(t, offline.AwaitLeaseEnd(t.Context(), b, nil), offline.ErrBucketInUse)
+
+		c.Nodes[0].Kill()
+		must.Do(offline.AwaitLeaseEnd(within(t, time.Minute), b, nil))
+
+		b.Intercept(func(ctx context.Context, _ buckettest.Call) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		start := time.Now()
+		if err := offline.AwaitLeaseEnd(t.Context(), b, nil); err == nil || time.Since(start) > 10*time.Second {
+			t.Errorf("a silent bucket: got %v after %v", err, time.Since(start))
+		}
 	})
 }
 

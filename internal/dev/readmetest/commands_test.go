@@ -171,7 +171,8 @@ func (s *shell) operate(line string) {
 			s.t.Fatalf("%s: %v\n%s", line, err, plan)
 		}
 		_, next, _ := strings.Cut(string(plan), " --lost ")
-		s.run(line + " --lost " + strings.TrimSpace(next))
+		// TestEmergencies has the 45 seconds for the lease of a bucket.
+		s.run(line + " --bucket= --lost " + strings.TrimSpace(next))
 	case strings.Contains(line, "verify --bucket"): // the cluster has no continuous backup
 		s.startNode("./standalone --id solo --port 9003 --data-dir solo/data --bucket shared/bucket --backup-window 7d")()
 		fallthrough

@@ -77,7 +77,6 @@ func loseMajority(p *production, command string) {
 	p.expectHealthy("kept")
 }
 
-// loseAll is the only situation that waits for the end of a lease.
 func loseAll(p *production, command string) {
 	p.lose(0, 1, 2)
 	p.awaitAdvice(0, command)

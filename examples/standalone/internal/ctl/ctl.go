@@ -68,7 +68,7 @@ var offlineTools = []tool{
 		"[--reset-time] [--config-file]",
 		"Create the first node of a new cluster from a file or a bucket", restoreBackup},
 	{"drill", "--bucket URL [--time] [--config-file]", "Run a temporary copy of the backup, isolated from the cluster", runDrill},
-	{"recover", "--data-dir DIR [--yes] [--lost] [--config-file]",
+	{"recover", "--data-dir DIR [--yes] [--lost] [--bucket] [--config-file]",
 		"Continue with one node after a permanent loss of quorum", recoverNode},
 	{"replay", "--data-dir COPY", "Test an upgrade on a copy of a stopped node's data directory", replayLog},
 }

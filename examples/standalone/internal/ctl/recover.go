@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/cli"
+	"example.com/chat/examples/standalone/internal/bucketurl"
 	"example.com/chat/fsm/offline"
 )
 
@@ -19,24 +20,29 @@ import (
 // node must also name itself in --lost. --yes does not do so, because the
 // operator must first read about the corruption.
 func recoverNode(ctx context.Context, c *call) error {
-	var lost []string
-	if c.lost != "" {
-		lost = strings.Split(c.lost, ",")
+	plan, err := offline.Recover(ctx, c.dataDir) // changes nothing without names
+	if !errors.Is(err, offline.ErrServersNotNamed) {
+		return err
 	}
 
-	r, err := offline.Recover(ctx, c.dataDir, lost...)
-	if errors.Is(err, offline.ErrServersNotNamed) && c.lost == "" {
-		if !c.yes {
-			return printRecoveryPlan(c, r)
-		}
-		if len(r.Corruption) > 0 {
-			return cmp.Or(printRecoveryPlan(c, r), cli.ErrReported)
-		}
-		for _, s := range r.Removed {
+	var lost []string
+	switch {
+	case c.lost != "":
+		lost = strings.Split(c.lost, ",")
+	case !c.yes:
+		return printRecoveryPlan(c, plan)
+	case len(plan.Corruption) > 0:
+		return cmp.Or(printRecoveryPlan(c, plan), cli.ErrReported)
+	default:
+		for _, s := range plan.Removed {
 			lost = append(lost, s.ID)
 		}
-		r, err = offline.Recover(ctx, c.dataDir, lost...)
 	}
+
+	if err := checkLeaseEnded(ctx, c); err != nil {
+		return err
+	}
+	r, err := offline.Recover(ctx, c.dataDir, lost...)
 	if err != nil {
 		return err
 	}
@@ -48,6 +54,32 @@ func recoverNode(ctx context.Context, c *call) error {
 			"start this node as before, and any other nodes with empty directories and --join, but without --expect\n"+
 			"delete the old directory when the cluster works, because later deletions do not reach it",
 		r.NodeID, r.NewClusterID, r.OldDataDir, r.LastTime.UTC().Format(time.RFC3339))
+}
+
+// checkLeaseEnded fails if servers that seem lost still renew the lease of the
+// bucket. The bucket may be lost together with the servers, so its errors only
+// cause a warning.
+func checkLeaseEnded(ctx context.Context, c *call) error {
+	if c.bucket == "" {
+		return nil
+	}
+	b, err := bucketurl.Open(c.bucket)
+	if err != nil {
+		return err
+	}
+
+	err = offline.AwaitLeaseEnd(ctx, b, c.progress.show)
+	c.progress.clear()
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.Is(err, offline.ErrBucketInUse):
+		return fmt.Errorf("%w in %s, so it still has a leader, and nothing was done; "+
+			"start this node as before, or stop all nodes of that cluster first", err, b)
+	case err != nil:
+		_, _ = fmt.Fprintf(c.progress.log, "warning: cannot check in %s whether the cluster still runs: %v\n", b, err)
+	}
+	return nil
 }
 
 // printRecoveryPlan prints what a recovery would keep and lose, and the command
@@ -93,6 +125,11 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 		"the cluster with the newest change, then the highest term, then most log entries")
 	line("nothing was done; if %s can never run again as before, execute this command:", strings.Join(lost, " and "))
 
+	command := ShellCommand(os.Args[0]) + " recover --data-dir " + quoteForShell(c.dataDir)
+	if c.bucket != "" && c.bucket != bucketurl.Default(c.dataDir) {
+		command += " --bucket " + quoteForShell(c.bucket)
+	}
+
 	return c.print(map[string]any{
 		"done":        false,
 		"node":        r.NodeID,
@@ -103,7 +140,7 @@ func printRecoveryPlan(c *call, r offline.Recovery) error {
 		"removed":     ids,
 		"unreachable": append([]string{}, r.Unreachable...),
 		"corruption":  append([]string{}, r.Corruption...),
-	}, "%s%s recover --data-dir %s --lost %s", &text, ShellCommand(os.Args[0]), quoteForShell(c.dataDir), strings.Join(lost, ","))
+	}, "%s%s --lost %s", &text, command, strings.Join(lost, ","))
 }
 
 // replayLog applies the log in a copy of a data directory, and prints hashes of
