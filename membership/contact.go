@@ -19,11 +19,6 @@ const (
 	// call to a machine that has vanished takes callTimeout, and would delay
 	// each change of the servers.
 	downWait = 100 * time.Millisecond
-
-	// A server flaps after maxShortRuns runs in a row that were shorter than
-	// shortRun, until it has run for that long.
-	shortRun     = 5 * time.Minute
-	maxShortRuns = 3
 )
 
 // contact is what the leader knows about a server from its calls. The leader
@@ -58,11 +53,8 @@ type contact struct {
 	// cluster time, at the last response.
 	clockError time.Duration
 
-	// A run of the server lasts from a response until the server drains or has
-	// failed. runStart is zero between two runs, and runEnd is the end of the
-	// last one. shortRuns counts those in a row that were shorter than shortRun.
-	runStart, runEnd time.Time
-	shortRuns        int
+	// runs are those of the server, and of earlier servers with its node ID.
+	runs runHistory
 
 	// next receives the contact after the running call. It is nil if no call
 	// runs.
@@ -72,30 +64,6 @@ type contact struct {
 // isDown reports whether the server has failed or has shut down.
 func (c contact) isDown() bool {
 	return c.unanswered >= silentAfter || (c.unanswered > 0 && c.info.Draining)
-}
-
-// flaps reports whether the server stops or fails again and again.
-func (c contact) flaps(now time.Time) bool {
-	hasRecovered := !c.runStart.IsZero() && now.Sub(c.runStart) >= shortRun
-	return c.shortRuns >= maxShortRuns && !hasRecovered
-}
-
-// recordRun notes, after a call, that a run of the server has begun or ended.
-func (c *contact) recordRun(now time.Time) {
-	hasEnded := c.info.Draining || c.unanswered >= silentAfter
-	switch {
-	case c.runStart.IsZero():
-		if c.unanswered == 0 && !hasEnded {
-			c.runStart = now
-		}
-	case hasEnded:
-		c.shortRuns++
-		if now.Sub(c.runStart) >= shortRun {
-			c.shortRuns = 0
-		}
-		c.runStart = time.Time{}
-		c.runEnd = now
-	}
 }
 
 // silence returns the time since the last response of a server that has failed.
@@ -118,7 +86,7 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	for _, s := range servers {
 		c, known := previous[s.ServerID]
 		if !known {
-			c = newContact(s, previous == nil)
+			c = newContact(s, previous)
 		}
 		if c.next == nil {
 			c.next = m.startCall(s, c)
@@ -139,17 +107,27 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.contacts = contacts
 }
 
-// newContact returns the contact of a server before the first call.
+// newContact returns the contact of a server before the first call. previous has
+// the contacts of the last round, and is nil on a new leader.
 //
 // A new leader cannot know why a standby is down. It assumes a graceful stop
 // until the standby responds, because that is what platforms do all day.
-func newContact(s nodeinfo.Server, isNewLeader bool) contact {
+func newContact(s nodeinfo.Server, previous map[string]contact) contact {
 	now := time.Now()
-	return contact{
-		info:         nodeinfo.Info{Draining: isNewLeader && !s.Voter},
+	c := contact{
+		info:         nodeinfo.Info{Draining: previous == nil && !s.Voter},
 		lastResponse: now,
-		runEnd:       now,
+		runs:         runHistory{end: now},
 	}
+
+	// A node without a volume is a new server after each restart.
+	for serverID, old := range previous {
+		if nodeinfo.IDOfServer(serverID) == s.ID {
+			c.runs = old.runs
+			c.runs.recordEnd(now)
+		}
+	}
+	return c
 }
 
 // startCall calls a server in the background. The result is [contact.next].
@@ -158,7 +136,12 @@ func (m *Membership) startCall(s nodeinfo.Server, c contact) chan contact {
 	target := m.target
 	m.goroutines.Go(func() {
 		c = m.contactServer(s, c, target)
-		c.recordRun(time.Now())
+		switch {
+		case c.info.Draining || c.isDown():
+			c.runs.recordEnd(time.Now())
+		case c.unanswered == 0:
+			c.runs.recordStart(time.Now())
+		}
 		next <- c
 	})
 	return next
@@ -188,6 +171,9 @@ func (m *Membership) reportPlaces(places map[string]string) {
 // server keeps up if it has applied the log up to target.
 func (m *Membership) contactServer(s nodeinfo.Server, c contact, target uint64) contact {
 	info, works := m.checkServer(m.ctx, s)
+	if info.ServerID == s.ServerID {
+		c.info.Draining = info.Draining // also if the node is faulty
+	}
 	if !works {
 		c.unanswered++
 		c.caughtUpSince = time.Time{}

@@ -3,12 +3,12 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // A node that stops may never return, so it hands its vote over. It only
@@ -18,8 +18,12 @@ import (
 
 const (
 	// handoverTimeout limits AwaitHandover. A handover usually takes a second,
-	// and up to four under a new leader.
+	// four under a new leader, and up to ten if a node fails meanwhile.
 	handoverTimeout = 15 * time.Second
+
+	// returnWait is how long a draining voter waits for a server that is down to
+	// return and take its vote.
+	returnWait = 2 * updateInterval
 
 	// handoverInterval is the pause between two calls of AwaitHandover to the
 	// leader.
@@ -33,16 +37,28 @@ func (m *Membership) AnnounceDrain() {
 	m.triggerUpdate()
 }
 
+// CanLead calls a server, and reports whether it works and is not draining.
+func (m *Membership) CanLead(ctx context.Context, s nodeinfo.Server) bool {
+	info, works := m.checkServer(ctx, s)
+	return works && !info.Draining
+}
+
+// MayHandOver reports whether this node is one of more than three servers, or of
+// more than MaxVoters. A smaller cluster needs all its votes.
+func (m *Membership) MayHandOver() bool {
+	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
+	_, isServer := findByServerID(servers, m.options.Self.ServerID)
+	return isServer && len(servers) > min(minVoters, m.maxVoters())
+}
+
 // AwaitHandover waits, after [Membership.AnnounceDrain], until the leader lets
 // this node stop: the node has no vote any more, or no other server can take it.
-// In a cluster of up to three servers, it returns at once.
+// Unless [Membership.MayHandOver], it returns at once.
 //
 // It fails after 15 seconds, if no leader responds for [Options.StallTimeout],
 // or if ctx ends. The node may stop nevertheless, and then counts as failed.
 func (m *Membership) AwaitHandover(ctx context.Context) error {
-	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
-	_, isServer := findByServerID(servers, m.options.Self.ServerID)
-	if !isServer || len(servers) <= minVoters {
+	if !m.MayHandOver() {
 		return nil
 	}
 
@@ -57,7 +73,7 @@ func (m *Membership) AwaitHandover(ctx context.Context) error {
 		case err == nil:
 			lastResponse = time.Now()
 		case time.Since(lastResponse) >= m.options.StallTimeout:
-			return fmt.Errorf("%w: %w", chaterr.ErrNoLeader, err)
+			return chaterr.ErrNoLeader
 		}
 
 		if !wait.Sleep(ctx, handoverInterval) {
@@ -73,7 +89,7 @@ func (m *Membership) askMayStop(ctx context.Context) (bool, error) {
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
 	leader, ok := findByNodeID(servers, m.options.Raft.Leader())
 	if !ok {
-		return false, errors.New("this node knows none")
+		return false, chaterr.ErrNoLeader
 	}
 
 	leader.Address, _ = m.options.AddressBook.serverAddr(leader.ID)
@@ -82,19 +98,23 @@ func (m *Membership) askMayStop(ctx context.Context) (bool, error) {
 }
 
 // findMayStop returns the server IDs of the draining servers for which the
-// leader has nothing left to do.
-func findMayStop(servers []serverState) (ids []string) {
+// leader has nothing left to do. A non-voter may always stop. A voter may stop
+// with its vote only if no server is left that should lose one.
+func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	servers = slices.Clone(servers)
-	markAway(servers)
-	votesMove := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
+	markAway(servers, maxVoters)
+	isHandingOver := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
 
-	// A server that is down may just be restarting, and could then take a vote.
-	mayReturn := slices.ContainsFunc(servers, func(s serverState) bool { return s.mayVote() && !s.Answers })
+	// In a rolling restart, the server that could take the vote has just started,
+	// and the leader's last call to it may have failed. It gets returnWait.
+	isAnyDown := slices.ContainsFunc(servers, func(s serverState) bool { return s.mayVote() && !s.Answers })
 
 	for _, s := range servers {
-		hasWaited := !mayReturn || s.DrainingFor >= stableFor
-		keepsVote := !votesMove && hasWaited
-		if s.Draining && s.Answers && (!s.Voter || keepsVote) {
+		switch {
+		case !s.Draining:
+		case s.Voter && isHandingOver:
+		case s.Voter && isAnyDown && s.DrainingFor < returnWait:
+		default:
 			ids = append(ids, s.ServerID)
 		}
 	}

@@ -33,7 +33,7 @@ func (p probeFunc) Probe(ctx context.Context, id, _ string) (nodeinfo.Info, erro
 // newServerOfFour returns one of fourServers, whose leader is "a".
 func newServerOfFour(id string, probe func(context.Context, string) (nodeinfo.Info, error)) *Membership {
 	return New(Options{
-		Self:         nodeinfo.Info{ID: id, ServerID: id},
+		Self:         nodeinfo.Info{ID: id, ServerID: id, MaxVoters: 5},
 		Raft:         &promotingRaft{fakeServers: fakeServers{servers: fourServers}},
 		Peers:        probeFunc{probe: probe},
 		Store:        &memoryStore{},

@@ -23,7 +23,8 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	}
 
 	// A new leader may not have applied yet the command with which an operator
-	// has kept a server, nor committed the demotion of a draining server.
+	// has kept a server. It must not let a draining server stop either, while the
+	// demotion of that server is not committed.
 	leaving, err := m.findLeaving(servers)
 	isDraining := func(s serverState) bool { return s.Draining && s.Answers }
 	if len(leaving) > 0 || slices.ContainsFunc(m.serverStates(servers, nil), isDraining) {
@@ -35,10 +36,11 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	}
 
 	states := m.serverStates(servers, leaving)
-	next, waitsFor, ok := planChange(states, m.options.Self.ServerID, m.maxVoters())
+	maxVoters := m.maxVoters()
+	next, waitsFor, ok := planChange(states, m.options.Self.ServerID, maxVoters)
 	m.mu.Lock()
 	m.waitsFor = waitsFor
-	m.mayStop = findMayStop(states)
+	m.mayStop = findMayStop(states, maxVoters)
 	m.mu.Unlock()
 	if !ok {
 		return
@@ -89,18 +91,18 @@ func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (
 	for _, s := range servers {
 		c := contacts[s.ServerID]
 		keepsUp := !c.caughtUpSince.IsZero()
-		isFitToVote := !c.info.LowDisk && now.Sub(c.caughtUpSince) >= stableFor
+		isStable := now.Sub(c.caughtUpSince) >= stableFor
 		states = append(states, serverState{
 			Server:      s,
 			Answers:     c.unanswered == 0,
 			Silence:     c.silence(now),
 			Leaving:     slices.Contains(leaving, s.ServerID),
 			ReadReplica: c.info.ReadReplica,
-			Ready:       keepsUp && (s.Voter || isFitToVote),
+			Ready:       keepsUp && (s.Voter || isStable),
 			LowDisk:     c.info.LowDisk,
 			Draining:    c.info.Draining,
-			DrainingFor: now.Sub(c.runEnd),
-			Flaps:       c.flaps(now),
+			DrainingFor: now.Sub(c.runs.end),
+			Flaps:       c.runs.flaps(now),
 			Zone:        c.info.Zone,
 		})
 	}

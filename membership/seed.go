@@ -184,7 +184,7 @@ func (c seedCheck) checkSilence() error {
 			return fmt.Errorf("the seed %s has more than %d IP addresses, and the others may lead to a cluster; "+
 				"to form a new cluster, use a name that has only its nodes", s.name, maxSeedAddresses)
 		case len(s.addresses) > 1 && len(addresses) >= len(c.candidates):
-			// The name also has the new nodes, so the rule below cannot help.
+			// The silent addresses are enough for a cluster that is restarting.
 			return fmt.Errorf("waiting for the seed %s and %d more of its addresses, which may have the data of "+
 				"a cluster; to form a new cluster without them, remove their DNS records", addresses[0], len(addresses)-1)
 		}

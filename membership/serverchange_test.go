@@ -116,7 +116,7 @@ func checkResult(before, after []serverState, maxVoters int) string {
 		return "a server is still leaving"
 	case countServers(voters, serverState.stays) < len(voters):
 		return "a server that does not stay votes"
-	case len(findMayStop(after)) != countServers(after, func(s serverState) bool { return s.Draining && s.Answers }):
+	case len(findMayStop(after, maxVoters)) != countServers(after, func(s serverState) bool { return s.Draining }):
 		return "a draining server may not stop"
 	}
 
@@ -190,7 +190,9 @@ func TestPlanChange_AllClusters(t *testing.T) {
 			notReady := with(func(s *serverState) { s.Ready = false })
 			draining := with(func(s *serverState) { s.Draining = true })
 			operators = append(operators, notReady, draining)
-			platforms = append(platforms, notReady, with(func(s *serverState) { s.Flaps = true }))
+			platforms = append(platforms, notReady,
+				with(func(s *serverState) { s.Flaps = true }),
+				with(func(s *serverState) { s.LowDisk = true }))
 			zones = append(zones, s)
 			for _, zone := range []string{"x", "y", "z"} {
 				zones = append(zones, with(func(s *serverState) { s.Zone = zone }))
@@ -301,5 +303,41 @@ func TestPlanChange_FullCluster(t *testing.T) {
 	servers, _ = c.apply(servers, "n00")
 	if c, _, ok := planChange(servers, "n00", 5); ok {
 		t.Errorf("with room for a node: got %+v, want no change", c)
+	}
+}
+
+// TestPlanChange_LowDisks: a server with little disk space loses its vote first,
+// and gets one only if draining voters would otherwise end the quorum.
+func TestPlanChange_LowDisks(t *testing.T) {
+	// An upper-case server votes, "-" has little space, and "!" drains.
+	for cluster, want := range map[string]string{
+		"A- B- C D E!":      "A C D",
+		"A B C! d-":         "A B C",
+		"A! B! C! d- e- f-": "A d e",
+	} {
+		var servers []serverState
+		for text := range strings.FieldsSeq(cluster) {
+			id := text[:1]
+			servers = append(servers, serverState{
+				Server:   nodeinfo.Server{ID: id, ServerID: id, Voter: id < "a"},
+				Answers:  true,
+				Ready:    true,
+				LowDisk:  strings.Contains(text, "-"),
+				Draining: strings.Contains(text, "!"),
+			})
+		}
+
+		leader := "C"
+		for c, _, ok := planChange(servers, leader, 5); ok; c, _, ok = planChange(servers, leader, 5) {
+			servers, leader = c.apply(servers, leader)
+		}
+
+		var voters []string
+		for _, s := range filterServers(servers, func(s serverState) bool { return s.Voter }) {
+			voters = append(voters, s.ID)
+		}
+		if got := strings.Join(voters, " "); got != want {
+			t.Errorf("%s: the voters are %s, want %s", cluster, got, want)
+		}
 	}
 }

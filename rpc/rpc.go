@@ -188,7 +188,7 @@ func NewServer(o Options) *Server {
 		Tunnels:    o.Peers.Tunnels,
 		Logger:     o.Logger.Named("drain"),
 	})
-	o.Peers.Tunnels.OnServerShutdown(drainer.Reverse)
+	o.Peers.Tunnels.OnServerShutdown(drainer.HandleServerShutdown)
 
 	s := &Server{
 		options:     o,

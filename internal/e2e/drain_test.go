@@ -207,27 +207,38 @@ func TestDrain_Sink(t *testing.T) {
 	})
 }
 
+// startOnHTTPServers returns a stable cluster in which an http.Server passes all
+// requests to the gRPC server of each node. The first three nodes form it.
+func startOnHTTPServers(t *testing.T, nodes int) (*chattest.Cluster, map[*chattest.Node]*http.Server) {
+	servers := grpcServers{}
+	network := simnet.New(0)
+	setDial := func(o *chat.Options) { o.Dial = network.Dialer(o.Advertise) }
+	c := chattest.Start(t, 3, servers.option(), chattest.WithClient(client.WithDialer(network.Dialer("client"))),
+		chattest.WithOptions(func(_ int, o *chat.Options) { setDial(o) }))
+	for len(c.Nodes) < nodes {
+		c.Add(setDial)
+	}
+
+	sites := map[*chattest.Node]*http.Server{}
+	for _, n := range c.Nodes {
+		site := &http.Server{Handler: servers[n.Node], Protocols: &http.Protocols{}}
+		listener := network.Listen(n.Addr)
+		site.Protocols.SetUnencryptedHTTP2(true)
+		sites[n] = site
+		go func() { _ = site.Serve(listener) }()
+		t.Cleanup(func() { _ = site.Close() })
+	}
+	c.WaitStable()
+	return c, sites
+}
+
 // TestDrain_GRPCOnHTTPServer shuts down a follower's HTTP server, which carries
 // its tunnels and gRPC clients. It expects that the application's calls
 // continue.
 func TestDrain_GRPCOnHTTPServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := within(t, time.Minute)
-		servers := grpcServers{}
-		network := simnet.New(0)
-		c := chattest.Start(t, 3, servers.option(), chattest.WithClient(client.WithDialer(network.Dialer("client"))),
-			chattest.WithOptions(func(_ int, o *chat.Options) { o.Dial = network.Dialer(o.Advertise) }))
-
-		sites := map[*chattest.Node]*http.Server{}
-		for _, n := range c.Nodes {
-			site := &http.Server{Handler: servers[n.Node], Protocols: &http.Protocols{}}
-			listener := network.Listen(n.Addr)
-			site.Protocols.SetUnencryptedHTTP2(true)
-			sites[n] = site
-			go func() { _ = site.Serve(listener) }()
-			t.Cleanup(func() { _ = site.Close() })
-		}
-		c.WaitStable()
+		c, sites := startOnHTTPServers(t, 3)
 
 		n := c.Others(c.Leader())[0]
 		alice := c.Client("alice", n)

@@ -88,6 +88,9 @@ func TestHandover_Shrink(t *testing.T) {
 			assert.Equal(t, s.ID > "n3", s.Stopped, "%+v", s)
 		}
 		assert.Zero(t, formatLogs(t, logs))
+
+		// The stopped servers do not count as replacements either.
+		assert.NoError(t, c.Nodes[0].Leave(within(t, time.Minute)))
 	})
 }
 
@@ -104,6 +107,54 @@ func TestHandover_ThreeVoters(t *testing.T) {
 		c.WaitStable()
 		stopAfterDrain(t, follower, 1500*time.Millisecond)
 		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+	})
+}
+
+// TestHandover_ServersStopFirst stops all voters together, and first the HTTP
+// servers that carry their tunnels. The three other nodes must get the votes.
+func TestHandover_ServersStopFirst(t *testing.T) {
+	heavy.OrRace(t)
+	synctest.Test(t, func(t *testing.T) {
+		c, sites := startOnHTTPServers(t, 8)
+		c.Until("there are five voters", func() bool { return c.Leader().Status().Voters == 5 })
+		voters := voterIDs(c)
+
+		var staying []string
+		var stops sync.WaitGroup
+		for _, n := range c.Nodes {
+			if !strings.Contains(voters, n.Name) {
+				staying = append(staying, n.Name)
+				continue
+			}
+			stops.Go(func() {
+				must.Do(sites[n].Shutdown(within(t, 10*time.Second)))
+				must.Do(n.Close())
+			})
+		}
+		stops.Wait()
+
+		assert.Equal(t, strings.Join(staying, " "), voterIDs(c))
+	})
+}
+
+// TestHandover_DiskHangs: a voter whose disk hangs hands its vote over, too.
+func TestHandover_DiskHangs(t *testing.T) {
+	heavy.OrRace(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		must.Do(c.Leader().Admin().TransferLeadership(t.Context(), "n1"))
+		c.Add(nil)
+		c.WaitStable()
+
+		n := c.Nodes[2]
+		release := make(chan struct{})
+		defer close(release)
+		n.Options.Test.Disk.SetWriteFault(func() error { <-release; return nil })
+		c.Client("alice", c.Nodes[0])
+		time.Sleep(20 * time.Second)
+
+		expectWithin(t, 4*time.Second, func() { must.Do(n.Drain(t.Context())) })
+		assert.Equal(t, "n1 n2 n4", voterIDs(c))
 	})
 }
 
@@ -148,8 +199,9 @@ func TestHandover_Deadline(t *testing.T) {
 	})
 }
 
-// TestHandover_RestartLoop restarts one of five nodes again and again. The votes
-// must come to rest, and the node gets its vote back when the loop has ended.
+// TestHandover_RestartLoop restarts one of five nodes again and again, once with
+// an empty disk. The votes must come to rest, and the node gets its vote back when
+// the loop has ended.
 func TestHandover_RestartLoop(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -157,6 +209,9 @@ func TestHandover_RestartLoop(t *testing.T) {
 		n := c.Others(c.Leader())[0]
 		for i := range 6 {
 			n.Stop()
+			if i == 1 {
+				n.Wipe()
+			}
 			n.Restart()
 			time.Sleep(10 * time.Second)
 			assert.Equal(t, i < 2, c.Leader().Status().Voters == 5, "restart %d: %s", i+1, voterIDs(c))

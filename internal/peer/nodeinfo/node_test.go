@@ -1,6 +1,7 @@
 package nodeinfo
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -21,7 +22,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, metadata []byte) {
 		got, err := Decode(metadata)
 		if err != nil {
-			if got != (Info{}) {
+			if !reflect.DeepEqual(got, Info{}) {
 				t.Errorf("got %+v together with %v", got, err)
 			}
 			return
@@ -36,7 +37,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return // too long; a node with such metadata does not start
 		}
-		if again, err := Decode(encoded); again != got || err != nil || len(encoded) > MaxEncoded {
+		if again, err := Decode(encoded); !reflect.DeepEqual(again, got) || err != nil || len(encoded) > MaxEncoded {
 			t.Errorf("got %+v, and from its %d bytes %+v, %v", got, len(encoded), again, err)
 		}
 	})

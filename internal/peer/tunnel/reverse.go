@@ -178,13 +178,6 @@ func (e *Endpoint) dialSpare(ctx context.Context, p Purpose, id, addr string) (*
 	return c, nil
 }
 
-// IsDraining reports whether a server offers spare tunnels to this node.
-func (e *Endpoint) IsDraining(serverID string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.ContainsFunc(e.spares, func(s spare) bool { return s.serverID == serverID })
-}
-
 // StopAccepting ends all streams that this node has on the application's
 // server, and rejects new ones. The tunnels that this node has opened continue.
 func (e *Endpoint) StopAccepting() {

@@ -2,6 +2,7 @@ package tunnel
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,13 +37,13 @@ func TestReverse(t *testing.T) {
 				t.Errorf("a has received the tunnel for node %q at %s", id, addr)
 			}
 		}
-		if !b.IsDraining("a") {
+		if !hasSpare(b, "a") {
 			t.Error("b does not know that a is draining")
 		}
 
 		network.Cut("a", "b")
 		defer network.HealAll()
-		if _, err := dial(t, b, Call, "a", "a"); err == nil || b.IsDraining("a") {
+		if _, err := dial(t, b, Call, "a", "a"); err == nil || hasSpare(b, "a") {
 			t.Errorf("got %v, want an error and no spare tunnels of the vanished node", err)
 		}
 	})
@@ -52,8 +53,15 @@ func TestReverse_Limit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a, b, _ := newPair(t, nil)
 		b.spares = make([]spare, maxSpares)
-		if err := a.offerSpare(t.Context(), "a", nodeinfo.Server{ServerID: "b", Address: "b"}); err == nil || b.IsDraining("a") {
+		if err := a.offerSpare(t.Context(), "a", nodeinfo.Server{ServerID: "b", Address: "b"}); err == nil || hasSpare(b, "a") {
 			t.Errorf("got %v, want that the tunnel is rejected", err)
 		}
 	})
+}
+
+// hasSpare reports whether a server offers spare tunnels to an endpoint.
+func hasSpare(e *Endpoint, serverID string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.spares, func(s spare) bool { return s.serverID == serverID })
 }

@@ -204,9 +204,9 @@ func (e *Endpoint) OnOtherCluster(f func(clusterID, from string, asServer bool))
 	e.onOtherCluster = f
 }
 
-// OnServerShutdown makes the tunnels call f when a tunnel ends because the
-// http.Server that carries it shuts down. f must not block. Subscribe before
-// the first tunnel opens.
+// OnServerShutdown makes each inbound tunnel call f when the http.Server that
+// carries it shuts down. The tunnel works until f returns, and then ends. f is
+// also called by Close. Subscribe before the first tunnel.
 func (e *Endpoint) OnServerShutdown(f func()) { e.onServerShutdown = f }
 
 // Register adds TunnelService to the application's server.

@@ -110,7 +110,7 @@ func (d *Drainer) Drain(ctx context.Context) error {
 	defer cancelCalls()
 	forUsers, cancelUsers := context.WithTimeout(ctx, userTimeout)
 	defer cancelUsers()
-	d.Reverse() // early, because the application may have closed its listener
+	d.reverse() // early, because the application may have closed its listener
 	o.Membership.AnnounceDrain()
 
 	d.FinishWork(ctx)
@@ -149,8 +149,22 @@ func (d *Drainer) awaitHandover(ctx context.Context) {
 	}
 }
 
-// Reverse keeps the node reachable without a listener, until Close.
-func (d *Drainer) Reverse() {
+// HandleServerShutdown is called before the tunnels end together with their
+// http.Server. Nodes that have lost their tunnels cannot reach each other, and
+// so could not hand their votes over later. Such a node therefore drains now.
+func (d *Drainer) HandleServerShutdown() {
+	d.reverse()
+	if !d.options.Membership.MayHandOver() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(d.ctx, closeTimeout)
+	defer cancel()
+	_ = d.Drain(ctx) // Close tries again
+}
+
+// reverse keeps the node reachable without a listener, until Close.
+func (d *Drainer) reverse() {
 	d.reverseOnce.Do(func() {
 		d.goroutines.Go(func() { d.options.Tunnels.Reverse(d.ctx, d.options.Advertise, d.otherServers) })
 	})
@@ -164,7 +178,7 @@ func (d *Drainer) FinishWork(ctx context.Context) {
 }
 
 // TransferLeadership makes another voter the leader if this node leads. It does
-// nothing if all other voters are draining as well.
+// nothing if all other voters are draining or down.
 func (d *Drainer) TransferLeadership(ctx context.Context) (err error) {
 	select {
 	case d.transferring <- struct{}{}:
@@ -179,7 +193,7 @@ func (d *Drainer) TransferLeadership(ctx context.Context) (err error) {
 	}
 
 	for _, s := range d.successors() {
-		if ctx.Err() != nil || o.Tunnels.IsDraining(s.ServerID) {
+		if !d.canLead(ctx, s) {
 			continue
 		}
 		failure := o.Machine.Replica.TransferLeadership(ctx, s.ServerID)
@@ -187,11 +201,19 @@ func (d *Drainer) TransferLeadership(ctx context.Context) (err error) {
 			d.awaitLeader(ctx)
 			return nil
 		}
-		if !o.Tunnels.IsDraining(s.ServerID) { // it may have begun meanwhile
+		if d.canLead(ctx, s) { // it may have begun to drain meanwhile
 			err = failure
 		}
 	}
 	return err
+}
+
+// canLead is [membership.Membership.CanLead], with a limit for a machine that has
+// vanished.
+func (d *Drainer) canLead(ctx context.Context, s nodeinfo.Server) bool {
+	ctx, cancel := context.WithTimeout(ctx, d.options.Heartbeat)
+	defer cancel()
+	return d.options.Membership.CanLead(ctx, s)
 }
 
 // awaitLeader waits for the end of the election that a transfer has started.
