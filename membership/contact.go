@@ -15,10 +15,10 @@ const (
 	// server counts as failed.
 	silentAfter = 3
 
-	// downWait is how long contactServers waits for servers that are down. A
-	// call to a machine that has vanished takes callTimeout, and would delay
-	// each change of the servers.
-	downWait = 100 * time.Millisecond
+	// retryWait is how long contactServers waits for a server whose last call has
+	// failed. A call to a machine that has vanished takes callTimeout, and would
+	// delay each step of a handover.
+	retryWait = 100 * time.Millisecond
 )
 
 // contact is what the leader knows about a server from its calls. The leader
@@ -76,7 +76,7 @@ func (c contact) silence(now time.Time) time.Duration {
 }
 
 // contactServers calls all servers concurrently, waits for the calls, and
-// replaces m.contacts with the results. The call to a server that is down may
+// replaces m.contacts with the results. A call that follows a failed one may
 // continue, and a later round takes its result.
 func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.progress.record(m.options.Raft.Applied())
@@ -94,10 +94,10 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 		contacts[s.ServerID] = c
 	}
 
-	downDeadline := time.Now().Add(downWait)
+	retryDeadline := time.Now().Add(retryWait)
 	places := map[string]string{}
 	for id, c := range contacts {
-		contacts[id] = c.awaitCall(downDeadline)
+		contacts[id] = c.awaitCall(retryDeadline)
 		places[id] = contacts[id].info.Place
 	}
 	m.reportPlaces(places)
@@ -147,16 +147,16 @@ func (m *Membership) startCall(s nodeinfo.Server, c contact) chan contact {
 	return next
 }
 
-// awaitCall returns the contact after the running call. If the server is down,
-// and the call has not ended by the deadline, it returns c.
-func (c contact) awaitCall(downDeadline time.Time) contact {
-	if !c.isDown() || len(c.next) > 0 {
+// awaitCall returns the contact after the running call. If the last call has
+// failed, and this one has not ended by the deadline, it returns c.
+func (c contact) awaitCall(retryDeadline time.Time) contact {
+	if c.unanswered == 0 || len(c.next) > 0 {
 		return <-c.next
 	}
 	select {
 	case next := <-c.next:
 		return next
-	case <-time.After(time.Until(downDeadline)):
+	case <-time.After(time.Until(retryDeadline)):
 		return c
 	}
 }

@@ -71,7 +71,7 @@ func TestAwaitHandover(t *testing.T) {
 }
 
 // TestContactServers_Vanished: a server whose machine has vanished delays the
-// leader only until it is down, and the leader still notices its return.
+// leader only once, and the leader still notices its return.
 func TestContactServers_Vanished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		returns := time.Now().Add(time.Minute)
@@ -80,17 +80,15 @@ func TestContactServers_Vanished(t *testing.T) {
 				<-ctx.Done()
 				return nodeinfo.Info{}, ctx.Err()
 			}
-			time.Sleep(3 * downWait)
+			time.Sleep(3 * retryWait)
 			return nodeinfo.Info{ID: id, ServerID: id}, nil
 		})
-		for range silentAfter {
-			m.contactServers(fourServers)
-		}
+		m.contactServers(fourServers)
 
-		for m.currentContacts()["c"].isDown() {
+		for m.currentContacts()["c"].unanswered > 0 {
 			start := time.Now()
 			m.contactServers(fourServers)
-			assert.Equal(t, 3*downWait, time.Since(start))
+			assert.Equal(t, 3*retryWait, time.Since(start))
 			assert.True(t, time.Since(returns) < 2*callTimeout)
 		}
 		assert.True(t, time.Now().After(returns))

@@ -27,6 +27,12 @@ func (s *simulation) wrongServers(leader cluster.Status) string {
 		}
 	}
 
+	for _, v := range leader.Servers {
+		if v.Role == cluster.Voter && !slices.Contains(nodeIDs(s.members), v.ID) {
+			return v.ID + " is no member, and votes"
+		}
+	}
+
 	want := neededVoters(s.members)
 	hasOthers := len(leader.Servers) != len(s.members) && !s.isUnattended
 	if hasOthers || leader.Voters != want || leader.FailuresTolerated != (want-1)/2 {
