@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -158,20 +159,19 @@ func (s *simulation) restartAll(*chattest.Node) {
 	s.awaitReady()
 }
 
-// loseZone freezes the zone of the user's node, if the leader's status says that
-// the cluster survives that. The zone returns before or after its voters have
-// lost their votes.
-func (s *simulation) loseZone(*chattest.Node) {
-	id := s.user.nodeID()
-	at := slices.IndexFunc(s.members, func(n *chattest.Node) bool { return n.Name == id })
+// loseZone freezes the zone of a node, if the leader's status says that the
+// cluster survives that. The user's client prefers the nodes of this zone. The
+// zone returns before or after its voters have lost their votes.
+func (s *simulation) loseZone(member *chattest.Node) {
+	zone := member.Options.Zone
 	leader := s.leader()
-	if at < 0 || leader == nil || slices.Contains(leader.Status().CriticalZones(), s.members[at].Options.Zone) {
+	if leader == nil || slices.Contains(leader.Status().CriticalZones(), zone) {
 		return
 	}
 
-	zone := s.members[at].Options.Zone
 	s.log("%s is lost", zone)
 	for _, n := range s.inZone(zone) {
+		must.Do(s.user.client.Prefer(n.Addr))
 		s.vanish(n)
 	}
 	time.Sleep([]time.Duration{35 * time.Second, 75 * time.Second}[s.rng.IntN(2)])

@@ -92,17 +92,6 @@ func (u *user) send() {
 func (u *user) pause()  { u.turn <- struct{}{} }
 func (u *user) resume() { <-u.turn }
 
-// nodeID returns the node that the client uses, or "".
-func (u *user) nodeID() string {
-	ctx, cancel := context.WithTimeout(context.Background(), maxPause)
-	defer cancel()
-	status, err := u.client.Status(ctx)
-	if err != nil {
-		return ""
-	}
-	return status.NodeID
-}
-
 // stop waits for the messages that are on their way, and closes the client.
 func (u *user) stop() {
 	u.pause()
