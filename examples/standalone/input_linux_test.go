@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/assert/v2"
 	"golang.org/x/sys/unix"
@@ -22,6 +22,8 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -100,8 +102,8 @@ func fillDisk(t *testing.T, name string, free int64) {
 }
 
 // TestRun_Full checks that a node rejects messages before its disk is full. If
-// another program fills the disk, the node ends with advice, at its start and
-// later. It has all acknowledged messages after space has been freed.
+// another program fills the disk, the node does not start, and gives advice. A
+// node that runs waits for space, and continues with all acknowledged messages.
 func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
 	const advice = "free some space there, and retry this command"
@@ -119,10 +121,9 @@ func TestRun_Full(t *testing.T) {
 	assert.NoError(t, os.Remove(fill))
 	self, err := os.Executable()
 	assert.NoError(t, err)
-	var output bytes.Buffer
 	cmd := exec.Command(self, node...)
-	cmd.Stdout = &output
-	cmd.Stderr = &output
+	cmd.Stdout = t.Output()
+	cmd.Stderr = cmd.Stdout
 	assert.NoError(t, cmd.Start())
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
@@ -130,7 +131,7 @@ func TestRun_Full(t *testing.T) {
 		cancel()
 	}()
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it has exited, unless the test has failed
+		_ = cmd.Process.Kill() // fails if it has exited
 		<-ctx.Done()
 	})
 
@@ -164,22 +165,27 @@ func TestRun_Full(t *testing.T) {
 
 	// The raft log has reserved space. Rejected commands of 1 KB use it up.
 	fillDisk(t, fill, 0)
-	for ctx.Err() == nil {
-		_, _ = operator.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
+	isFull := func(f cluster.Finding) bool {
+		return f.Code == cluster.DiskHangs && strings.Contains(f.Text, "no space left")
+	}
+	for {
+		call, cancelCall := context.WithTimeout(ctx, time.Second)
+		_, _ = operator.DeleteMessages(call, &adminpb.DeleteMessagesRequest{RoomId: "r1", Seqs: slices.Repeat([]uint64{1 << 63}, 100)})
+		cancelCall()
+
+		status, err := operator.Status(ctx)
+		assert.NoError(t, err)
+		if slices.ContainsFunc(status.Findings, isFull) {
+			break
+		}
 	}
 
-	_, last, _ := strings.Cut(output.String(), "standalone: ")
-	checkFailure(t, cmd.ProcessState.ExitCode(), "standalone: "+last, "no space left", advice)
-	if n := strings.Count(last, "no space left"); n != 1 {
-		t.Errorf("the error appears %d times: %s", n, last)
-	}
-
+	// The node notices the free space within seconds.
 	assert.NoError(t, unix.Mount("tmpfs", dir, "tmpfs", unix.MS_REMOUNT, "size=256m"))
-	startNodeProcess(t, t.Output(), node...)
-	c = dial(t, addr)
-	if _, err := c.Login(t.Context(), "alice", "correct horse"); err != nil {
-		t.Fatal(err)
-	}
+	must.Eventually(t, "a message is accepted", func() bool {
+		_, err := c.Send(ctx, client.ToUser("alice"), client.Draft{Text: "again"})
+		return err == nil
+	})
 
 	t.Logf("%d messages were acknowledged", len(acked))
 	for m, err := range c.History(t.Context(), client.ToUser("alice"), client.Query{}) {
