@@ -194,6 +194,8 @@ func (s *simulation) deleteNodes(nodes []*chattest.Node) {
 	var victim *chattest.Node
 	if s.rng.IntN(3) == 0 {
 		victim = s.randomMember()
+		stays := func(n *chattest.Node) bool { return n != victim && !slices.Contains(nodes, n) }
+		s.user.service.Store(new(s.members[slices.IndexFunc(s.members, stays)].Addr))
 	}
 	s.stop(nodes, s.randomSpread(), victim)
 

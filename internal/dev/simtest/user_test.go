@@ -5,6 +5,7 @@ package simtest
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,9 @@ import (
 const (
 	// userHost is the user's machine on the simulated network.
 	userHost = "user"
+
+	// serviceAddr leads to user.service.
+	serviceAddr = "service.sim:8443"
 
 	// maxPause limits one send of the user. Each silent node that the client
 	// tries costs two seconds.
@@ -36,14 +40,19 @@ type user struct {
 
 	sent     int64 // guarded by turn
 	received atomic.Int64
+
+	// A node that crashes cannot name its successors, and all other nodes that the
+	// client knows may have been replaced. Only then does the client get what the
+	// guide advises: a name that leads to a running node.
+	service atomic.Pointer[string]
 }
 
 func newUser(s *simulation) *user {
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &user{sim: s, cancel: cancel, turn: make(chan struct{}, 1)}
 
-	dialer := client.WithDialer(s.Dialer(userHost + ".sim:8443"))
-	u.client = must.Get(client.Dial(ctx, s.addresses()[1:], dialer))
+	addrs := append(s.addresses(), serviceAddr)
+	u.client = must.Get(client.Dial(ctx, addrs, client.WithDialer(u.dial)))
 	must.Get(u.client.Register(ctx, "bob", chattest.Password))
 	must.Get(u.client.Login(ctx, "bob", chattest.Password))
 
@@ -51,6 +60,13 @@ func newUser(s *simulation) *user {
 	u.work.Go(func() { u.receive(ctx, events) })
 	u.work.Go(func() { u.sendSteadily(ctx) })
 	return u
+}
+
+func (u *user) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if target := u.service.Load(); addr == serviceAddr && target != nil {
+		addr = *target
+	}
+	return u.sim.Dialer(userHost+".sim:8443")(ctx, addr)
 }
 
 func (u *user) receive(ctx context.Context, events *client.Subscription) {
