@@ -170,11 +170,19 @@ func (s *simulation) loseZone(member *chattest.Node) {
 	}
 
 	s.log("%s is lost", zone)
+	s.routeService(s.inZone(zone))
 	for _, n := range s.inZone(zone) {
 		must.Do(s.user.client.Prefer(n.Addr))
 		s.vanish(n)
 	}
 	time.Sleep([]time.Duration{35 * time.Second, 75 * time.Second}[s.rng.IntN(2)])
+}
+
+// routeService makes serviceAddr lead to a member that is not among the failing
+// nodes.
+func (s *simulation) routeService(failing []*chattest.Node) {
+	at := slices.IndexFunc(s.members, func(n *chattest.Node) bool { return !slices.Contains(failing, n) })
+	s.user.service.Store(new(s.members[at].Addr))
 }
 
 // vanish drops all packets to a node's machine.
@@ -194,8 +202,7 @@ func (s *simulation) deleteNodes(nodes []*chattest.Node) {
 	var victim *chattest.Node
 	if s.rng.IntN(3) == 0 {
 		victim = s.randomMember()
-		stays := func(n *chattest.Node) bool { return n != victim && !slices.Contains(nodes, n) }
-		s.user.service.Store(new(s.members[slices.IndexFunc(s.members, stays)].Addr))
+		s.routeService(append([]*chattest.Node{victim}, nodes...))
 	}
 	s.stop(nodes, s.randomSpread(), victim)
 
