@@ -108,12 +108,14 @@ func TestStatus_Zones(t *testing.T) {
 	for zones, want := range map[string]string{
 		"a b c": "survives the loss of any one zone\n",
 		"a a b": "does not survive the loss of zone a\n",
+		"a ? ?": "does not survive the loss of zone a\n", // a new leader knows only its own
 		"a b":   "does not survive the loss of zone a or b\n",
 	} {
 		s := cluster.Status{Leader: "n1", Servers: []cluster.Server{{ID: "n9", Role: cluster.Standby, Stopped: true}}}
 		for zone := range strings.FieldsSeq(zones) {
 			s.Voters++
 			id := fmt.Sprint("n", s.Voters)
+			zone = strings.Trim(zone, "?")
 			s.Servers = append(s.Servers, cluster.Server{ID: id, Role: cluster.Voter, Alive: true, Zone: zone})
 		}
 
