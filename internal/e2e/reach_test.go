@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -21,6 +22,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -239,6 +241,172 @@ func probeAllMethods(t *testing.T, configure func(*chat.Options)) {
 	assert.Zero(t, must.Get(c.actAs(t, "helper").Accounts(ctx, "globex-absent")))
 }
 
+// TestReach_LargeRoom puts the users of both companies and a visitor into one
+// large room. No method and no event may name a silent member of that room to an
+// ordinary member, or treat such a member differently from a missing user.
+func TestReach_LargeRoom(t *testing.T) {
+	for name, test := range map[string]struct {
+		caller    string
+		configure func(*chat.Options)
+	}{
+		"customer": {"joe", func(*chat.Options) {}},
+		"visitor":  {"visitor", func(o *chat.Options) { o.PublicDirectory = true }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { probeLargeRoom(t, test.caller, test.configure) })
+		})
+	}
+}
+
+// newLargeRoom returns companies that share a room of 150 members. Its first
+// message is from "writer", and all members whose names contain "globex" are
+// silent.
+func newLargeRoom(t *testing.T, configure func(*chat.Options)) (companies, client.Room) {
+	ctx := t.Context()
+	c := newCompanies(t, func(o *chat.Options) {
+		authenticate := o.Authenticator
+		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
+			user, err := authenticate(ctx)
+			user.Guest = user.ID == "visitor"
+			return user, err
+		}
+		o.LookupUser = nil
+		configure(o)
+	})
+	must.Get(c.Client("visitor").OwnAccount(ctx))
+
+	members := []string{"globex-bob", "globex-absent"}
+	for i := range 145 {
+		members = append(members, fmt.Sprint("globex-", i))
+	}
+	members = append(members, "writer", "joe", "visitor")
+
+	var room client.Room
+	for part := range slices.Chunk(members, 100) {
+		room = must.Get(c.Nodes[0].Admin().EnsureRoom(ctx, admin.Room{Key: "news", Members: part}))
+	}
+	must.Get(c.Client("writer").Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "our plans"}))
+	return c, room
+}
+
+func probeLargeRoom(t *testing.T, caller string, configure func(*chat.Options)) {
+	ctx := t.Context()
+	c, room := newLargeRoom(t, configure)
+	app := c.Nodes[0].Admin()
+	live := must.Get(c.Client(caller).Subscribe(ctx, client.SubscribeOptions{RoomSignals: true}))
+	must.Get(c.Client("writer").Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "begin"}))
+	cursor := must.Get(live.Next(ctx)).Cursor
+
+	// The audience is online, reads, comes and goes.
+	bob := c.Client("globex-bob")
+	must.Get(bob.Subscribe(ctx, client.SubscribeOptions{}))
+	must.Do(bob.MarkRead(ctx, room.ID, 1))
+	must.Get(app.EnsureRoom(ctx, admin.Room{Key: "news", Members: []string{"globex-new"}}))
+	must.Do(c.Client("globex-1").LeaveRoom(ctx, room.ID))
+	for user, role := range map[string]chatpb.MemberRole{
+		"globex-2": chatpb.MemberRole_MEMBER_ROLE_BANNED,
+		"globex-3": chatpb.MemberRole_MEMBER_ROLE_MODERATOR,
+	} {
+		must.Get(app.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room.ID, User: user, Role: role}))
+	}
+
+	conn := dialRaw(t, c.Cluster, c.Nodes[0]).cc
+	call := func(user string, method protoreflect.MethodDescriptor, probe string) string {
+		// A probe may have left the room.
+		must.Get(app.EnsureRoom(ctx, admin.Room{Key: "news", Members: []string{caller}}))
+		return probeGoal{user, room.ID, "news", "no-name", "no-file"}.callAs(t, caller, conn, method, probe)
+	}
+	for _, method := range userMethods() {
+		if method.Name() == "DeleteAccount" || method.Name() == "Logout" { // they name nobody
+			continue
+		}
+
+		for _, probe := range expandTargets(slices.Concat(reachProbes[method.Name()], audienceProbes[method.Name()])) {
+			probe = strings.NewReplacer("$OWN", room.ID, "$PUBLIC", room.ID).Replace(probe)
+			want := call("nobody", method, probe)
+			assert.NotContains(t, want, "globex", "%s {%s}", method.Name(), probe)
+			if !strings.Contains(probe, "$USER") {
+				continue
+			}
+
+			for _, silent := range []string{"globex-bob", "globex-1", "globex-2", "globex-3"} {
+				assert.Equal(t, want, call(silent, method, probe), "%s {%s} with %s", method.Name(), probe, silent)
+			}
+		}
+	}
+
+	// A resumed subscription has only the events since the last join.
+	must.Get(app.EnsureRoom(ctx, admin.Room{Key: "news", Members: []string{caller, "globex-last"}}))
+
+	// The mentions of the probes are now part of the history.
+	history := call("", messageMethod("ListMessages"), `"target": {"roomId": "$ROOM"}`)
+	assert.Contains(t, history, "begin")
+	assert.NotContains(t, history, "globex")
+
+	resumed := must.Get(c.Client(caller).Subscribe(ctx, client.SubscribeOptions{Cursor: cursor}))
+	for _, events := range []*client.Subscription{live, resumed} {
+		wait, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+
+		count := 0
+		for e, err := events.Next(wait); err == nil; e, err = events.Next(wait) {
+			assert.NotContains(t, string(must.Get(json.Marshal(e))), "globex")
+			count++
+		}
+		assert.NotZero(t, count)
+	}
+}
+
+// audienceProbes adds to reachProbes what only a member of the room can try.
+var audienceProbes = map[protoreflect.Name][]string{
+	"ListMembers": {
+		`"roomId": "$ROOM", "role": "MEMBER_ROLE_BANNED"`,
+		`"roomId": "$ROOM", "role": "MEMBER_ROLE_MODERATOR"`,
+		`"roomId": "$ROOM", "pattern": "*"`,
+	},
+	"Send":          {`"target": {"threadRoot": {"roomId": "$ROOM", "seq": 1}}, "text": "x", "mentions": ["$USER"]`},
+	"UpdateMessage": {`"roomId": "$ROOM", "seq": 3, "text": "x", "mentions": ["$USER"]`},
+}
+
+func messageMethod(name protoreflect.Name) protoreflect.MethodDescriptor {
+	return chatpb.File_raftchat_v1_message_proto.Services().ByName("MessageService").Methods().ByName(name)
+}
+
+// TestReach_LargeRoomWriters expects that an ordinary member of a large room
+// finds, mentions and blocks its writers, and that a moderator and a company
+// with UsersStartConversations see everybody.
+func TestReach_LargeRoomWriters(t *testing.T) {
+	members := func(t *testing.T, user *client.Client, room client.Room) (names []string) {
+		for _, m := range collect(t, user.Members(t.Context(), room.ID)) {
+			names = append(names, m.Name)
+		}
+		return names
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c, room := newLargeRoom(t, func(*chat.Options) {})
+		assert.Equal(t, []string{"writer"}, members(t, c.joe, room))
+		assert.Equal(t, 1, len(must.Get(c.joe.Accounts(ctx, "writer"))))
+
+		draft := client.Draft{Text: "hello", Mentions: []string{"writer", "globex-bob"}}
+		sent := must.Get(c.joe.Send(ctx, client.ToRoom(room.ID), draft))
+		assert.Equal(t, []string{"writer"}, must.Get(c.joe.Messages(ctx, room.ID, sent.Seq))[0].Mentions)
+		assert.NoError(t, c.joe.Block(ctx, "writer"))
+
+		promotion := &adminpb.SetRoleRequest{RoomId: room.ID, User: "joe", Role: chatpb.MemberRole_MEMBER_ROLE_MODERATOR}
+		must.Get(c.Nodes[0].Admin().SetRole(ctx, promotion))
+		assert.Equal(t, 150, len(members(t, c.joe, room)))
+		assert.NoError(t, c.joe.Ban(ctx, room.ID, "globex-bob"))
+	})
+
+	synctest.Test(t, func(t *testing.T) {
+		c, room := newLargeRoom(t, func(o *chat.Options) { o.UsersStartConversations = true })
+		assert.Equal(t, 150, len(members(t, c.joe, room)))
+		assert.Equal(t, []string{"writer"}, members(t, c.Client("visitor"), room))
+	})
+}
+
 // userMethods returns all methods of the schema for users.
 func userMethods() (methods []protoreflect.MethodDescriptor) {
 	protoregistry.GlobalFiles.RangeFilesByPackage("raftchat.v1", func(f protoreflect.FileDescriptor) bool {
@@ -270,6 +438,12 @@ var changingValues = regexp.MustCompile(`"(\w*[tT]ime|cursor|index|id|seq|revisi
 // call sends a probe as Joe. It returns the responses and the error, without
 // the values that they repeat from the request.
 func (g probeGoal) call(t *testing.T, conn *grpc.ClientConn, m protoreflect.MethodDescriptor, probe string) string {
+	return g.callAs(t, "joe", conn, m, probe)
+}
+
+func (g probeGoal) callAs(
+	t *testing.T, caller string, conn *grpc.ClientConn, m protoreflect.MethodDescriptor, probe string,
+) string {
 	values := map[string]string{"$USER": g.user, "$ROOM": g.room, "$KEY": g.key, "$NAME": g.name, "$FILE": g.file}
 	fields := probe
 	for variable, value := range values {
@@ -279,7 +453,7 @@ func (g probeGoal) call(t *testing.T, conn *grpc.ClientConn, m protoreflect.Meth
 	assert.NoError(t, protojson.Unmarshal([]byte("{"+fields+"}"), request))
 
 	time.Sleep(200 * time.Millisecond) // for the rate limits
-	ctx, cancel := context.WithCancel(withToken(t.Context(), "token of joe"))
+	ctx, cancel := context.WithCancel(withToken(t.Context(), "token of "+caller))
 	defer cancel()
 	defer time.AfterFunc(time.Second, cancel).Stop() // a subscription has no end
 	path := fmt.Sprintf("/%s/%s", m.Parent().FullName(), m.Name())

@@ -318,14 +318,14 @@ func TestAccess_Signals(t *testing.T) {
 
 func TestAccess_OtherUsers(t *testing.T) {
 	s := newAccessScene(t)
-	presence := func(viewer, other Actor, isHost bool) accessProbe {
+	presence := func(viewer, other Actor, sight Sight) accessProbe {
 		return func(_ *harness, v *View) bool {
-			_, ok, _ := v.Viewer(viewer.Account, isHost).Sees(other.Account)
+			_, ok, _ := v.Viewer(viewer.Account, sight).Sees(other.Account)
 			return ok
 		}
 	}
 
-	ofBob := presence(s.alice, s.bob, false)
+	ofBob := presence(s.alice, s.bob, SeesMembers)
 	hide := &UpdateAccount{HidePresence: new(true)}
 	s.denies("no shared room", ofBob, s.removeBob)
 	s.denies("user hides presence", ofBob, does(s.bob, hide))
@@ -337,42 +337,42 @@ func TestAccess_OtherUsers(t *testing.T) {
 		blocks, _ := v.Blocks(s.bob.Account)
 		return !blocks.Hides(&Event{Kind: MessageSent, Account: s.alice.Account})
 	}, blocksUser(s.bob, "alice"))
-	s.allows("own presence", presence(s.bob, s.bob, false), does(s.bob, hide))
-	s.allows("presence for the host", presence(s.carol, s.bob, true))
+	s.allows("own presence", presence(s.bob, s.bob, SeesMembers), does(s.bob, hide))
+	s.allows("presence for the host", presence(s.carol, s.bob, SeesEverybody))
 
-	hasMet := func(viewer, other Actor, isHost bool) accessProbe {
+	hasMet := func(viewer, other Actor, sight Sight) accessProbe {
 		return func(_ *harness, v *View) bool {
-			ok, _ := v.Viewer(viewer.Account, isHost).HasMet(other.Account)
+			ok, _ := v.Viewer(viewer.Account, sight).HasMet(other.Account)
 			return ok
 		}
 	}
 	open := &OpenDirectRoom{Name: "bob"}
-	s.grants("met in a direct room", hasMet(s.carol, s.bob, false), does(s.carol, open))
-	s.allows("met a former member", hasMet(s.alice, s.bob, false), s.removeBob)
+	s.grants("met in a direct room", hasMet(s.carol, s.bob, SeesMembers), does(s.carol, open))
+	s.allows("met a former member", hasMet(s.alice, s.bob, SeesMembers), s.removeBob)
 	carolJoins := does(s.carol, &JoinRoom{Room: s.room})
 	carolLeaves := does(s.carol, &LeaveRoom{Room: s.room})
-	s.allows("met before leaving", hasMet(s.bob, s.carol, false), carolJoins, s.removeBob, carolLeaves, carolJoins)
-	s.check("met a successor", false, hasMet(s.bob, s.carol, false), s.removeBob, carolJoins)
-	s.check("met a successor through a ban", false, hasMet(s.bob, s.carol, false),
+	s.allows("met before leaving", hasMet(s.bob, s.carol, SeesMembers), carolJoins, s.removeBob, carolLeaves, carolJoins)
+	s.check("met a successor", false, hasMet(s.bob, s.carol, SeesMembers), s.removeBob, carolJoins)
+	s.check("met a successor through a ban", false, hasMet(s.bob, s.carol, SeesMembers),
 		s.removeBob, carolJoins, s.withRole("bob", RoleBanned))
-	s.allows("met a predecessor", hasMet(s.carol, s.bob, false), s.removeBob, carolJoins)
-	s.check("met through a ban", false, hasMet(s.carol, s.bob, false), s.withRole("carol", RoleBanned))
+	s.allows("met a predecessor", hasMet(s.carol, s.bob, SeesMembers), s.removeBob, carolJoins)
+	s.check("met through a ban", false, hasMet(s.carol, s.bob, SeesMembers), s.withRole("carol", RoleBanned))
 	banCarol := s.withRole("carol", RoleBanned)
-	s.check("met a banned outsider", false, hasMet(s.bob, s.carol, false), banCarol)
-	s.denies("met an outsider until the end of the ban", hasMet(s.alice, s.carol, false),
+	s.check("met a banned outsider", false, hasMet(s.bob, s.carol, SeesMembers), banCarol)
+	s.denies("met an outsider until the end of the ban", hasMet(s.alice, s.carol, SeesMembers),
 		banCarol, does(s.alice, &SetRole{Room: s.room, Name: "carol", Role: RoleNone, EndBan: true}))
-	s.check("met an outsider whom an operator has banned", false, hasMet(s.alice, s.carol, false),
+	s.check("met an outsider whom an operator has banned", false, hasMet(s.alice, s.carol, SeesMembers),
 		does(Actor{}, &AdminSetRole{Room: s.room, Name: "carol", Role: RoleBanned}))
-	s.allows("met a banned member", hasMet(s.bob, s.carol, false), carolJoins, banCarol)
-	s.denies("met an outsider until the end of the invitation", hasMet(s.bob, s.carol, false),
+	s.allows("met a banned member", hasMet(s.bob, s.carol, SeesMembers), carolJoins, banCarol)
+	s.denies("met an outsider until the end of the invitation", hasMet(s.bob, s.carol, SeesMembers),
 		s.withRole("carol", RoleInvited), carolLeaves)
-	s.grants("met a blocked user", hasMet(s.carol, s.bob, false), blocksUser(s.carol, "bob"))
-	s.allows("met oneself", hasMet(s.carol, s.carol, false))
-	s.allows("met as the host", hasMet(s.carol, s.bob, true))
+	s.grants("met a blocked user", hasMet(s.carol, s.bob, SeesMembers), blocksUser(s.carol, "bob"))
+	s.allows("met oneself", hasMet(s.carol, s.carol, SeesMembers))
+	s.allows("met as the host", hasMet(s.carol, s.bob, SeesEverybody))
 
-	s.grants("user opens a direct room", presence(s.bob, s.carol, false), does(s.carol, open))
+	s.grants("user opens a direct room", presence(s.bob, s.carol, SeesMembers), does(s.carol, open))
 	direct := s.mustApply(s.carol, open).Room
-	s.grants("user replies in a direct room", presence(s.carol, s.bob, false), sendsTo(s.bob, direct))
+	s.grants("user replies in a direct room", presence(s.carol, s.bob, SeesMembers), sendsTo(s.bob, direct))
 }
 
 // A deleted account stays a member until the cleanup reaches the room. It must

@@ -10,10 +10,12 @@ import (
 // [View.AccountsInRooms] reads.
 const maxMergedMembers = 10 * MaxActiveRooms
 
-// RoomsForUserSearch returns the rooms in which an account searches for users:
+// RoomsForUserSearch returns the rooms in which the viewer searches for users:
 // its active rooms, and the archived rooms among its newest MaxActiveRooms
-// memberships. The smallest room comes first.
-func (v *View) RoomsForUserSearch(account uint64) ([]uint64, error) {
+// memberships, unless they hide their audience. The smallest room comes first.
+func (w *Viewer) RoomsForUserSearch() ([]uint64, error) {
+	v := w.view
+	account := w.account
 	candidates := v.activeRoomIDs(account)
 	it := v.newSeqIterator(memberPrefix(account), 0, math.MaxUint64, true)
 	for n := 0; n < MaxActiveRooms && it.value != nil; n++ {
@@ -26,7 +28,8 @@ func (v *View) RoomsForUserSearch(account uint64) ([]uint64, error) {
 	var rooms []uint64
 	sizes := map[uint64]uint64{}
 	for _, room := range slices.Compact(candidates) {
-		if rec, _, rejection := v.membership(account, room); rejection == nil {
+		rec, own, rejection := v.membership(account, room)
+		if rejection == nil && w.sight.shows(rec, own, silentMember) {
 			rooms = append(rooms, room)
 			sizes[room] = rec.Members
 		}

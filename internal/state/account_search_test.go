@@ -38,7 +38,7 @@ func TestAccountsInRooms(t *testing.T) {
 	list := func(limit int) (reads int) {
 		v := h.newView()
 		countReads(v, &reads)
-		own := must.Get(v.RoomsForUserSearch(ann.Account))
+		own := must.Get(v.Viewer(ann.Account, SeesMembers).RoomsForUserSearch())
 
 		var got []string
 		for next, more := uint64(0), true; more; more = next != 0 {

@@ -24,7 +24,7 @@ func TestTrimRoom_Mentions(t *testing.T) {
 	}
 
 	const messages = 30
-	before := h.countRecords(keyList)
+	before := h.countMessageLists()
 	for range messages {
 		h.mustApply(alice, send)
 	}
@@ -36,9 +36,21 @@ func TestTrimRoom_Mentions(t *testing.T) {
 	if want := messages * MaxMentions / maxCleanup; steps != want {
 		t.Errorf("%d steps, want %d", steps, want)
 	}
-	if n := h.countRecords(keyList) - before; n != 0 {
+	if n := h.countMessageLists() - before; n != 0 {
 		t.Errorf("the lists have %d entries of messages", n)
 	}
+}
+
+// countMessageLists returns the number of entries in all lists, except those
+// that belong to memberships.
+func (h *harness) countMessageLists() (n int) {
+	h.newView().scanPrefix(kindPrefix(keyList), func(k, _ []byte) bool {
+		if !isInList(k, listRooms) && !isInList(k, listAppeared) {
+			n++
+		}
+		return true
+	})
+	return n
 }
 
 // TestTrimRoom_BlockReads: a command reads each block of messages once, and not
@@ -66,7 +78,7 @@ func TestTrimRoom_SameBatch(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
-	before := h.countRecords(keyList)
+	before := h.countMessageLists()
 	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"})
 
 	results := h.applyEntry(
@@ -74,7 +86,7 @@ func TestTrimRoom_SameBatch(t *testing.T) {
 		h.newCommand(alice, nil, &SendMessage{Target: ToRoom(room), Text: "x", Silent: true}),
 		h.newCommand(Actor{}, nil, &TrimRoom{Room: room, FirstSeq: 3}),
 	)
-	if entries, messages := h.countRecords(keyList)-before, h.countRecords(keyMessage); results[2].Seq != 3 || entries+messages != 0 {
+	if entries, messages := h.countMessageLists()-before, h.countRecords(keyMessage); results[2].Seq != 3 || entries+messages != 0 {
 		t.Errorf("%d list entries and %d messages remain after %v", entries, messages, results)
 	}
 }

@@ -324,7 +324,7 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	im.addAuthor(to, msg.Sender)
 	rejection := im.attachFiles(to.id, seq, msg, m.Attachments)
 	im.rejection = cmp.Or(im.rejection, rejection)
-	im.setContent(im.room.id, msg, m)
+	im.setContent(im.room.id, msg, m, SeesMembers)
 	im.addReactions(&openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}, to, m.Reactions)
 
 	for _, k := range listKeys(to.id, seq, msg) {
@@ -379,6 +379,11 @@ func (im *importer) addAuthor(c *conversation, account uint64) {
 	}
 	if !im.has(k) {
 		im.putMemberRecord(k, ended)
+	}
+
+	if c == im.room {
+		a, _ := im.hostAccess(account, c.id) // openRoom has checked the room
+		im.recordAppearance(&a)
 	}
 }
 

@@ -37,6 +37,9 @@ const (
 	// archived. It limits the work for a message, which restores the room for
 	// all of them.
 	MaxArchiveMembers = 100
+	// MaxVisibleMembers is the number of members up to which a room shows all
+	// its members to each other; see [SeesNoAudience].
+	MaxVisibleMembers = 100
 	// MaxMembersWithEvents is the number of members up to which all members of
 	// a room receive each MemberChanged.
 	MaxMembersWithEvents = 1000

@@ -76,7 +76,8 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	if r := t.attachFiles(a.room, a.rec.LastSeq+1, msg, c.Attachments); r != nil {
 		return r
 	}
-	t.setContent(a.room, msg, c)
+	t.recordAppearance(a)
+	t.setContent(a.room, msg, c, sightOf(c.HideAudience))
 
 	isMember := !a.parentMember.Left
 	if a.isThread() { // before the event, so that new followers receive it
@@ -210,8 +211,9 @@ func (t *tx) writeNewMessage(a *access, msg *fsmpb.Message) {
 
 // setContent replaces the content of a message, except for what attachFiles
 // sets. It omits mentions of accounts that cannot read the room, or block the
-// actor.
-func (t *tx) setContent(room uint64, msg *fsmpb.Message, c content) {
+// actor. A mention shows the profile of its account, so it also omits those
+// that the room hides from an actor with this sight.
+func (t *tx) setContent(room uint64, msg *fsmpb.Message, c content, sight Sight) {
 	msg.Text = c.GetText()
 	msg.MentionsEveryone = c.GetMentionsEveryone()
 	msg.Data = c.GetData()
@@ -219,9 +221,13 @@ func (t *tx) setContent(room uint64, msg *fsmpb.Message, c content) {
 	msg.Mentions = nil
 	for _, name := range c.GetMentions() {
 		account := t.accountID(name)
-		_, rejection := t.access(account, room)
-		if rejection == nil && !t.blocks(account, t.account) && !slices.Contains(msg.Mentions, account) {
+		mentioned, rejection := t.access(account, room)
+		switch {
+		case rejection != nil, t.blocks(account, t.account), slices.Contains(msg.Mentions, account):
+		case t.hidesFromActor(&mentioned, sight):
+		default:
 			msg.Mentions = append(msg.Mentions, account)
+			t.recordAppearance(&mentioned)
 		}
 	}
 }
@@ -392,7 +398,7 @@ func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
 		return r
 	}
 	mentionedBefore := mentionsOf(m.Message)
-	t.setContent(c.Room, m.Message, c)
+	t.setContent(c.Room, m.Message, c, sightOf(c.HideAudience))
 	for _, account := range m.Mentions {
 		if m.isThread() && !slices.Contains(mentionedBefore, account) {
 			t.addFollowers(c.Room, c.Seq-1, account)
@@ -550,6 +556,7 @@ func (t *tx) react(c *React) *Result {
 	}
 
 	t.putReactions(m, t.account, own)
+	t.recordAppearance(&m.access)
 	if m.member.Left {
 		t.putMember(&m.access) // FormerRooms finds the thread by this record
 	}

@@ -164,8 +164,7 @@ func TestUnread(t *testing.T) {
 			r.want(r.id, 0, 0)
 
 			r.mustApply(Actor{}, &TrimRoom{Room: r.id, FirstSeq: 5})
-			// Each member has the room in listRooms.
-			if n := r.countRecords(keyList) - int(r.newView().room(r.id).Members); n != 0 {
+			if n := r.countMessageLists(); n != 0 {
 				r.t.Errorf("%d entries remain in lists", n)
 			}
 		},

@@ -217,6 +217,7 @@ const (
 	listStreams        = 24 // open messages
 	listInvitations    = 25 // open invitations, by their time
 	listRequested      = 26 // rooms and threads in which a message was sent on behalf of an account
+	listAppeared       = 27 // members who have appeared in a room; see room_audience.go
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -229,6 +230,9 @@ func isInList(k []byte, list uint64) bool { return k[0] == keyList && keyNumber(
 
 func pinnedKey(room, seq uint64) []byte { return key(keyList, room, listPinned, seq) }
 func pinnedPrefix(room uint64) []byte   { return key(keyList, room, listPinned) }
+
+func appearedKey(room, account uint64) []byte { return key(keyList, room, listAppeared, account) }
+func appearedPrefix(room uint64) []byte       { return key(keyList, room, listAppeared) }
 
 func roomReportKey(room, report uint64) []byte { return key(keyList, room, listReports, report) }
 func roomReportPrefix(room uint64) []byte      { return key(keyList, room, listReports) }

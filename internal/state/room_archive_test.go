@@ -394,7 +394,7 @@ func TestRevokeInRooms(t *testing.T) {
 	last := h.createRooms(alice, maxRevokedRooms+1)[maxRevokedRooms]
 	h.mustApply(Actor{}, &AdminSetRole{Room: last, Name: "carol", Role: RoleMember})
 	h.mustApply(alice, &SetRole{Room: last, Name: "bob", Role: RoleInvited})
-	if data, _, err := h.newView().Viewer(alice.Account, false).Sees(h.newView().accountID("carol")); !data || err != nil {
+	if data, _, err := h.newView().Viewer(alice.Account, SeesMembers).Sees(h.newView().accountID("carol")); !data || err != nil {
 		t.Errorf("alice shares no room with carol: %v", err)
 	}
 

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -59,6 +61,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 	setMarker(m, rec, max(seq, former.GetReadSeq()))
 	m.ByStranger = m.Direct && account != rec.Creator
 	rec.Members++
+	rec.WasLarge = rec.WasLarge || rec.Members > MaxVisibleMembers
 	t.listActive(room, rec, account, m)
 
 	if former != nil {
@@ -70,6 +73,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		m.InviterOffset = former.InviterOffset
 		m.Payer = former.Payer
 		m.FirstIndex = former.FirstIndex
+		m.AppearedIndex = former.AppearedIndex
 		m.InvitationTimeMs = former.InvitationTimeMs
 		m.Settings = former.Settings
 		m.SettingsIndex = former.SettingsIndex
@@ -77,6 +81,10 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		changed := lastChange(former)
 		m.ChangeIndex = changed.Index
 		m.ChangeNumber = changed.Number
+	}
+
+	if !m.Direct && kindOf(t.reader.account(account)) == Bot {
+		m.AppearedIndex = appearedAlways
 	}
 
 	switch {
@@ -101,6 +109,9 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 	if !m.Direct {
 		t.set(seniorityKey(room, cursor.At(m.Index, m.Number), account), nil)
 		t.set(joinedRoomKey(account, room), nil)
+	}
+	if m.AppearedIndex != 0 {
+		t.set(appearedKey(room, account), nil)
 	}
 	t.putRoom(room, rec, p)
 }
@@ -129,6 +140,9 @@ func (t *tx) removeMember(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb
 	m.ChangeNumber = 0
 	t.putMemberRecord(memberKey(account, room), m)
 	t.remove(rosterKey(room, account))
+	if m.AppearedIndex != 0 {
+		t.remove(appearedKey(room, account))
+	}
 
 	if account == rec.Owner {
 		rec.Owner = 0
@@ -322,19 +336,30 @@ func (v *View) JoinedAt(account, room uint64) Position {
 // at most limit members. next is the value of above for the following call, and
 // 0 at the end.
 func (v *View) Members(room, above uint64, role Role, limit int, f func(Member) bool) (next uint64, err error) {
+	return v.Viewer(Host, SeesEverybody).Members(room, above, role, limit, f)
+}
+
+// Members is [View.Members] without the accounts that the room hides from the
+// viewer. It does not check whether the viewer may list the room at all.
+func (w *Viewer) Members(room, above uint64, role Role, limit int, f func(Member) bool) (next uint64, err error) {
+	v := w.view
 	rec := v.room(room)
 	if rec == nil {
 		return 0, v.err
 	}
+	own := cmp.Or(v.member(w.account, room), noMember)
 
 	prefix := rosterPrefix(room)
-	// The owner is stored in the list of the moderators.
-	if stored := min(role, RoleModerator); isListed(stored) {
+	switch stored := min(role, RoleModerator); { // the owner is in the list of the moderators
+	case !w.sight.shows(rec, own, silentMember): // neither the work nor next may depend on the audience
+		prefix = appearedPrefix(room)
+	case isListed(stored):
 		prefix = rolePrefix(room, stored)
 	}
+
 	return v.scanIDs(prefix, above, limit, func(account uint64, _ []byte) bool {
 		m := v.member(account, room)
-		if m != nil && (role == 0 || roleOf(rec, account, m) == role) {
+		if m != nil && (role == 0 || roleOf(rec, account, m) == role) && w.sight.shows(rec, own, m) {
 			return f(v.memberView(rec, account, m))
 		}
 		return true

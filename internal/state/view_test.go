@@ -81,7 +81,7 @@ func TestView_ListLimit(t *testing.T) {
 			// record after them, and three records for each result.
 			most := 1 + 2*limit + 1 + 3*(len(got)-before)
 			if what == "members" {
-				most = 2 + limit + 1 + 2*limit // the room, too; all are results
+				most = 3 + limit + 1 + 2*limit // the room and the viewer, too; all are results
 			}
 			if reads > most {
 				t.Errorf("%s: page %d with %d results took %d reads, want at most %d", what, pages, len(got)-before, reads, most)

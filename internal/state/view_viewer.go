@@ -13,15 +13,14 @@ import (
 type Viewer struct {
 	view    *View
 	account uint64
-	isHost  bool
+	sight   Sight
 
 	knownRooms []uint64 // of the viewer; nil until HasMet needs them
 }
 
-// Viewer returns the Viewer for an account. isHost is true if the application
-// acts as the account, and then nobody is a stranger.
-func (v *View) Viewer(account uint64, isHost bool) *Viewer {
-	return &Viewer{view: v, account: account, isHost: isHost}
+// Viewer returns the Viewer for an account.
+func (v *View) Viewer(account uint64, sight Sight) *Viewer {
+	return &Viewer{view: v, account: account, sight: sight}
 }
 
 // Account returns the account of the viewer.
@@ -35,7 +34,7 @@ func (w *Viewer) Sees(account uint64) (data, presence bool, err error) {
 		return true, true, v.err
 	}
 
-	data = w.isHost || w.sharesDirectRoom(account) || w.sharesNamedRoom(account)
+	data = w.sight == SeesEverybody || w.sharesDirectRoom(account) || w.sharesNamedRoom(account)
 	presence = data && !v.account(w.account).GetHidePresence() && !v.account(account).GetHidePresence() &&
 		!v.blocks(account, w.account)
 	return data && v.err == nil, presence && v.err == nil, v.err
@@ -57,10 +56,11 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 const maxSharedRoomSteps = 2 * MaxActiveRooms
 
 // sharesNamedRoom reports whether the viewer and an account are members of the
-// same public or private room. Both can have any number of rooms, so each list
-// skips to the current room of the other, newest first. The work thus depends
-// on the shorter list. If both have more than MaxActiveRooms rooms, only the
-// newest rooms count.
+// same public or private room, which shows all its members to the viewer.
+//
+// Both can have any number of rooms, so each list skips to the current room of
+// the other, newest first. The work thus depends on the shorter list. If both
+// have more than MaxActiveRooms rooms, only the newest rooms count.
 func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	v := w.view
 	a := v.newSeqIterator(joinedRoomPrefix(w.account), 0, math.MaxUint64, true)
@@ -74,7 +74,7 @@ func (w *Viewer) sharesNamedRoom(account uint64) bool {
 			a.skipDown(b.seq)
 		case b.seq > a.seq:
 			b.skipDown(a.seq)
-		case v.room(a.seq).GetDeleteTimeMs() == 0:
+		case w.seesAllMembers(a.seq):
 			return true
 		default:
 			a.move(a.iter.Prev)
@@ -83,16 +83,23 @@ func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	return false
 }
 
+// seesAllMembers reports whether a room of the viewer shows all its members.
+func (w *Viewer) seesAllMembers(room uint64) bool {
+	rec, own, rejection := w.view.membership(w.account, room)
+	return rejection == nil && w.sight.shows(rec, own, silentMember)
+}
+
 // maxExaminedMemberships limits the work of [Viewer.HasMet].
 const maxExaminedMemberships = MaxActiveRooms
 
 // HasMet reports whether the viewer and an account share a room, or have shared
-// one. A former member counts, because its messages remain in the room. If both
-// have had more than maxExaminedMemberships rooms, HasMet can miss a room that
-// one of them has left.
+// one. A former member counts, because its messages remain in the room. The
+// audience that a large room hides does not count. If both have had more than
+// maxExaminedMemberships rooms, HasMet can miss a large room, or one that one of
+// them has left.
 func (w *Viewer) HasMet(account uint64) (bool, error) {
 	v := w.view
-	if w.isHost || account == w.account || v.readID(directKey(w.account, account)) != 0 {
+	if w.sight == SeesEverybody || account == w.account || v.readID(directKey(w.account, account)) != 0 {
 		return true, v.err
 	}
 	if v.blocks(w.account, account) { // the block can outlast their room
@@ -119,11 +126,12 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 		return false
 	}
 
+	rec := w.view.room(room)
 	switch own := w.view.member(w.account, room); {
-	case own == nil:
+	case own == nil, !w.sight.shows(rec, own, other):
 		return false
 	case isOutsider(other): // only for those who can end its ban
-		role := roleOf(w.view.room(room), w.account, own)
+		role := roleOf(rec, w.account, own)
 		return other.Role == RoleBanned && role >= max(other.RestrictedBy, RoleModerator)
 	case !own.Left, own.Role == RoleInvited:
 		return true

@@ -20,7 +20,7 @@ func TestViewer_ManyDirectRooms(t *testing.T) {
 		}
 	}
 
-	viewer := r.newView().Viewer(r.eve.Account, false)
+	viewer := r.newView().Viewer(r.eve.Account, SeesMembers)
 	for user, want := range map[Actor]bool{r.alice: true, stranger: false} {
 		allocations := testing.AllocsPerRun(1, func() {
 			if got, _, err := viewer.Sees(user.Account); got != want || err != nil {

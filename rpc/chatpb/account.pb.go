@@ -86,9 +86,10 @@ func (PresenceState) EnumDescriptor() ([]byte, []int) {
 //
 // Strangers see neither data nor login_time, nor the Presence of the user. A
 // stranger is a caller who shares no room with the user. An invitation does not
-// count. Anybody can open a direct room, so such a room counts only after the
-// user has opened it, or has read or sent a message in it. For the
-// application's own clients (Node.Client in Go), nobody is a stranger.
+// count, nor does a room that hides its audience; see RoomService.ListMembers.
+// Anybody can open a direct room, so such a room counts only after the user has
+// opened it, or has read or sent a message in it. For the application's own
+// clients (Node.Client in Go), nobody is a stranger.
 type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Identifies the user; see AccountService.Register and name_is_id.

@@ -1406,7 +1406,8 @@ type MemberChanged struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RoomId string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// The current state, without read_seq. The role is NONE after the user has
-	// left.
+	// left. If the room hides the user from the caller, the member has neither a
+	// name nor a role; see RoomService.ListMembers.
 	Member        *Member `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

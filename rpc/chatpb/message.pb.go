@@ -923,8 +923,8 @@ type SendRequest struct {
 	ReplyTo uint64 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// The names of the users whom the message mentions, at most 50. The cluster
 	// does not extract them from the text. It drops the names of users who do not
-	// exist, cannot read the room or block the caller, and strings that cannot be
-	// a name.
+	// exist, cannot read the room, block the caller, or are hidden from the caller
+	// (see RoomService.ListMembers), and strings that cannot be a name.
 	Mentions []string `protobuf:"bytes,5,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	// Mention all members. Rules.mention_everyone says who may do this.
 	MentionsEveryone bool `protobuf:"varint,6,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`

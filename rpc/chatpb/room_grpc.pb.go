@@ -274,6 +274,15 @@ type RoomServiceClient interface {
 	SearchRooms(ctx context.Context, in *SearchRoomsRequest, opts ...grpc.CallOption) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
 	//
+	// A room of more than 100 members hides its audience from users who start no
+	// conversations (see GetSettingsResponse.users_start_conversations), and from
+	// the guests of an application, unless they are moderators of the room. They
+	// see only bots, and the members who have sent a message, reacted or been
+	// mentioned there; with Rules.hide_history, only since the caller has joined.
+	// All methods and events follow this rule, and treat the other members like
+	// users who do not exist. If the room shrinks to 100 members, it shows these
+	// again, but still hides its former audience.
+	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must
 	// set role to OWNER or MODERATOR.
@@ -696,6 +705,15 @@ type RoomServiceServer interface {
 	// Callers: users.
 	SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error)
 	// ListMembers lists the members of a room, oldest account first.
+	//
+	// A room of more than 100 members hides its audience from users who start no
+	// conversations (see GetSettingsResponse.users_start_conversations), and from
+	// the guests of an application, unless they are moderators of the room. They
+	// see only bots, and the members who have sent a message, reacted or been
+	// mentioned there; with Rules.hide_history, only since the caller has joined.
+	// All methods and events follow this rule, and treat the other members like
+	// users who do not exist. If the room shrinks to 100 members, it shows these
+	// again, but still hides its former audience.
 	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must

@@ -1933,6 +1933,15 @@ paths:
     post:
       summary: ListMembers lists the members of a room, oldest account first.
       description: |-
+        A room of more than 100 members hides its audience from users who start no
+        conversations (see GetSettingsResponse.users_start_conversations), and from
+        the guests of an application, unless they are moderators of the room. They
+        see only bots, and the members who have sent a message, reacted or been
+        mentioned there; with Rules.hide_history, only since the caller has joined.
+        All methods and events follow this rule, and treat the other members like
+        users who do not exist. If the room shrinks to 100 members, it shows these
+        again, but still hides its former audience.
+
         Callers: members of the room, who can also list the invited and the banned
         users. Invited users can list only the owner and the moderators, and must
         set role to OWNER or MODERATOR.
@@ -3020,9 +3029,10 @@ definitions:
 
       Strangers see neither data nor login_time, nor the Presence of the user. A
       stranger is a caller who shares no room with the user. An invitation does not
-      count. Anybody can open a direct room, so such a room counts only after the
-      user has opened it, or has read or sent a message in it. For the
-      application's own clients (Node.Client in Go), nobody is a stranger.
+      count, nor does a room that hides its audience; see RoomService.ListMembers.
+      Anybody can open a direct room, so such a room counts only after the user has
+      opened it, or has read or sent a message in it. For the application's own
+      clients (Node.Client in Go), nobody is a stranger.
   AccountKind:
     type: string
     enum:
@@ -5213,8 +5223,8 @@ definitions:
         description: |-
           The names of the users whom the message mentions, at most 50. The cluster
           does not extract them from the text. It drops the names of users who do not
-          exist, cannot read the room or block the caller, and strings that cannot be
-          a name.
+          exist, cannot read the room, block the caller, or are hidden from the caller
+          (see RoomService.ListMembers), and strings that cannot be a name.
       mentionsEveryone:
         type: boolean
         description: Mention all members. Rules.mention_everyone says who may do this.

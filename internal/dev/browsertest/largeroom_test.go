@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -246,4 +247,59 @@ func TestLargeRoom_DeletedAccount(t *testing.T) {
 		tab.misses(".row, chat-rooms", user)
 		tab.waitFor(`ui.session.mirror.rooms.every(({ room }) => !room.peer)`)
 	}
+}
+
+// TestLargeRoom_Audience: with the default reach, a room grows beyond 100
+// members and shrinks again while Ann has its members open. Meanwhile she sees no
+// list, but mentions and blocks a writer. As a moderator, she bans a silent member.
+func TestLargeRoom_Audience(t *testing.T) {
+	pages.enter(t)
+	ctx := t.Context()
+	s := startSite(t, hostUsers(map[string]string{"ann": "Ann"}), func(o *chat.Options) { o.PublicDirectory = false })
+	room := must.Get(s.node.Admin().EnsureRoom(ctx, admin.Room{Key: "news", Members: []string{"ann"}}))
+	r := &largeRoom{testRoom: testRoom{Room: room, site: s}, ann: s.newUserNamed("ann")}
+	for range 99 {
+		r.addMember()
+	}
+
+	tab := r.ann.openRoom(r.testRoom)
+	tab.run("%s", countingScript)
+	tab.click("header .title", "")
+	tab.sees("chat-members", "Name of user040")
+	showsCount := func(n int) {
+		t.Helper()
+		tab.waitFor(`(endPeriod(), $("chat-members h3").textContent === "%d members")`, n)
+	}
+
+	r.sendAsNewcomer(client.Draft{Text: "buy now"})
+	r.addMember()
+	showsCount(102)
+	tab.sees("chat-members", "Only moderators can see who is in this room.")
+	tab.misses("chat-members", "Name of")
+	tab.sees(".row [part=name]", "Name of user100")
+	tab.screenshot("large-room-audience")
+
+	r.setRole("ann", chatpb.MemberRole_MEMBER_ROLE_MODERATOR)
+	tab.click("chat-members button", "Actions for Name of user040")
+	tab.click(".menu button", "Ban from room")
+	showsCount(101)
+	r.setRole("ann", chatpb.MemberRole_MEMBER_ROLE_MEMBER)
+	tab.sees("chat-members", "Only moderators")
+
+	r.setRole("user001", chatpb.MemberRole_MEMBER_ROLE_NONE)
+	showsCount(100)
+	tab.sees("chat-members", "Name of user002")
+	r.addMember()
+	showsCount(101)
+	tab.press("Escape")
+
+	tab.write("textarea", "@Name")
+	tab.sees("[role=option]", "Name of user100")
+	tab.expect(`$$("[role=option]").length`, "1")
+	tab.press("Tab", "Enter")
+	tab.sees(".row [part~=mention]", "@Name of user100")
+
+	tab.openMenu("buy now", "Block")
+	tab.click("dialog button", "Block")
+	tab.misses(".row", "buy now")
 }

@@ -3131,7 +3131,10 @@ type SendMessage struct {
 	// Only the application and bots may set this field and the next one.
 	Stream bool `protobuf:"varint,13,opt,name=stream,proto3" json:"stream,omitempty"`
 	// Labels that a reader can send as a reply.
-	Choices       []string `protobuf:"bytes,14,rep,name=choices,proto3" json:"choices,omitempty"`
+	Choices []string `protobuf:"bytes,14,rep,name=choices,proto3" json:"choices,omitempty"`
+	// Whether a large room hides its audience from the caller, who then cannot
+	// mention its accounts.
+	HideAudience  bool `protobuf:"varint,15,opt,name=hide_audience,json=hideAudience,proto3" json:"hide_audience,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3275,6 +3278,13 @@ func (x *SendMessage) GetChoices() []string {
 		return x.Choices
 	}
 	return nil
+}
+
+func (x *SendMessage) GetHideAudience() bool {
+	if x != nil {
+		return x.HideAudience
+	}
+	return false
 }
 
 type isSendMessage_Target interface {
@@ -3918,7 +3928,9 @@ type UpdateMessage struct {
 	Data             string                 `protobuf:"bytes,7,opt,name=data,proto3" json:"data,omitempty"`
 	// Revision that the caller has seen. The command is rejected if the message
 	// has another one.
-	Revision      *uint32 `protobuf:"varint,8,opt,name=revision,proto3,oneof" json:"revision,omitempty"`
+	Revision *uint32 `protobuf:"varint,8,opt,name=revision,proto3,oneof" json:"revision,omitempty"`
+	// As in SendMessage.
+	HideAudience  bool `protobuf:"varint,9,opt,name=hide_audience,json=hideAudience,proto3" json:"hide_audience,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4007,6 +4019,13 @@ func (x *UpdateMessage) GetRevision() uint32 {
 		return *x.Revision
 	}
 	return 0
+}
+
+func (x *UpdateMessage) GetHideAudience() bool {
+	if x != nil {
+		return x.HideAudience
+	}
+	return false
 }
 
 // DeleteMessages deletes messages for all members.
@@ -7251,7 +7270,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\vthreadReply\x12%\n" +
 	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowedB\x0f\n" +
-	"\r_retention_ms\"\xaa\x03\n" +
+	"\r_retention_ms\"\xcf\x03\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x04room\x18\x01 \x01(\x04H\x00R\x04room\x12\x14\n" +
 	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x1b\n" +
@@ -7268,7 +7287,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"threadRoot\x12\x12\n" +
 	"\x04type\x18\f \x01(\tR\x04type\x12\x16\n" +
 	"\x06stream\x18\r \x01(\bR\x06stream\x12\x18\n" +
-	"\achoices\x18\x0e \x03(\tR\achoicesB\b\n" +
+	"\achoices\x18\x0e \x03(\tR\achoices\x12#\n" +
+	"\rhide_audience\x18\x0f \x01(\bR\fhideAudienceB\b\n" +
 	"\x06target\"\xb1\x01\n" +
 	"\rAppendMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
@@ -7319,7 +7339,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x10QueueOrphanFiles\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x1f\n" +
 	"\vForgetFiles\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\tR\x03ids\"\x93\x02\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\"\xb8\x02\n" +
 	"\rUpdateMessage\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -7328,7 +7348,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11mentions_everyone\x18\x05 \x01(\bR\x10mentionsEveryone\x12=\n" +
 	"\vattachments\x18\x06 \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\a \x01(\tR\x04data\x12\x1f\n" +
-	"\brevision\x18\b \x01(\rH\x00R\brevision\x88\x01\x01B\v\n" +
+	"\brevision\x18\b \x01(\rH\x00R\brevision\x88\x01\x01\x12#\n" +
+	"\rhide_audience\x18\t \x01(\bR\fhideAudienceB\v\n" +
 	"\t_revision\"_\n" +
 	"\x0eDeleteMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +

@@ -1129,8 +1129,10 @@ type Room struct {
 	// number are imported. They count as read, and have no events.
 	ImportedSeq    uint64 `protobuf:"varint,20,opt,name=imported_seq,json=importedSeq,proto3" json:"imported_seq,omitempty"`
 	ImportedTimeMs int64  `protobuf:"varint,21,opt,name=imported_time_ms,json=importedTimeMs,proto3" json:"imported_time_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Whether the room has ever had more than MaxVisibleMembers members.
+	WasLarge      bool `protobuf:"varint,22,opt,name=was_large,json=wasLarge,proto3" json:"was_large,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -1308,6 +1310,13 @@ func (x *Room) GetImportedTimeMs() int64 {
 		return x.ImportedTimeMs
 	}
 	return 0
+}
+
+func (x *Room) GetWasLarge() bool {
+	if x != nil {
+		return x.WasLarge
+	}
+	return false
 }
 
 // ActiveRooms lists the rooms of an account that are not archived. Each room is
@@ -1599,7 +1608,11 @@ type Member struct {
 	// Time of the invitation, while inviter is set.
 	InvitationTimeMs int64 `protobuf:"varint,30,opt,name=invitation_time_ms,json=invitationTimeMs,proto3" json:"invitation_time_ms,omitempty"`
 	// Log index at which the record was created.
-	FirstIndex    uint64 `protobuf:"varint,31,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	FirstIndex uint64 `protobuf:"varint,31,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	// Log index at which the account has first sent a message, reacted or been
+	// mentioned in the room or its threads, or 0. While the room hides its
+	// history, it follows each such event. For a bot, it is the largest number.
+	AppearedIndex uint64 `protobuf:"varint,32,opt,name=appeared_index,json=appearedIndex,proto3" json:"appeared_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1847,6 +1860,13 @@ func (x *Member) GetInvitationTimeMs() int64 {
 func (x *Member) GetFirstIndex() uint64 {
 	if x != nil {
 		return x.FirstIndex
+	}
+	return 0
+}
+
+func (x *Member) GetAppearedIndex() uint64 {
+	if x != nil {
+		return x.AppearedIndex
 	}
 	return 0
 }
@@ -4145,7 +4165,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x16\n" +
-	"\x06device\x18\x06 \x01(\bR\x06device\"\x90\x05\n" +
+	"\x06device\x18\x06 \x01(\bR\x06device\"\xad\x05\n" +
 	"\x04Room\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -4170,7 +4190,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05keyed\x18\x12 \x01(\bR\x05keyed\x12\x1a\n" +
 	"\barchived\x18\x13 \x03(\x04R\barchived\x12!\n" +
 	"\fimported_seq\x18\x14 \x01(\x04R\vimportedSeq\x12(\n" +
-	"\x10imported_time_ms\x18\x15 \x01(\x03R\x0eimportedTimeMs\"\\\n" +
+	"\x10imported_time_ms\x18\x15 \x01(\x03R\x0eimportedTimeMs\x12\x1b\n" +
+	"\twas_large\x18\x16 \x01(\bR\bwasLarge\"\\\n" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
@@ -4190,7 +4211,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	" \x01(\x04R\x05payer\x12+\n" +
 	"\x11announced_members\x18\v \x01(\x04R\x10announcedMembers\x12!\n" +
 	"\fimport_index\x18\f \x01(\x04R\vimportIndex\x12#\n" +
-	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\xe1\b\n" +
+	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\x88\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4231,7 +4252,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"byStranger\x12,\n" +
 	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\x12\x1f\n" +
 	"\vfirst_index\x18\x1f \x01(\x04R\n" +
-	"firstIndex\"\x8d\t\n" +
+	"firstIndex\x12%\n" +
+	"\x0eappeared_index\x18  \x01(\x04R\rappearedIndex\"\x8d\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

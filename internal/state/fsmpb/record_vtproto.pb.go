@@ -293,6 +293,18 @@ func (m *Room) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.WasLarge {
+		i--
+		if m.WasLarge {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.ImportedTimeMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ImportedTimeMs))
 		i--
@@ -577,6 +589,13 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.AppearedIndex != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AppearedIndex))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x80
 	}
 	if m.FirstIndex != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FirstIndex))
@@ -1682,6 +1701,9 @@ func (m *Room) SizeVT() (n int) {
 	if m.ImportedTimeMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ImportedTimeMs))
 	}
+	if m.WasLarge {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1816,6 +1838,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.FirstIndex != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.FirstIndex))
+	}
+	if m.AppearedIndex != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AppearedIndex))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3301,6 +3326,26 @@ func (m *Room) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 22:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WasLarge", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.WasLarge = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4237,6 +4282,25 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.FirstIndex |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 32:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AppearedIndex", wireType)
+			}
+			m.AppearedIndex = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AppearedIndex |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -380,7 +380,7 @@ func (s accountService) BatchGetAccounts(
 // caller may see. It skips names that have no account, and hidden users.
 func (s accountService) readAccounts(ctx context.Context, names []string) (accounts []*chatpb.Account, err error) {
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		viewer := viewerOf(ctx, v)
+		viewer := s.viewerOf(ctx, v)
 		for _, name := range names {
 			name, _ = s.accountName("names", name) // no account has an empty name
 			a, found, err := v.AccountByName(name)

@@ -60,7 +60,7 @@ func (s accountService) ListAccounts(
 func (s *accountSearch) addFromDirectory(ctx context.Context, afterName string) (string, error) {
 	next := ""
 	err := s.withQueuedView(ctx, func(v *state.View) (err error) {
-		viewer := viewerOf(ctx, v)
+		viewer := s.viewerOf(ctx, v)
 		next, err = v.Accounts(afterName, maxExaminedRecords, s.matches, func(a state.Account) bool {
 			return a.Disabled || s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
 		})
@@ -93,7 +93,7 @@ func (s *accountSearch) addFromOwnRooms(ctx context.Context) (string, error) {
 	next := uint64(0)
 	exactName, _ := s.accountName("pattern", s.request.Pattern) // no account has an empty name
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
-		viewer := viewerOf(ctx, v)
+		viewer := s.viewerOf(ctx, v)
 		next, err = v.AccountsInRooms(rooms, above, maxExaminedRecords, func(a state.Account) bool {
 			if a.Disabled || a.Name == exactName || !s.matches(a.Name, a.DisplayName) {
 				return true
@@ -109,7 +109,7 @@ func (s *accountSearch) addFromOwnRooms(ctx context.Context) (string, error) {
 // search must not reveal a list that the Authorizer denies.
 func (s *accountSearch) findListableRooms(ctx context.Context) (rooms []uint64, err error) {
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
-		rooms, err = v.RoomsForUserSearch(callerFromContext(ctx).Account)
+		rooms, err = s.viewerOf(ctx, v).RoomsForUserSearch()
 		return err
 	})
 	visibility := s.newVisibility(ctx)

@@ -59,11 +59,6 @@ func (s *Service) withCaller(ctx context.Context, caller state.Actor) (context.C
 	return ctx, err
 }
 
-// viewerOf returns what the caller may know about other accounts.
-func viewerOf(ctx context.Context, v *state.View) *state.Viewer {
-	return v.Viewer(callerFromContext(ctx).Account, byApplication(ctx))
-}
-
 // isUserCall reports whether the caller of a status method is an authenticated
 // user, or has a host key. It returns false if an error or a panic prevents the
 // check, because a failed node must still report its status.

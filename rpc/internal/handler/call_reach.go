@@ -20,11 +20,11 @@ type reach uint8
 
 const (
 	// reachOwnRooms sees the users who share or have shared a room with the
-	// caller, and starts nothing.
+	// caller, except for the audience of a large room, and starts nothing.
 	reachOwnRooms reach = iota
 
-	// reachKnownUsers sees the same users, and starts private rooms, direct
-	// rooms and invitations with them.
+	// reachKnownUsers also sees that audience, and starts private rooms, direct
+	// rooms and invitations with the users whom it sees.
 	reachKnownUsers
 
 	// reachEverybody sees all users and public rooms, and starts everything.
@@ -75,6 +75,25 @@ func (s *Service) callerReach(ctx context.Context) reach {
 	default:
 		return s.userReach()
 	}
+}
+
+// callerSight returns how much a caller learns about the members of its rooms.
+// Whoever starts no conversations needs no directory, so a large room hides its
+// audience from such a caller.
+func (s *Service) callerSight(ctx context.Context) state.Sight {
+	switch {
+	case byApplication(ctx):
+		return state.SeesEverybody
+	case s.callerReach(ctx) == reachOwnRooms:
+		return state.SeesNoAudience
+	default:
+		return state.SeesMembers
+	}
+}
+
+// viewerOf returns what the caller may know about other accounts.
+func (s *Service) viewerOf(ctx context.Context, v *state.View) *state.Viewer {
+	return v.Viewer(callerFromContext(ctx).Account, s.callerSight(ctx))
 }
 
 // seesUser decides whether the caller may know that an account exists. A bot is
@@ -228,7 +247,7 @@ func (s *Service) requireSeesUser(ctx context.Context, v *state.View, name strin
 		return err
 	}
 
-	sees, err := s.seesUser(ctx, viewerOf(ctx, v), account)
+	sees, err := s.seesUser(ctx, s.viewerOf(ctx, v), account)
 	if !sees {
 		return cmp.Or(err, errUnknownUser)
 	}

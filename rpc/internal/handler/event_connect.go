@@ -287,7 +287,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 
 		var command *state.Command
 		if err == nil {
-			command, err = c.newSendCommand(c.caller, r)
+			command, err = c.newSendCommand(ctx, r)
 		}
 		if err != nil {
 			c.addOutcome(call, nil, err)

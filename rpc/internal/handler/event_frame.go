@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"weak"
@@ -38,6 +39,10 @@ type frameEvent struct {
 	event        *chatpb.Event
 	bytes        int    // binary size of event
 	quotedSender uint64 // the account that has sent event.QuotedMessage or event.ThreadReply
+
+	// withoutMember replaces a MemberChanged for the users from whom its room
+	// hides the member. It is nil if the room hides nobody.
+	withoutMember *frameEvent
 }
 
 // convertBatch returns the events of a batch, which all its streams share.
@@ -77,6 +82,10 @@ func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event)
 		m := source.Object.(state.ChangedMessage)
 		profiles.addProfiles(kind.MessageChanged.Message, m.SenderID, m.MentionIDs)
 		e.event.ThreadReply = e.readQuote(profiles, profiles.view.ThreadReply)
+	case *chatpb.Event_MemberChanged:
+		if profiles.view.MayHideMembers(source.Room) {
+			e.withoutMember = e.removeMember()
+		}
 	case *chatpb.Event_AccountChanged:
 		s.markID(kind.AccountChanged)
 	}
@@ -123,6 +132,37 @@ func (s *eventStream) appendVisible(selected []*frameEvent, e *frameEvent) []*fr
 func (e *frameEvent) withoutQuote() *frameEvent {
 	event := &chatpb.Event{Cursor: e.event.Cursor, Time: e.event.Time, Kind: e.event.Kind}
 	return &frameEvent{source: e.source, event: event, bytes: e.bytes}
+}
+
+// removeMember returns a MemberChanged that says only that some membership has
+// changed, so that clients keep the number of members current.
+func (e *frameEvent) removeMember() *frameEvent {
+	change := &chatpb.MemberChanged{RoomId: formatRoomID(e.source.Room), Member: &chatpb.Member{}}
+	event := &chatpb.Event{
+		Cursor: e.event.Cursor,
+		Time:   e.event.Time,
+		Kind:   &chatpb.Event_MemberChanged{MemberChanged: change},
+	}
+	return &frameEvent{source: e.source, event: event, bytes: proto.Size(event)}
+}
+
+// hideAudience replaces the events that name a member whom a large room hides
+// from the caller.
+func (s *eventStream) hideAudience(ctx context.Context, events []*frameEvent) error {
+	mayHide := func(e *frameEvent) bool { return e.withoutMember != nil }
+	if !slices.ContainsFunc(events, mayHide) || s.callerSight(ctx) != state.SeesNoAudience {
+		return nil
+	}
+
+	return s.withView(func(v *state.View) error {
+		viewer := s.viewerOf(ctx, v)
+		for i, e := range events {
+			if mayHide(e) && viewer.HidesMember(e.source) {
+				events[i] = e.withoutMember
+			}
+		}
+		return v.Err()
+	})
 }
 
 // cutFrame divides events into those of the first frame, and the rest.

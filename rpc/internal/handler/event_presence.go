@@ -70,7 +70,7 @@ func (s accountService) BatchGetPresences(
 			return err
 		}
 
-		viewer := viewerOf(ctx, v)
+		viewer := s.viewerOf(ctx, v)
 		for _, u := range users {
 			p, err := s.readPresence(v, viewer, u.account)
 			if err != nil {
@@ -250,7 +250,7 @@ func (s *eventStream) updatePresences(ctx context.Context, users []*watchedUser)
 	}
 
 	return s.withViewFor(ctx, users, func(v *state.View) error {
-		viewer := viewerOf(ctx, v)
+		viewer := s.viewerOf(ctx, v)
 		for _, u := range users {
 			u.isStale = false
 			if u.mustAsk { // the Authorizer has just rejected

@@ -384,6 +384,9 @@ func (s *eventStream) sendStored(ctx context.Context) error {
 		if err := s.visibility.Err(); err != nil {
 			return err
 		}
+		if err := s.hideAudience(ctx, page); err != nil {
+			return err
+		}
 
 		if err := s.sendEvents(ctx, page); err != nil {
 			return err
@@ -582,6 +585,9 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	}
 	if len(selected) == 0 {
 		return s.sendEvents(ctx, nil)
+	}
+	if err := s.hideAudience(ctx, selected); err != nil {
+		return err
 	}
 	s.position = selected[len(selected)-1].source.Position
 

@@ -37,16 +37,23 @@ func (s messageService) Send(ctx context.Context, r *chatpb.SendRequest) (*chatp
 
 // draftSendCommand is newSendCommand with the changes of BeforeCommit.
 func (s *Service) draftSendCommand(ctx context.Context, r *chatpb.SendRequest) (*state.Command, error) {
-	return s.draftCommand(ctx, r, func() (*state.Command, error) { return s.newSendCommand(callerFromContext(ctx), r) })
+	return s.draftCommand(ctx, r, func() (*state.Command, error) { return s.newSendCommand(ctx, r) })
 }
 
 // newSendCommand validates a request and returns its command.
-func (s *Service) newSendCommand(caller state.Actor, r *chatpb.SendRequest) (*state.Command, error) {
+func (s *Service) newSendCommand(ctx context.Context, r *chatpb.SendRequest) (*state.Command, error) {
 	payload, err := s.newSendPayload(r)
 	if err != nil {
 		return nil, err
 	}
-	return newCommand(caller, r.OperationId, payload)
+	payload.HideAudience = s.hidesAudience(ctx, payload.Mentions)
+	return newCommand(callerFromContext(ctx), r.OperationId, payload)
+}
+
+// hidesAudience returns the field HideAudience for a message of the caller. It
+// matters only for mentions.
+func (s *Service) hidesAudience(ctx context.Context, mentions []string) bool {
+	return len(mentions) > 0 && s.callerSight(ctx) == state.SeesNoAudience
 }
 
 // newSendPayload validates a request and returns the payload of its command.
@@ -320,6 +327,7 @@ func (s messageService) UpdateMessage(
 			Attachments:      attachments,
 			Data:             draft.Data,
 			Revision:         r.Revision,
+			HideAudience:     s.hidesAudience(ctx, mentions),
 		})
 	})
 	if err != nil {

@@ -373,7 +373,8 @@ func (s roomService) ListMembers(
 
 		matches := s.userMatcher(pattern, r.Pattern)
 		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
-		next, err = v.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
+		viewer := s.viewerOf(ctx, v)
+		next, err = viewer.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
 			if r.Pattern != "" {
 				a, _, _ := v.Account(m.Account) // Members returns the error
 				if a.Disabled || !matches(a.Name, a.DisplayName) {

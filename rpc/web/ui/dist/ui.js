@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-MD3E6VRW.js";
-export * from "./ui/index-3RQPX6OY.js";
+import "./ui/chunk-QTMKTMMM.js";
+export * from "./ui/index-JEHB5SW2.js";

@@ -6,9 +6,9 @@ import { ChatElement, define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t, type Strings } from "../core/locale.ts";
 import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
-import { listStyles, Pages, renderFilter, renderUser, type ReadPage } from "../widgets/pages.ts";
+import { listStyles, Pages, renderEmpty, renderFilter, renderUser, type ReadPage } from "../widgets/pages.ts";
 import { openPanel } from "../widgets/panel.ts";
-import { nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
+import { isGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { blockItem } from "../account/privacy.ts";
 import { hasRoomList, isDirect } from "../core/room.ts";
@@ -30,6 +30,16 @@ const roleNames: Partial<Record<MemberRole, keyof Strings>> = {
 const maxUnfiltered = 8;
 
 const pageSize = 50;
+
+/** A room with more members than this may hide them from each other. */
+const maxVisibleMembers = 100;
+
+/** hidesAudience follows the rule of RoomService.ListMembers. */
+function hidesAudience(room?: Room): boolean {
+  const isVisitor = session.hasHostAccounts && isGuest();
+  const seesMembers = session.usersStartConversations && !isVisitor;
+  return !!room && !seesMembers && room.members > maxVisibleMembers && room.role < MODERATOR;
+}
 
 /** The values of ListMembersRequest.role that together list all users. */
 const lists = [UNSPECIFIED, INVITED, BANNED];
@@ -79,13 +89,24 @@ class Members extends ChatElement {
   );
   #hasFilter = false;
 
-  protected firstUpdated() {
-    this.#pages.start(readMembers(this.roomId, ""));
+  /** Whether the room hid its audience at the last update. */
+  #isHidden?: boolean;
+
+  /** The size of the room and the user's role can change while the list is open. */
+  protected updated() {
+    const isHidden = hidesAudience(session.mirror.get(this.roomId)?.room);
+    if (isHidden === this.#isHidden) return;
+
+    this.#isHidden = isHidden;
+    this.#pages.start(isHidden ? undefined : readMembers(this.roomId, ""));
   }
 
   protected render() {
     const room = session.mirror.get(this.roomId)?.room;
     if (!room) return nothing;
+
+    const count = html`<h3>${t("memberCount", { count: room.members })}</h3>`;
+    if (hidesAudience(room)) return html`<header>${count}</header>${renderEmpty("lock", t("membersHidden"))}`;
 
     const { items, isComplete } = this.#pages;
     // A list that still grows is not sorted, or its rows would move.
@@ -96,7 +117,7 @@ class Members extends ChatElement {
     const invite = () => showInvitees(this, room.id, this.back);
     const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
     return html`<header>
-        <h3>${t("memberCount", { count: room.members })}</h3>
+        ${count}
         ${
           mayInvite(room)
             ? html`<button type="button" class="button" @click=${invite}>${t("inviteItem")}</button>`

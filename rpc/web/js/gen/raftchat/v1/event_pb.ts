@@ -780,7 +780,8 @@ export type MemberChanged = Message<"raftchat.v1.MemberChanged"> & {
 
   /**
    * The current state, without read_seq. The role is NONE after the user has
-   * left.
+   * left. If the room hides the user from the caller, the member has neither a
+   * name nor a role; see RoomService.ListMembers.
    *
    * @generated from field: raftchat.v1.Member member = 2;
    */

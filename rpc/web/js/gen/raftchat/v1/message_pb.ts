@@ -499,8 +499,8 @@ export type SendRequest = Message$1<"raftchat.v1.SendRequest"> & {
   /**
    * The names of the users whom the message mentions, at most 50. The cluster
    * does not extract them from the text. It drops the names of users who do not
-   * exist, cannot read the room or block the caller, and strings that cannot be
-   * a name.
+   * exist, cannot read the room, block the caller, or are hidden from the caller
+   * (see RoomService.ListMembers), and strings that cannot be a name.
    *
    * @generated from field: repeated string mentions = 5;
    */

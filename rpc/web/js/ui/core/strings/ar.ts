@@ -427,6 +427,7 @@ export default {
   // Panels: members
   membersFind: "البحث عن عضو",
   membersEmpty: "لا يوجد عضو بهذا الاسم.",
+  membersHidden: "يمكن للمشرفين فقط رؤية أعضاء هذه الغرفة.",
   membersYou: "أنت",
   membersBlocked: "محظور",
   membersActions: "إجراءات تخص {name}",

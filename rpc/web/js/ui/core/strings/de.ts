@@ -357,6 +357,7 @@ export default {
   // Panels: members
   membersFind: "Mitglied suchen",
   membersEmpty: "Kein Mitglied hat diesen Namen.",
+  membersHidden: "Nur Moderatoren sehen, wer in diesem Raum ist.",
   membersYou: "Sie",
   membersBlocked: "Blockiert",
   membersActions: "Aktionen für {name}",

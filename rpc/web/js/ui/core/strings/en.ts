@@ -353,6 +353,7 @@ export const en = {
   // Panels: members
   membersFind: "Search members",
   membersEmpty: "No members found.",
+  membersHidden: "Only moderators can see who is in this room.",
   membersYou: "You",
   membersBlocked: "Blocked",
   membersActions: "Actions for {name}",

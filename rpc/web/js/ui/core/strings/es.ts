@@ -364,6 +364,7 @@ export default {
   // Panels: members
   membersFind: "Buscar un miembro",
   membersEmpty: "No hay ningún miembro con este nombre.",
+  membersHidden: "Solo los moderadores pueden ver quién está en esta sala.",
   membersYou: "Tú",
   membersBlocked: "Bloqueado",
   membersActions: "Acciones para {name}",

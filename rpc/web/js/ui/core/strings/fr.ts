@@ -368,6 +368,7 @@ export default {
   // Panels: members
   membersFind: "Rechercher un membre",
   membersEmpty: "Aucun membre ne porte ce nom.",
+  membersHidden: "Seuls les modérateurs peuvent voir qui est dans ce salon.",
   membersYou: "Vous",
   membersBlocked: "Bloqué",
   membersActions: "Actions pour {name}",

@@ -351,6 +351,7 @@ export default {
   // Panels: members
   membersFind: "メンバーを検索",
   membersEmpty: "この名前のメンバーはいません。",
+  membersHidden: "このルームのメンバーはモデレーターだけが確認できます。",
   membersYou: "あなた",
   membersBlocked: "ブロック中",
   membersActions: "{name}さんへの操作",

@@ -364,6 +364,7 @@ export default {
   // Panels: members
   membersFind: "Pesquisar membro",
   membersEmpty: "Nenhum membro tem este nome.",
+  membersHidden: "Somente os moderadores podem ver quem está nesta sala.",
   membersYou: "Você",
   membersBlocked: "Bloqueado",
   membersActions: "Ações para {name}",

@@ -349,6 +349,7 @@ export default {
   // Panels: members
   membersFind: "搜索成员",
   membersEmpty: "没有此名称的成员。",
+  membersHidden: "只有协管员可以查看此聊天室的成员。",
   membersYou: "你",
   membersBlocked: "已屏蔽",
   membersActions: "对{name}的操作",

@@ -1,4 +1,4 @@
-import{$ as d,Ia as h,Na as b,Pa as f,c as g,d as a,e as u,h as m,q as n,w as e}from"./chunk-MD3E6VRW.js";var p=class extends h{static properties={isNew:{state:!0},isBusy:{state:!0},error:{state:!0}};static styles=g`
+import{$ as d,Ia as h,Na as b,Pa as f,c as g,d as a,e as u,h as m,q as n,w as e}from"./chunk-QTMKTMMM.js";var p=class extends h{static properties={isNew:{state:!0},isBusy:{state:!0},error:{state:!0}};static styles=g`
     chat-login { display: grid; flex: 1; padding: 16px; overflow-y: auto; background: var(--side); }
     chat-login form {
       display: grid; grid-template-columns: minmax(0, 1fr); gap: 14px; width: min(380px, 100%); margin: auto;

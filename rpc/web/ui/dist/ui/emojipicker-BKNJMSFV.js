@@ -1,4 +1,4 @@
-import{Ia as z,Na as q,Oa as h,Q as x,c as k,d as c,e as s,g as v,q as d,va as j,w as r}from"./chunk-MD3E6VRW.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{Ia as z,Na as q,Oa as h,Q as x,c as k,d as c,e as s,g as v,q as d,va as j,w as r}from"./chunk-QTMKTMMM.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth

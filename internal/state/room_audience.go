@@ -1,0 +1,121 @@
+package state
+
+import (
+	"cmp"
+	"math"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// An application puts all its customers into a room for announcements, or lets
+// any visitor watch a live event. The list of members would then be the list of
+// customers. So a large room, which here means one with more than
+// MaxVisibleMembers members, can hide its audience: the members who have not
+// appeared in it. A member appears by sending a message, by reacting, or by
+// being mentioned.
+
+// Sight says how much an account learns about the other members of its rooms.
+// It depends on the options of a node, so the handler chooses it for each call.
+type Sight uint8
+
+const (
+	// SeesNoAudience sees all members of a small room. In a large room, it sees
+	// only those who have appeared, unless the account is a moderator there.
+	SeesNoAudience Sight = iota
+
+	// SeesMembers sees all members of the account's rooms.
+	SeesMembers
+
+	// SeesEverybody is the sight of the application, for which nobody is a
+	// stranger.
+	SeesEverybody
+)
+
+// shows reports whether a room shows an account to a viewer who has a role
+// there. own and other are their Member records. Each method and each event that
+// names members of a room asks here.
+func (s Sight) shows(rec *fsmpb.Room, own, other *fsmpb.Member) bool {
+	switch {
+	case s.showsEverybody(rec, own):
+		return true
+	case own.Left, rec.DeleteTimeMs != 0: // the viewer cannot read the room
+		return false
+	case rec.Members <= MaxVisibleMembers && !other.Left: // the room has shrunk
+		return true
+	case rec.Rules.GetHideHistory():
+		return other.AppearedIndex >= own.Index
+	default:
+		return other.AppearedIndex != 0
+	}
+}
+
+// showsEverybody reports whether a room has no audience that it hides from a
+// viewer. A room that has shrunk still hides its former members, because the end
+// of a live event must not introduce everybody who has watched it.
+func (s Sight) showsEverybody(rec *fsmpb.Room, own *fsmpb.Member) bool {
+	isModerator := !own.Left && own.Role == RoleModerator // the owner is stored as one
+	return s != SeesNoAudience || !rec.GetWasLarge() || isModerator
+}
+
+// MayHideMembers reports whether a room hides any member from any viewer. If
+// not, no call of [Viewer.HidesMember] is needed for its events.
+func (v *View) MayHideMembers(room uint64) bool { return v.room(room).GetWasLarge() }
+
+// HidesMember reports whether the room of a MemberChanged hides its account from
+// the viewer. The view keeps any error.
+func (w *Viewer) HidesMember(e *Event) bool {
+	v := w.view
+	own := cmp.Or(v.member(w.account, e.Room), noMember)
+	other := cmp.Or(v.member(e.Account, e.Room), noMember)
+	return e.Account != w.account && !w.sight.shows(v.room(e.Room), own, other)
+}
+
+// These records are never changed.
+var (
+	// silentMember is a present member who has not appeared. A room that shows
+	// such a member shows all its present members.
+	silentMember = &fsmpb.Member{}
+
+	// noMember stands for a missing record.
+	noMember = &fsmpb.Member{Left: true}
+)
+
+// appearedAlways is the AppearedIndex of a bot. A bot is no customer, and users
+// must be able to mention it before it has said anything.
+const appearedAlways = math.MaxUint64
+
+// recordAppearance stores that a message or a reaction names the account of an
+// access. Only a room with a hidden history needs more than the first
+// appearance, because a later member cannot read the earlier ones.
+func (t *tx) recordAppearance(a *access) {
+	m := a.parentMember
+	isKnown := m.AppearedIndex != 0 && !a.parent.Rules.GetHideHistory()
+	if a.account == 0 || a.parent.Kind == DirectRoom || isKnown || m.AppearedIndex >= t.batch.meta.Index {
+		return
+	}
+
+	room := cmp.Or(a.rec.Parent, a.room)
+	if m.AppearedIndex == 0 && !m.Left {
+		t.set(appearedKey(room, a.account), nil)
+	}
+	m.AppearedIndex = t.batch.meta.Index
+	t.putMemberRecord(memberKey(a.account, room), m)
+}
+
+// sightOf returns the sight of the actor of a command with hide_audience.
+func sightOf(hideAudience bool) Sight {
+	if hideAudience {
+		return SeesNoAudience
+	}
+	return SeesMembers
+}
+
+// hidesFromActor reports whether a room hides the account of an access from the
+// actor.
+func (t *tx) hidesFromActor(a *access, sight Sight) bool {
+	if sight != SeesNoAudience {
+		return false
+	}
+	own := cmp.Or(t.member(t.account, cmp.Or(a.rec.Parent, a.room)), noMember)
+	return a.account != t.account && !sight.shows(a.parent, own, a.parentMember)
+}
