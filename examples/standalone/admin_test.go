@@ -197,8 +197,8 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	dir := t.TempDir()
 	file, err := bot.Upload(t.Context(), strings.NewReader(content), client.UploadOptions{Name: "a.txt"})
 	t.must(file, err)
-	preview := client.Attachment{URI: "https://a.example/", MediaType: client.LinkPreviewType, Name: "Bank", Data: "Log in"}
-	receipt, err := bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Attachments: []client.Attachment{file, preview}})
+	link := client.Attachment{URI: "https://a.example/", Name: "Bank", Data: "Log in"}
+	receipt, err := bot.Send(t.Context(), client.ToRoom(room.ID), client.Draft{Attachments: []client.Attachment{file, link}})
 	t.must(receipt, err)
 	t.must(nil, alice.Report(t.Context(), room.ID, receipt.Seq, "spam"))
 	t.must(nil, bot.Delete(t.Context(), room.ID, receipt.Seq))

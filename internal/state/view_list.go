@@ -42,10 +42,13 @@ func listKeys(room, seq uint64, m *fsmpb.Message) (keys [][]byte) {
 	return keys
 }
 
+// LinkPreviewType is the media type of an attachment that is a link preview.
+const LinkPreviewType = "text/x-link-preview"
+
 // countsAsFile reports whether an attachment is more than a link preview, as
 // client.Attachment.IsLinkPreview defines it.
 func countsAsFile(a *fsmpb.Attachment) bool {
-	return a.MediaType != "text/x-link-preview" || strings.HasPrefix(a.Uri, FileScheme)
+	return a.MediaType != LinkPreviewType || strings.HasPrefix(a.Uri, FileScheme)
 }
 
 // countEntries returns the number of entries with a prefix, but not more than

@@ -115,7 +115,8 @@ const LinkPreviewType = "text/x-link-preview"
 
 // IsLinkPreview reports whether the attachment describes a web page, and is no
 // file. URI is then the link, Name the title of the page, and Data its
-// description. Package linkpreview adds such attachments.
+// description. Only the application adds such attachments, for example with
+// package linkpreview. A node drops the previews that a user sends.
 //
 // Show both texts as plain text, and beside them the host of URI, because the
 // page can claim any title. Omit the preview when you edit its message.

@@ -101,10 +101,6 @@ func newPreviewer(hook chat.BeforeCommit, logger *zap.Logger, dial dialFunc) *pr
 }
 
 func (p *previewer) beforeCommit(ctx context.Context, a chat.Action, d *client.Draft) error {
-	// A preview in a request is forged, or belongs to the text before an edit.
-	a.Attachments = withoutPreviews(a.Attachments)
-	d.Attachments = withoutPreviews(d.Attachments)
-
 	if p.hook != nil {
 		if err := p.hook(ctx, a, d); err != nil {
 			return err
@@ -128,10 +124,6 @@ func (p *previewer) beforeCommit(ctx context.Context, a chat.Action, d *client.D
 		})
 	}
 	return nil
-}
-
-func withoutPreviews(attachments []client.Attachment) []client.Attachment {
-	return slices.DeleteFunc(slices.Clone(attachments), client.Attachment.IsLinkPreview)
 }
 
 // wantsPreview reports whether a message gets a preview if it has a link.

@@ -10,14 +10,16 @@ import (
 )
 
 // TestLinkPreview: a preview is plain text, and names the host that it opens,
-// even if its sender has forged it. An edit does not repeat it. The harness
+// whatever its title claims. An edit does not repeat it. The harness
 // checks that the page requests no other host.
 func TestLinkPreview(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	send := func(u testUser, text, uri, title, description string) {
 		preview := client.Attachment{URI: uri, MediaType: client.LinkPreviewType, Name: title, Data: description}
-		u.sendDraft(client.ToRoom(room.ID), client.Draft{Text: text, Attachments: []client.Attachment{preview}})
+		draft := client.Draft{Text: text, Attachments: []client.Attachment{preview}}
+		_, err := sharedSite(t).node.Admin().PostAs(t.Context(), u.name, client.ToRoom(room.ID), draft)
+		assert.NoError(t, err)
 	}
 	send(ben, "https://bank.com", "https://bank.com@аpple.com/", "<i>bank.com</i>", "<img src=x>")
 	send(ben, "long", "https://"+strings.Repeat("bank.com.", 20)+"evil.org/", strings.Repeat("W", 256), "")

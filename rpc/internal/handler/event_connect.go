@@ -277,7 +277,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		c.lastNumber++
 		ctx, span := tracing.StartStreamCall(c.ctx, chatpb.MessageService_Send_FullMethodName)
 		call := sendCall{c.lastNumber, span}
-		cleanRequest(r)
+		cleanCall(ctx, r)
 
 		err := cmp.Or(c.countSend(), stall)
 		if err == nil && c.needsHook(ctx, r) {

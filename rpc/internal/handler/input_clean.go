@@ -1,11 +1,52 @@
 package handler
 
 import (
+	"context"
+	"slices"
+	"strings"
+
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/text"
 )
+
+// cleanCall prepares the request of a call for the hooks and the handlers. Each
+// transport calls it first.
+//
+// Readers take a link preview for the word of the application, so cleanCall
+// drops the previews of all other callers. BeforeCommit runs later, and can add
+// previews. It is no error to send a preview, because an edit may repeat the
+// attachments of its message.
+func cleanCall(ctx context.Context, req any) {
+	cleanRequest(req) // which can turn another media type into that of a preview
+
+	var attachments *[]*chatpb.Attachment
+	switch r := req.(type) {
+	case *chatpb.SendRequest:
+		if r == nil { // see newSendPayload
+			return
+		}
+		attachments = &r.Attachments
+	case *chatpb.UpdateMessageRequest:
+		attachments = &r.Attachments
+	default:
+		return
+	}
+
+	// A list that is too long was not cleaned, so it must remain too long.
+	if n := len(*attachments); n > 0 && n <= state.MaxAttachments && !byApplication(ctx) {
+		*attachments = slices.DeleteFunc(*attachments, looksLikePreview)
+	}
+}
+
+// looksLikePreview reports whether a client could show an attachment as a link
+// preview. Parsers of media types ignore case, spaces and parameters.
+func looksLikePreview(a *chatpb.Attachment) bool {
+	mediaType, _, _ := strings.Cut(a.GetMediaType(), ";")
+	_, isStored := state.FileID(a.GetUri())
+	return !isStored && strings.EqualFold(strings.TrimSpace(mediaType), state.LinkPreviewType)
+}
 
 // cleanRequest cleans the labels, texts and reactions of a request in place.
 // Every field that a user writes for other users to read belongs here.

@@ -441,7 +441,7 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 		return nil, err
 	}
 
-	cleanRequest(req)
+	cleanCall(ctx, req)
 	ctx, err := s.authorizeByHook(ctx, method, req)
 	if err != nil {
 		return nil, err
