@@ -307,8 +307,8 @@ func TestIdentity_StaysDeleted(t *testing.T) {
 			assert.EqualError(t, send("ann"), strings.ReplaceAll(send("nobody").Error(), "nobody", "ann"))
 			wantError(t, "read", firstError(ben.History(ctx, client.ToUser("ann"), client.Query{})), client.ErrNoSuchUser)
 			wantError(t, "act as her", errorOf(node.Client(ctx, "ann")), client.ErrNoSuchUser)
-			_, err := host.EnsureRoom(ctx, admin.Room{Key: "order", Members: []string{"ann"}})
-			wantError(t, "add her", err, client.ErrNoSuchUser)
+			room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "order", Members: []string{"ann"}}))
+			assert.Zero(t, room.Members, "she is skipped")
 
 			readmit()
 			must.Get(c.Client("ann").OwnAccount(ctx))

@@ -29,7 +29,8 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	if c.PasswordHash != noPassword && t.settings().GetRegistrationClosed() {
 		return newRejection(fsmpb.Reason_REASON_REGISTRATION_CLOSED)
 	}
-	if r := checkProfile(c.DisplayName, c.AvatarUri); r != nil {
+	supplied := &SetHostProfile{DisplayName: c.DisplayName, AvatarUri: c.AvatarUri, Data: &c.Data}
+	if r := checkHostProfile(supplied); r != nil {
 		return r
 	}
 
@@ -44,7 +45,6 @@ func (t *tx) registerAccount(c *RegisterAccount) *Result {
 	}
 
 	profile := new(fsmpb.Profile)
-	supplied := &SetHostProfile{DisplayName: c.DisplayName, AvatarUri: c.AvatarUri}
 	if changed := applyHostProfile(profile, supplied); changed {
 		t.put(profileKey(id), profile)
 	}
@@ -119,6 +119,8 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 		return tooLong("data", MaxData)
 	case !c.ByApplication && changesHostField(c, a, profile):
 		return notAllowed("the application supplies this display name or avatar; change it there")
+	case !c.ByApplication && c.HostUser && c.Data != nil && *c.Data != profile.Data:
+		return notAllowed("only the application can change the data of its users; omit data")
 	}
 
 	setIfPresent(&profile.DisplayName, c.DisplayName)

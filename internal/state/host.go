@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,20 +18,14 @@ import (
 // messages. It can read every room, and is never stored.
 const Host = math.MaxUint64
 
-// ensureRoom creates or updates the room with a key, and adds members. If
-// everything is as the command says, it writes nothing.
+// ensureRoom creates or updates the room with a key, and adds or replaces its
+// members. If everything is as the command says, it causes no event.
 func (t *tx) ensureRoom(c *EnsureRoom) *Result {
-	switch {
-	case c.Key == "" || len(c.Key) > MaxRoomKey:
-		return invalidSize("key", MaxRoomKey)
-	case len(c.Members) > MaxNamedMembers:
-		return tooMany("members", MaxNamedMembers)
-	case len(c.GetDisplayName()) > MaxDisplayName:
-		return tooLong("display_name", MaxDisplayName)
-	case len(c.GetData()) > MaxData:
-		return tooLong("data", MaxData)
+	if r := checkEnsureRoom(c); r != nil {
+		return r
 	}
-	if r := checkRules(c.Rules); r != nil {
+	members, r := t.findMembers(c.Members)
+	if r != nil {
 		return r
 	}
 
@@ -47,18 +42,77 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 		}
 		t.setID(keyedRoomKey(c.Key), room)
 	}
-	t.updateKeyedRoom(room, rec, c)
 
-	for _, name := range c.Members {
-		account, _, r := t.findAccount(name)
-		if r != nil {
+	// The others leave first, so that they learn neither the new details nor
+	// who follows them.
+	if c.RemoveOthers {
+		if r := t.removeOthers(room, rec, members); r != nil {
 			return r
 		}
+	}
+	t.updateKeyedRoom(room, rec, c)
+	for _, account := range members {
 		if r := t.ensureMember(room, rec, account, c.Unread); r != nil {
 			return r
 		}
 	}
+
+	if r := t.orderEnsureRoom(room, c); r != nil {
+		return r
+	}
 	return &Result{Room: room}
+}
+
+func checkEnsureRoom(c *EnsureRoom) *Result {
+	switch {
+	case c.Key == "" || len(c.Key) > MaxRoomKey:
+		return invalidSize("key", MaxRoomKey)
+	case len(c.Members) > MaxNamedMembers:
+		return tooMany("members", MaxNamedMembers)
+	case c.RemoveOthers && len(c.Members) == 0:
+		return invalid("members is empty, so remove_others would remove everybody; " +
+			"list who stays, or call RemoveMembers or DeleteRoom")
+	}
+
+	details := &fsmpb.RoomDetails{
+		DisplayName: c.GetDisplayName(),
+		Topic:       c.GetTopic(),
+		AvatarUri:   c.GetAvatarUri(),
+		Data:        c.GetData(),
+	}
+	return cmp.Or(checkDetails(details), checkRules(c.Rules))
+}
+
+// findMembers returns the accounts with some names. It skips deleted accounts,
+// because the application's database may still have them.
+func (t *tx) findMembers(names []string) (accounts []uint64, rejection *Result) {
+	for _, name := range names {
+		account, _, r := t.findAccount(name)
+		switch {
+		case r == nil:
+			accounts = append(accounts, account)
+		case !t.isDeletedName(name):
+			return nil, r
+		}
+	}
+	return accounts, nil
+}
+
+// removeOthers ends all memberships in a room but those of some accounts, and
+// all invitations.
+func (t *tx) removeOthers(room uint64, rec *fsmpb.Room, staying []uint64) (rejection *Result) {
+	if rec.Members > MaxNamedMembers {
+		return limitReached("remove_others needs a room with at most %d members, and this one has %d; "+
+			"omit remove_others, and call RemoveMembers", MaxNamedMembers, rec.Members)
+	}
+
+	for _, account := range t.lastNumbers(rosterPrefix(room)) {
+		if !slices.Contains(staying, account) {
+			t.dismiss(room, rec, account)
+		}
+	}
+	t.voidAllInvitations(room)
+	return nil
 }
 
 // updateKeyedRoom writes and announces a room if the command changes it. A new
@@ -67,12 +121,17 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	rules := proto.CloneOf(cmp.Or(c.Rules, rec.Rules, &Rules{}))
 	rules.Invite = cmp.Or(rules.Invite, fsmpb.Role_ROLE_NOBODY)
 
-	details := t.details(room)
-	displayName := *cmp.Or(c.DisplayName, &details.DisplayName)
-	data := *cmp.Or(c.Data, &details.Data)
-	if displayName != details.DisplayName || data != details.Data {
-		details.DisplayName = displayName
-		details.Data = data
+	former := t.details(room)
+	details := proto.CloneOf(former)
+	setIfPresent(&details.DisplayName, c.DisplayName)
+	setIfPresent(&details.Topic, c.Topic)
+	setIfPresent(&details.Data, c.Data)
+	if c.AvatarUri != nil {
+		details.AvatarUri = *c.AvatarUri
+		details.AvatarFromHost = *c.AvatarUri != ""
+	}
+
+	if !proto.Equal(details, former) {
 		details.Payer = t.payer()
 	} else if proto.Equal(rules, rec.Rules) {
 		return
@@ -83,6 +142,49 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	}
 	t.setRules(room, rec, rules)
 	t.recordRoom(room, rec, details)
+}
+
+// orderEnsureRoom rejects a late command that would undo a newer one, and
+// otherwise records the time of the command. It runs after all other writes.
+//
+// An operation ID keeps a call from taking effect twice. But the first attempt
+// can arrive late too, for example from a node that was frozen, and would bring
+// back the members that a newer call has removed. So the times in the IDs order
+// two calls if one of them has RemoveOthers. Other calls only add members, which
+// works in any order.
+//
+// A command that has arrived within lateAfter is concurrent with the newer one,
+// and may win. A later command gets an error instead of being ignored, because
+// it may be a new call from a machine whose clock is behind.
+func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
+	made := t.operationTimeMS
+	if made == 0 {
+		return nil
+	}
+
+	now := t.batch.meta.TimeMs
+	details := t.details(room)
+	newest := details.RemoveOthersTimeMs
+	if c.RemoveOthers {
+		newest = details.EnsureTimeMs
+	}
+
+	isLate := now-made >= lateAfter.Milliseconds()
+	if isLate && made < newest && len(t.changes) > 0 {
+		return &Result{
+			Reason: fsmpb.Reason_REASON_OPERATION_TOO_OLD,
+			Detail: "this call would undo a newer call for the room; read your data again, and make a new call; " +
+				"if that fails too, correct the clock of your machine",
+		}
+	}
+
+	// A time in the future would make the next calls look older than they are.
+	details.EnsureTimeMs = min(max(details.EnsureTimeMs, made), now)
+	if c.RemoveOthers {
+		details.RemoveOthersTimeMs = min(max(details.RemoveOthersTimeMs, made), now)
+	}
+	t.put(detailsKey(room), details)
+	return nil
 }
 
 // ensureMember adds an account to a room, unless it is a member or banned. Up
@@ -110,12 +212,16 @@ func (t *tx) removeMembers(c *RemoveMembers) *Result {
 	}
 
 	for _, name := range c.Members {
-		account := t.accountID(name)
-		if m := t.member(account, c.Room); roleOf(rec, account, m) >= RoleInvited {
-			t.changeRole(c.Room, rec, account, m, RoleNone, roleOperator)
-		}
+		t.dismiss(c.Room, rec, t.accountID(name))
 	}
 	return &Result{Room: c.Room}
+}
+
+// dismiss ends the membership or the invitation of an account, if it has one.
+func (t *tx) dismiss(room uint64, rec *fsmpb.Room, account uint64) {
+	if m := t.member(account, room); roleOf(rec, account, m) >= RoleInvited {
+		t.changeRole(room, rec, account, m, RoleNone, roleOperator)
+	}
 }
 
 // postMessage adds a message to any room, with or without a sender.

@@ -9,7 +9,7 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	if a == nil {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	}
-	if r := checkProfile(c.DisplayName, c.AvatarUri); r != nil {
+	if r := checkHostProfile(c); r != nil {
 		return r
 	}
 
@@ -30,6 +30,13 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	return t.recordAccount(c.Account, a, profile)
 }
 
+func checkHostProfile(c *SetHostProfile) *Result {
+	if len(c.GetData()) > MaxData {
+		return tooLong("data", MaxData)
+	}
+	return checkProfile(c.DisplayName, c.AvatarUri)
+}
+
 // applyHostProfile changes a record as [SetHostProfile] describes, and reports
 // whether the record differs afterwards.
 func applyHostProfile(p *fsmpb.Profile, c *SetHostProfile) (changed bool) {
@@ -46,6 +53,10 @@ func applyHostProfile(p *fsmpb.Profile, c *SetHostProfile) (changed bool) {
 	}
 	if c.AvatarUri != "" || c.ReplacesAvatar {
 		apply(&p.AvatarUri, &p.AvatarFromHost, c.AvatarUri)
+	}
+	if c.Data != nil && *c.Data != p.Data {
+		p.Data = *c.Data
+		changed = true
 	}
 	return changed
 }

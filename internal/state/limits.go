@@ -25,7 +25,8 @@ const (
 	// MaxRoomKey is the maximum size of the key of a room in bytes.
 	MaxRoomKey = 255
 	// MaxNamedMembers is the maximum number of accounts in one EnsureRoom or
-	// RemoveMembers, and of members in one ImportMessages.
+	// RemoveMembers, of members in one ImportMessages, and of the members of a
+	// room in which EnsureRoom removes the others.
 	MaxNamedMembers = 100
 	// MaxMessageType is the maximum size of the type of a message in bytes.
 	MaxMessageType = 64
@@ -169,6 +170,9 @@ const (
 	// OperationSkew is how far the timestamp of an operation ID may be ahead of
 	// log time.
 	OperationSkew = 5 * time.Minute
+	// lateAfter is the age of its operation ID from which an EnsureRoom counts
+	// as late; see orderEnsureRoom.
+	lateAfter = time.Second
 	// SessionLifetime is the lifetime of the session of a person in log time.
 	SessionLifetime = 90 * 24 * time.Hour
 	// SessionIdleTimeout is the log time without use after which the session of

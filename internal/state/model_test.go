@@ -39,6 +39,8 @@ type model struct {
 	settings    *Settings // nil for the defaults, whose edit window is longer than the test
 
 	importedRooms, importedUsers map[string]uint64 // of the first import, by key and by name
+
+	deletedKinds map[string]AccountKind // of the last deleted account with each name
 }
 
 type modelAccount struct {
@@ -73,6 +75,7 @@ func newModel() *model {
 		saved:         map[string]bool{},
 		sinks:         map[string]*modelSink{},
 		heldNames:     map[string]int64{},
+		deletedKinds:  map[string]AccountKind{},
 		heldRooms:     map[string]modelHold{},
 		importedRooms: map[string]uint64{},
 		importedUsers: map[string]uint64{},
@@ -481,6 +484,9 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if p.AvatarUri != nil { // the generator sets nothing else then
 			return m.setAvatar(actor.Account, &a.avatar, *p.AvatarUri)
 		}
+		if p.HostUser && p.Data != nil { // the generator repeats no data
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		}
 		isHostName := a.nameFromHost || (p.HostUser && a.kind != Guest)
 		if isHostName && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
@@ -518,6 +524,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if a.kind != Guest {
 			m.heldNames[a.name] = m.nowMS
 		}
+		m.deletedKinds[a.name] = a.kind
 		*a = modelAccount{deleted: true, hostSession: m.newID()}
 		for _, room := range m.rooms {
 			if role := room.role(actor.Account); role >= RoleInvited && !room.isDirect() && room.parent == nil {

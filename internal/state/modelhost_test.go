@@ -32,8 +32,18 @@ func (m *model) roomByKey(key string) uint64 {
 	return 0
 }
 
+// isDeletedName reports whether the last account with a name is deleted, and
+// holds the name.
+func (m *model) isDeletedName(name string) bool {
+	return m.accountIDs[name] == 0 && m.heldNames[name] != 0 && m.deletedKinds[name] != Guest
+}
+
 func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
-	if slices.ContainsFunc(p.Members, func(name string) bool { return m.accountIDs[name] == 0 }) {
+	members := slices.DeleteFunc(slices.Clone(p.Members), m.isDeletedName)
+	switch {
+	case p.RemoveOthers && len(p.Members) == 0:
+		return fsmpb.Reason_REASON_INVALID
+	case slices.ContainsFunc(members, func(name string) bool { return m.accountIDs[name] == 0 }):
 		return fsmpb.Reason_REASON_NO_SUCH_USER
 	}
 
@@ -45,8 +55,18 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 	room.name = p.Key
 	room.key = p.Key
 	room.rules = &Rules{Invite: cmp.Or(cmp.Or(p.Rules, room.rules).GetInvite(), fsmpb.Role_ROLE_NOBODY)}
+	setIfPresent(&room.topic, p.Topic)
+	if p.AvatarUri != nil {
+		m.setAvatar(0, &room.avatar, *p.AvatarUri) // which is no file, and cannot fail
+		room.avatarFromHost = room.avatar != ""
+	}
 
-	for _, name := range p.Members {
+	for account := range room.members {
+		if p.RemoveOthers && room.role(account) >= RoleInvited && !slices.Contains(members, m.accounts[account].name) {
+			room.setRole(account, RoleNone)
+		}
+	}
+	for _, name := range members {
 		account := m.accountIDs[name]
 		role := RoleMember
 		if old := room.role(account); old == RoleBanned || old >= RoleReader {

@@ -24,6 +24,8 @@ type modelRoom struct {
 	rootSeq     uint64
 	joins       int
 	accounts    map[uint64]*modelAccount // of the model
+
+	avatarFromHost bool
 }
 
 type modelMember struct {
@@ -278,6 +280,10 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		case p.Rules != nil && (p.Rules.Invite != 0 && p.Rules.Invite < RoleReader):
 			return fsmpb.Reason_REASON_INVALID
 		case role < RoleModerator || (p.Rules != nil && role < RoleOwner):
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		case room.key != "" && p.Data != nil: // the generator repeats no data
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		case room.avatarFromHost && p.AvatarUri != nil:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 

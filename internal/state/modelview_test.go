@@ -52,7 +52,7 @@ func (m *model) checkViews(h *harness) {
 				continue
 			}
 			if err != nil || r.Role != member.role || r.Name != room.name || r.Key != room.key ||
-				r.Topic != room.topic || r.LastSeq != uint64(len(room.messages)) {
+				r.Topic != room.topic || r.AvatarFromHost != room.avatarFromHost || r.LastSeq != uint64(len(room.messages)) {
 				h.t.Fatalf("room %d for account %d: %+v, %v, want role %v and %+v", id, account, r, err, member.role, room)
 			}
 

@@ -20,6 +20,7 @@ func (t *tx) checkOperation(c *Command) *Result {
 
 	t.operationID = newOperationID(c)
 	made := ulidTime(c.OperationId)
+	t.operationTimeMS = made
 	now := t.batch.meta.TimeMs
 	switch {
 	case made < max(now-OperationWindow.Milliseconds(), t.batch.meta.ForgottenMs):

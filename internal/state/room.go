@@ -112,6 +112,20 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 	}
 
 	details := t.details(c.Room)
+	// A form sends its unchanged fields too, so an equal value is no change.
+	changesData := c.Data != nil && *c.Data != details.Data
+	changesAvatar := c.AvatarUri != nil && *c.AvatarUri != details.AvatarUri
+	switch {
+	case t.byApplication:
+	case rec.Keyed && changesData:
+		return notAllowed("only the application can change the data of this room; omit data")
+	case details.AvatarFromHost && changesAvatar:
+		return notAllowed("the application supplies the avatar of this room; change it there")
+	}
+
+	if changesAvatar {
+		details.AvatarFromHost = false
+	}
 	setIfPresent(&details.DisplayName, c.DisplayName)
 	setIfPresent(&details.Topic, c.Topic)
 	setIfPresent(&details.AvatarUri, c.AvatarUri)
@@ -304,6 +318,8 @@ type Room struct {
 	Parent       uint64 // room of the message to which a thread belongs
 	RootSeq      uint64 // number of this message
 
+	AvatarFromHost bool // the application has supplied AvatarURI
+
 	// The fields below depend on the account.
 
 	Role    Role
@@ -343,6 +359,8 @@ func newRoom(id uint64, rec *fsmpb.Room, d *fsmpb.RoomDetails) Room {
 		LastSeq:      rec.LastSeq,
 		Parent:       rec.Parent,
 		RootSeq:      rec.RootSeq,
+
+		AvatarFromHost: d.AvatarFromHost,
 	}
 }
 

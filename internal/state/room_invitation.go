@@ -91,13 +91,33 @@ func (t *tx) voidInvitations(room uint64, m *fsmpb.Member) {
 func (t *tx) voidInvitationsByRule(room uint64, details *fsmpb.RoomDetails, old, rules *Rules) {
 	for role := RoleReader; role <= RoleOwner; role++ {
 		if mayInvite(old, role) && !mayInvite(rules, role) {
-			if details.InviteLosses == nil {
-				details.InviteLosses = make([]int64, RoleOwner+1)
-			}
-			details.InviteLosses[role]++
-			t.revoke(revocation{room: room})
+			t.voidInvitationsOfRole(room, details, role)
 		}
 	}
+}
+
+// voidAllInvitations voids the invitations to a room. It writes nothing if the
+// room had none before the command.
+func (t *tx) voidAllInvitations(room uint64) {
+	if t.countEntries(rolePrefix(room, RoleInvited), 1) == 0 {
+		return
+	}
+
+	details := t.details(room)
+	for role := RoleReader; role <= RoleOwner; role++ {
+		t.voidInvitationsOfRole(room, details, role)
+	}
+	t.put(detailsKey(room), details)
+}
+
+// voidInvitationsOfRole voids the invitations from all members with a role. The
+// caller writes details.
+func (t *tx) voidInvitationsOfRole(room uint64, details *fsmpb.RoomDetails, role Role) {
+	if details.InviteLosses == nil {
+		details.InviteLosses = make([]int64, RoleOwner+1)
+	}
+	details.InviteLosses[role]++
+	t.revoke(revocation{room: room})
 }
 
 // removeVoidInvitations examines up to limit invitations to a room, from the

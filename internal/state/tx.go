@@ -25,6 +25,8 @@ type tx struct {
 	operationID   operationID
 	requestHash   [requestHashSize]byte
 
+	operationTimeMS int64 // the time in the operation ID, or 0 without an ID
+
 	requester      uint64 // on whose behalf the command runs, or 0; see host_requester.go
 	namesRequester bool   // the command itself sets the requester, perhaps to 0
 
@@ -49,6 +51,7 @@ func (t *tx) reset(d decodedCommand) {
 	t.lastID = t.batch.meta.LastId
 	t.eventsBefore = len(t.batch.events)
 	t.logTimeMS = t.batch.meta.TimeMs
+	t.operationTimeMS = 0
 
 	t.changes = t.changes[:0]
 	t.index = changeIndex{}

@@ -21,6 +21,12 @@ type User struct {
 	// 1,024 bytes. An empty DisplayName keeps the present name. A DisplayName
 	// without an AvatarURI removes the avatar that the application has supplied.
 	DisplayName, AvatarURI string
+
+	// Data is custom data of up to 4,096 bytes, such as {"verified":true}. The
+	// user cannot change it, and everybody who sees the user can read it. An
+	// empty Data keeps the present data, unless ClearData is set.
+	Data      string
+	ClearData bool
 }
 
 // EnsureUser creates the account of a user of the application, or updates its
@@ -36,6 +42,7 @@ func (c *Client) EnsureUser(ctx context.Context, u User) error {
 		User:        u.ID,
 		DisplayName: u.DisplayName,
 		AvatarUri:   u.AvatarURI,
+		Data:        optional(u.Data, u.ClearData),
 	})
 	return describe("ensure user", err)
 }
@@ -52,20 +59,37 @@ type Room struct {
 	// 4711". It has at most 256 bytes.
 	DisplayName string
 
-	// Data is custom data of up to 4,096 bytes, which members can read.
+	// Topic says what the room is about, in at most 1,024 bytes.
+	Topic string
+
+	// AvatarURI is the address of the room's picture, such as the photo of a
+	// product. It has at most 1,024 bytes, and is not a file of the cluster.
+	// Members cannot change it. Browsers load it, so do not let users choose it.
+	AvatarURI string
+
+	// Data is custom data of up to 4,096 bytes, which members can read but not
+	// change.
 	Data string
 
-	// ClearDisplayName and ClearData make an empty DisplayName or Data replace
-	// what the room has.
-	ClearDisplayName, ClearData bool
+	// Each of these makes its field replace what the room has, even if the
+	// field is empty.
+	ClearDisplayName, ClearTopic, ClearAvatarURI, ClearData bool
 
 	// Rules replaces all rules. Here, the default of [client.Rules.Invite] is
 	// RoleNobody, so that only the application adds members.
 	Rules *client.Rules
 
 	// Members has up to 100 users, who become members without an invitation.
-	// Banned users are skipped, and other members stay.
+	// Banned and deleted users are skipped.
 	Members []string
+
+	// RemoveOthers makes Members the complete list. All other members, also
+	// moderators and bots, are removed as by [Client.RemoveMembers], and all
+	// invitations end. Bans stay, and so do the roles of the listed members.
+	//
+	// Members must not be empty then, and the room may have at most 100 members
+	// before the call.
+	RemoveOthers bool
 
 	// Unread is the number of the last messages that are unread for the members
 	// whom this call adds, for example when a person takes over from a bot.
@@ -73,24 +97,35 @@ type Room struct {
 	Unread uint64
 }
 
-// EnsureRoom creates the private room with a key, or updates it and adds
-// members, in one step. It is idempotent, and may run on several nodes
-// concurrently: all calls return the same room, and a call that changes nothing
-// causes no event. The result lacks the fields that belong to a user.
+// EnsureRoom creates the private room with a key, or updates it and its members,
+// in one step. It is idempotent, and may run on several nodes concurrently: all
+// calls return the same room, and take effect one after the other. A call that
+// changes nothing causes no event. The result lacks the fields that belong to a
+// user.
 //
 // The room has no owner, and stays when its members leave. DeleteRoom deletes
 // it, and frees the key for a new room.
 //
+// After an error, read your data again before you repeat the call. The retries
+// within one call never undo the members of a newer call, but each further call
+// counts as the newest.
+//
 // Errors: [client.ErrNoSuchUser] names the unknown member. If the application
-// authenticates the users, a member needs no account yet.
+// authenticates the users, a member needs no account yet. With
+// [Room.RemoveOthers], [client.ErrInvalid] means an empty list, and
+// [client.ErrLimit] a room that is too large. [client.ErrOperationTooOld] means
+// that a newer call has overtaken this one, which has changed nothing.
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
-		Key:         r.Key,
-		DisplayName: optional(r.DisplayName, r.ClearDisplayName),
-		Data:        optional(r.Data, r.ClearData),
-		Rules:       r.Rules.Proto(),
-		Members:     r.Members,
-		Unread:      r.Unread,
+		Key:          r.Key,
+		DisplayName:  optional(r.DisplayName, r.ClearDisplayName),
+		Topic:        optional(r.Topic, r.ClearTopic),
+		AvatarUri:    optional(r.AvatarURI, r.ClearAvatarURI),
+		Data:         optional(r.Data, r.ClearData),
+		Rules:        r.Rules.Proto(),
+		Members:      r.Members,
+		RemoveOthers: r.RemoveOthers,
+		Unread:       r.Unread,
 	})
 	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
 }

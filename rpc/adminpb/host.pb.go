@@ -90,7 +90,10 @@ type EnsureUserRequest struct {
 	// At most 1,024 bytes, and not a file of the cluster. The components load it,
 	// and the user cannot change it. A request with only a display_name removes
 	// the avatar that the application has supplied.
-	AvatarUri     string `protobuf:"bytes,4,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	AvatarUri string `protobuf:"bytes,4,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	// Custom data, at most 4,096 bytes, which the user cannot change. Everybody
+	// who sees the user can read it. If it is not set, the account keeps its data.
+	Data          *string `protobuf:"bytes,5,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -153,6 +156,13 @@ func (x *EnsureUserRequest) GetAvatarUri() string {
 	return ""
 }
 
+func (x *EnsureUserRequest) GetData() string {
+	if x != nil && x.Data != nil {
+		return *x.Data
+	}
+	return ""
+}
+
 type EnsureUserResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -197,19 +207,30 @@ type EnsureRoomRequest struct {
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// At most 256 bytes. If it is not set, the room keeps its display name.
 	DisplayName *string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
-	// Custom data, at most 4,096 bytes. If it is not set, the room keeps its
-	// data.
+	// Custom data, at most 4,096 bytes, which members can read but not change. If
+	// it is not set, the room keeps its data.
 	Data *string `protobuf:"bytes,4,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules if it is set. Here, the default of Rules.invite is
 	// NOBODY, so that only the application adds members.
 	Rules *chatpb.Rules `protobuf:"bytes,5,opt,name=rules,proto3" json:"rules,omitempty"`
-	// At most 100 users, who become members without an invitation. Banned users
-	// are skipped, and other members stay.
+	// At most 100 users, who become members without an invitation. Banned and
+	// deleted users are skipped. Other members stay, unless remove_others is set.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	// The number of the last messages that are unread for the members whom this
 	// call adds. They can read these messages even with Rules.hide_history. What
 	// a former member has read stays read.
-	Unread        uint64 `protobuf:"varint,7,opt,name=unread,proto3" json:"unread,omitempty"`
+	Unread uint64 `protobuf:"varint,7,opt,name=unread,proto3" json:"unread,omitempty"`
+	// Makes members the complete list, which must not be empty. All other members,
+	// also moderators and bots, are removed as by RemoveMembers, and all
+	// invitations end. Bans stay, and so do the roles of the listed members. The
+	// room may have at most 100 members before the call.
+	RemoveOthers bool `protobuf:"varint,8,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
+	// At most 1,024 bytes. If it is not set, the room keeps its topic.
+	Topic *string `protobuf:"bytes,9,opt,name=topic,proto3,oneof" json:"topic,omitempty"`
+	// The address of the room's picture: at most 1,024 bytes, and not a file of
+	// the cluster. The components load it, and members cannot change it. If it is
+	// not set, the room keeps its picture.
+	AvatarUri     *string `protobuf:"bytes,10,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -291,6 +312,27 @@ func (x *EnsureRoomRequest) GetUnread() uint64 {
 		return x.Unread
 	}
 	return 0
+}
+
+func (x *EnsureRoomRequest) GetRemoveOthers() bool {
+	if x != nil {
+		return x.RemoveOthers
+	}
+	return false
+}
+
+func (x *EnsureRoomRequest) GetTopic() string {
+	if x != nil && x.Topic != nil {
+		return *x.Topic
+	}
+	return ""
+}
+
+func (x *EnsureRoomRequest) GetAvatarUri() string {
+	if x != nil && x.AvatarUri != nil {
+		return *x.AvatarUri
+	}
+	return ""
 }
 
 type EnsureRoomResponse struct {
@@ -1553,14 +1595,16 @@ var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\x8c\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xae\x01\n" +
 	"\x11EnsureUserRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
-	"avatar_uri\x18\x04 \x01(\tR\tavatarUri\"\x14\n" +
-	"\x12EnsureUserResponse\"\xff\x01\n" +
+	"avatar_uri\x18\x04 \x01(\tR\tavatarUri\x12\x17\n" +
+	"\x04data\x18\x05 \x01(\tH\x00R\x04data\x88\x01\x01B\a\n" +
+	"\x05_data\"\x14\n" +
+	"\x12EnsureUserResponse\"\xfc\x02\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
@@ -1568,9 +1612,16 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\tH\x01R\x04data\x88\x01\x01\x12(\n" +
 	"\x05rules\x18\x05 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x06 \x03(\tR\amembers\x12\x16\n" +
-	"\x06unread\x18\a \x01(\x04R\x06unreadB\x0f\n" +
+	"\x06unread\x18\a \x01(\x04R\x06unread\x12#\n" +
+	"\rremove_others\x18\b \x01(\bR\fremoveOthers\x12\x19\n" +
+	"\x05topic\x18\t \x01(\tH\x02R\x05topic\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"avatar_uri\x18\n" +
+	" \x01(\tH\x03R\tavatarUri\x88\x01\x01B\x0f\n" +
 	"\r_display_nameB\a\n" +
-	"\x05_data\";\n" +
+	"\x05_dataB\b\n" +
+	"\x06_topicB\r\n" +
+	"\v_avatar_uri\";\n" +
 	"\x12EnsureRoomResponse\x12%\n" +
 	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"#\n" +
 	"\x0fFindRoomRequest\x12\x10\n" +
@@ -1786,6 +1837,7 @@ func file_raftchat_admin_v1_host_proto_init() {
 	if File_raftchat_admin_v1_host_proto != nil {
 		return
 	}
+	file_raftchat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_host_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -68,16 +68,25 @@ type HostServiceClient interface {
 	// Retry: safe.
 	EnsureUser(ctx context.Context, in *EnsureUserRequest, opts ...grpc.CallOption) (*EnsureUserResponse, error)
 	// EnsureRoom creates the private room with a key, or updates it and adds
-	// members, in one step. Concurrent calls with one key return the same room. A
-	// call that changes nothing causes no event.
+	// members, in one step. With remove_others, it also removes all other members.
+	// Concurrent calls with one key return the same room, and take effect one
+	// after the other. A call that changes nothing causes no event.
 	//
 	// The room has no owner, and stays when its members leave.
 	// AdminService.DeleteRoom deletes it, and frees the key for a new room.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND) names the unknown member. The call then
-	// changes no room.
+	// Reasons, after which the call has changed no room:
 	//
-	// Retry: safe.
+	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
+	//     100 members.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
+	//     room, and has arrived after a call with a newer operation ID. This only
+	//     concerns a call that is at least a second late, and only if one of the
+	//     two has remove_others. Read your data again, and use a new ID.
+	//
+	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
+	// undo a newer one.
 	EnsureRoom(ctx context.Context, in *EnsureRoomRequest, opts ...grpc.CallOption) (*EnsureRoomResponse, error)
 	// FindRoom returns the room with a key.
 	//
@@ -321,16 +330,25 @@ type HostServiceServer interface {
 	// Retry: safe.
 	EnsureUser(context.Context, *EnsureUserRequest) (*EnsureUserResponse, error)
 	// EnsureRoom creates the private room with a key, or updates it and adds
-	// members, in one step. Concurrent calls with one key return the same room. A
-	// call that changes nothing causes no event.
+	// members, in one step. With remove_others, it also removes all other members.
+	// Concurrent calls with one key return the same room, and take effect one
+	// after the other. A call that changes nothing causes no event.
 	//
 	// The room has no owner, and stays when its members leave.
 	// AdminService.DeleteRoom deletes it, and frees the key for a new room.
 	//
-	// Reasons: NO_SUCH_USER (NOT_FOUND) names the unknown member. The call then
-	// changes no room.
+	// Reasons, after which the call has changed no room:
 	//
-	// Retry: safe.
+	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
+	//     100 members.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
+	//     room, and has arrived after a call with a newer operation ID. This only
+	//     concerns a call that is at least a second late, and only if one of the
+	//     two has remove_others. Read your data again, and use a new ID.
+	//
+	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
+	// undo a newer one.
 	EnsureRoom(context.Context, *EnsureRoomRequest) (*EnsureRoomResponse, error)
 	// FindRoom returns the room with a key.
 	//

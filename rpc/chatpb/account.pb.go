@@ -105,7 +105,8 @@ type Account struct {
 	// The address of a picture, or empty. At most 1,024 bytes.
 	AvatarUri string `protobuf:"bytes,5,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
 	// Custom data, which the cluster stores and does not interpret. Empty for
-	// strangers.
+	// strangers. If the application authenticates the users, only the application
+	// can change it. Otherwise it is a claim of the user.
 	Data string `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
 	// Only set for the caller's own account.
 	Privacy *Privacy `protobuf:"bytes,7,opt,name=privacy,proto3" json:"privacy,omitempty"`
@@ -1794,7 +1795,7 @@ type UpdateAccountRequest struct {
 	DisplayName *string `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	// At most 1,024 bytes.
 	AvatarUri *string `protobuf:"bytes,3,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
-	// At most 4,096 bytes.
+	// At most 4,096 bytes. See Account.data for who can change it.
 	Data *string `protobuf:"bytes,4,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// See Privacy.hide_presence.
 	HidePresence *bool `protobuf:"varint,5,opt,name=hide_presence,json=hidePresence,proto3,oneof" json:"hide_presence,omitempty"`

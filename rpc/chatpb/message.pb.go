@@ -545,6 +545,9 @@ func (x *MessageId) GetSeq() uint64 {
 // of the upload, whatever the sender sets. If the sender may not use the file,
 // the call fails with NO_SUCH_FILE (NOT_FOUND). For other files, all fields are
 // claims of the sender.
+//
+// Another URI with the media type "text/x-link-preview" is a link preview. Only
+// the application can add one: a node drops the previews that a user sends.
 type Attachment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "chat-file:ID" for a file of the cluster, or any other URI. 1 to 2,048

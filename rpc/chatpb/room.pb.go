@@ -286,7 +286,8 @@ type Room struct {
 	Topic string `protobuf:"bytes,10,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The address of a picture, or empty. At most 1,024 bytes.
 	AvatarUri string `protobuf:"bytes,11,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	// Custom data, which the cluster stores and does not interpret.
+	// Custom data, which the cluster stores and does not interpret. In a room
+	// with a key, only the application can change it.
 	Data string `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	// What the members may do.
 	Rules *Rules `protobuf:"bytes,14,opt,name=rules,proto3" json:"rules,omitempty"`
@@ -326,9 +327,12 @@ type Room struct {
 	// The other members of a room with a key, if it has at most five members. So
 	// a list can show the buyer's name beside each of a seller's orders, without
 	// a call for each room. Not set in events.
-	OtherMembers  []string `protobuf:"bytes,51,rep,name=other_members,json=otherMembers,proto3" json:"other_members,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OtherMembers []string `protobuf:"bytes,51,rep,name=other_members,json=otherMembers,proto3" json:"other_members,omitempty"`
+	// Whether the application supplies avatar_uri. Members then cannot change it,
+	// and a client may load it from another server.
+	AvatarFromHost bool `protobuf:"varint,52,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -534,6 +538,13 @@ func (x *Room) GetOtherMembers() []string {
 		return x.OtherMembers
 	}
 	return nil
+}
+
+func (x *Room) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
 }
 
 // NotificationSettings determine which messages of a room notify one user. They
@@ -2563,7 +2574,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\x8b\a\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xb5\a\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2594,7 +2605,8 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x15notification_settings\x18\x14 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x10\n" +
 	"\x03key\x18- \x01(\tR\x03key\x12\x1a\n" +
 	"\barchived\x182 \x01(\bR\barchived\x12#\n" +
-	"\rother_members\x183 \x03(\tR\fotherMembers\"\xcd\x01\n" +
+	"\rother_members\x183 \x03(\tR\fotherMembers\x12(\n" +
+	"\x10avatar_from_host\x184 \x01(\bR\x0eavatarFromHost\"\xcd\x01\n" +
 	"\x14NotificationSettings\x124\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +

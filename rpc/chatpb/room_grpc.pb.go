@@ -89,7 +89,8 @@ type RoomServiceClient interface {
 	//
 	// Callers: the owner, and members with the role in Rules.update, by default
 	// moderators. Only the owner can change the rules. A new name for a public
-	// room needs GetSettingsResponse.public_rooms.
+	// room needs GetSettingsResponse.public_rooms. Only the application can change
+	// the data of a room with a key, and an avatar that it has supplied.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
@@ -521,7 +522,8 @@ type RoomServiceServer interface {
 	//
 	// Callers: the owner, and members with the role in Rules.update, by default
 	// moderators. Only the owner can change the rules. A new name for a public
-	// room needs GetSettingsResponse.public_rooms.
+	// room needs GetSettingsResponse.public_rooms. Only the application can change
+	// the data of a room with a key, and an avatar that it has supplied.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),

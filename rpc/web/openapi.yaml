@@ -1569,7 +1569,8 @@ paths:
       description: |-
         Callers: the owner, and members with the role in Rules.update, by default
         moderators. Only the owner can change the rules. A new name for a public
-        room needs GetSettingsResponse.public_rooms.
+        room needs GetSettingsResponse.public_rooms. Only the application can change
+        the data of a room with a key, and an avatar that it has supplied.
 
         Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
@@ -2609,16 +2610,25 @@ paths:
     post:
       summary: |-
         EnsureRoom creates the private room with a key, or updates it and adds
-        members, in one step. Concurrent calls with one key return the same room. A
-        call that changes nothing causes no event.
+        members, in one step. With remove_others, it also removes all other members.
+        Concurrent calls with one key return the same room, and take effect one
+        after the other. A call that changes nothing causes no event.
       description: |-
         The room has no owner, and stays when its members leave.
         AdminService.DeleteRoom deletes it, and frees the key for a new room.
 
-        Reasons: NO_SUCH_USER (NOT_FOUND) names the unknown member. The call then
-        changes no room.
+        Reasons, after which the call has changed no room:
 
-        Retry: safe.
+          - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+          - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
+            100 members.
+          - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
+            room, and has arrived after a call with a newer operation ID. This only
+            concerns a call that is at least a second late, and only if one of the
+            two has remove_others. Read your data again, and use a new ID.
+
+        Retry: safe. Without an operation ID, a retry counts as a new call, and can
+        undo a newer one.
       operationId: HostService_EnsureRoom
       responses:
         "200":
@@ -2997,7 +3007,8 @@ definitions:
         type: string
         description: |-
           Custom data, which the cluster stores and does not interpret. Empty for
-          strangers.
+          strangers. If the application authenticates the users, only the application
+          can change it. Otherwise it is a claim of the user.
       privacy:
         $ref: '#/definitions/Privacy'
         description: Only set for the caller's own account.
@@ -3168,6 +3179,9 @@ definitions:
       of the upload, whatever the sender sets. If the sender may not use the file,
       the call fails with NO_SUCH_FILE (NOT_FOUND). For other files, all fields are
       claims of the sender.
+
+      Another URI with the media type "text/x-link-preview" is a link preview. Only
+      the application can add one: a node drops the previews that a user sends.
   BatchGetAccountsRequest:
     type: object
     properties:
@@ -3381,8 +3395,8 @@ definitions:
       data:
         type: string
         description: |-
-          Custom data, at most 4,096 bytes. If it is not set, the room keeps its
-          data.
+          Custom data, at most 4,096 bytes, which members can read but not change. If
+          it is not set, the room keeps its data.
       rules:
         $ref: '#/definitions/Rules'
         description: |-
@@ -3393,8 +3407,8 @@ definitions:
         items:
           type: string
         description: |-
-          At most 100 users, who become members without an invitation. Banned users
-          are skipped, and other members stay.
+          At most 100 users, who become members without an invitation. Banned and
+          deleted users are skipped. Other members stay, unless remove_others is set.
       unread:
         type: string
         format: uint64
@@ -3402,6 +3416,22 @@ definitions:
           The number of the last messages that are unread for the members whom this
           call adds. They can read these messages even with Rules.hide_history. What
           a former member has read stays read.
+      removeOthers:
+        type: boolean
+        description: |-
+          Makes members the complete list, which must not be empty. All other members,
+          also moderators and bots, are removed as by RemoveMembers, and all
+          invitations end. Bans stay, and so do the roles of the listed members. The
+          room may have at most 100 members before the call.
+      topic:
+        type: string
+        description: At most 1,024 bytes. If it is not set, the room keeps its topic.
+      avatarUri:
+        type: string
+        description: |-
+          The address of the room's picture: at most 1,024 bytes, and not a file of
+          the cluster. The components load it, and members cannot change it. If it is
+          not set, the room keeps its picture.
   EnsureRoomResponse:
     type: object
     properties:
@@ -3427,6 +3457,11 @@ definitions:
           At most 1,024 bytes, and not a file of the cluster. The components load it,
           and the user cannot change it. A request with only a display_name removes
           the avatar that the application has supplied.
+      data:
+        type: string
+        description: |-
+          Custom data, at most 4,096 bytes, which the user cannot change. Everybody
+          who sees the user can read it. If it is not set, the account keeps its data.
   EnsureUserResponse:
     type: object
   ExportAccountRequest:
@@ -4914,7 +4949,9 @@ definitions:
         description: The address of a picture, or empty. At most 1,024 bytes.
       data:
         type: string
-        description: Custom data, which the cluster stores and does not interpret.
+        description: |-
+          Custom data, which the cluster stores and does not interpret. In a room
+          with a key, only the application can change it.
       rules:
         $ref: '#/definitions/Rules'
         description: What the members may do.
@@ -4981,6 +5018,11 @@ definitions:
           The other members of a room with a key, if it has at most five members. So
           a list can show the buyer's name beside each of a seller's orders, without
           a call for each room. Not set in events.
+      avatarFromHost:
+        type: boolean
+        description: |-
+          Whether the application supplies avatar_uri. Members then cannot change it,
+          and a client may load it from another server.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -6112,7 +6154,7 @@ definitions:
         description: At most 1,024 bytes.
       data:
         type: string
-        description: At most 4,096 bytes.
+        description: At most 4,096 bytes. See Account.data for who can change it.
       hidePresence:
         type: boolean
         description: See Privacy.hide_presence.

@@ -55,6 +55,24 @@ func TestHostRoom_SuppliedData(t *testing.T) {
 	tab.misses("dialog [name=displayName]", "")
 }
 
+// TestHostRoom_Described: an open page shows the picture and the topic that the
+// application gives a room.
+func TestHostRoom_Described(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room := s.newKeyRoom("Order 1", ann, s.newUser("sam"))
+	tab := ann.open(room.appTag())
+	tab.sees("[part=header]", "Order 1")
+
+	photo := s.serve("image/svg+xml", "", `<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>`)
+	_, err := s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Topic: "A book", AvatarURI: photo})
+	assert.NoError(t, err)
+	tab.sees("[part=header]", "A book")
+	tab.waitFor(`$("[part=header] .avatar img")?.naturalWidth === 7`)
+	tab.waitFor(`$("[part~=room-entry] .avatar img")?.naturalWidth === 7`)
+}
+
 // TestHostRoom_SharedHistory: a room of two looks like a direct room, so it says
 // that later members will read it, unless it hides its history.
 func TestHostRoom_SharedHistory(t *testing.T) {

@@ -510,6 +510,7 @@ func (r *mirroredRoom) setSharedFields(from *client.Room) {
 	r.DisplayName = from.DisplayName
 	r.Topic = from.Topic
 	r.AvatarURI = from.AvatarURI
+	r.AvatarFromHost = from.AvatarFromHost
 	r.Data = from.Data
 	r.Rules = from.Rules
 	r.Members = from.Members

@@ -1197,7 +1197,9 @@ type RegisterAccount struct {
 	// this name was deleted, and the name is still held.
 	Recreates bool `protobuf:"varint,8,opt,name=recreates,proto3" json:"recreates,omitempty"`
 	// Whether a user of the application is a guest.
-	Guest         bool `protobuf:"varint,9,opt,name=guest,proto3" json:"guest,omitempty"`
+	Guest bool `protobuf:"varint,9,opt,name=guest,proto3" json:"guest,omitempty"`
+	// Custom data of a user of the application.
+	Data          string `protobuf:"bytes,10,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1293,6 +1295,13 @@ func (x *RegisterAccount) GetGuest() bool {
 		return x.Guest
 	}
 	return false
+}
+
+func (x *RegisterAccount) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
 }
 
 // ChangePassword replaces the password hash and ends all sessions of the
@@ -1546,7 +1555,9 @@ type SetHostProfile struct {
 	// PERSON or GUEST, if the application has authenticated the user as such.
 	Kind AccountKind `protobuf:"varint,5,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
 	// For a guest, as in CreateGuest.
-	Network       uint32 `protobuf:"varint,6,opt,name=network,proto3" json:"network,omitempty"`
+	Network uint32 `protobuf:"varint,6,opt,name=network,proto3" json:"network,omitempty"`
+	// Replaces the custom data if it is set, even with an empty value.
+	Data          *string `protobuf:"bytes,7,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1621,6 +1632,13 @@ func (x *SetHostProfile) GetNetwork() uint32 {
 		return x.Network
 	}
 	return 0
+}
+
+func (x *SetHostProfile) GetData() string {
+	if x != nil && x.Data != nil {
+		return *x.Data
+	}
+	return ""
 }
 
 // BlockAccount blocks an account for the caller, or ends the block.
@@ -6116,10 +6134,16 @@ type EnsureRoom struct {
 	Data        *string                `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	// Replaces all rules.
 	Rules *Rules `protobuf:"bytes,4,opt,name=rules,proto3" json:"rules,omitempty"`
-	// Canonical names of accounts that become members, unless they are banned.
+	// Canonical names of accounts that become members, unless they are banned or
+	// deleted.
 	Members []string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
 	// Number of the last messages that are unread for the added members.
-	Unread        uint64 `protobuf:"varint,6,opt,name=unread,proto3" json:"unread,omitempty"`
+	Unread uint64 `protobuf:"varint,6,opt,name=unread,proto3" json:"unread,omitempty"`
+	// Whether all other memberships and all invitations end.
+	RemoveOthers bool    `protobuf:"varint,7,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
+	Topic        *string `protobuf:"bytes,8,opt,name=topic,proto3,oneof" json:"topic,omitempty"`
+	// An avatar that is not empty then belongs to the application.
+	AvatarUri     *string `protobuf:"bytes,9,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6194,6 +6218,27 @@ func (x *EnsureRoom) GetUnread() uint64 {
 		return x.Unread
 	}
 	return 0
+}
+
+func (x *EnsureRoom) GetRemoveOthers() bool {
+	if x != nil {
+		return x.RemoveOthers
+	}
+	return false
+}
+
+func (x *EnsureRoom) GetTopic() string {
+	if x != nil && x.Topic != nil {
+		return *x.Topic
+	}
+	return ""
+}
+
+func (x *EnsureRoom) GetAvatarUri() string {
+	if x != nil && x.AvatarUri != nil {
+		return *x.AvatarUri
+	}
+	return ""
 }
 
 // RemoveMembers ends memberships and invitations in a room that is not direct.
@@ -7109,7 +7154,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
 	"\vFormCluster\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x8f\x02\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xa3\x02\n" +
 	"\x0fRegisterAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12\x1a\n" +
@@ -7120,7 +7165,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"avatar_uri\x18\x06 \x01(\tR\tavatarUri\x12\x17\n" +
 	"\alogs_in\x18\a \x01(\bR\x06logsIn\x12\x1c\n" +
 	"\trecreates\x18\b \x01(\bR\trecreates\x12\x14\n" +
-	"\x05guest\x18\t \x01(\bR\x05guest\"\x99\x01\n" +
+	"\x05guest\x18\t \x01(\bR\x05guest\x12\x12\n" +
+	"\x04data\x18\n" +
+	" \x01(\tR\x04data\"\x99\x01\n" +
 	"\x0eChangePassword\x12#\n" +
 	"\rpassword_hash\x18\x01 \x01(\tR\fpasswordHash\x12)\n" +
 	"\x10password_version\x18\x02 \x01(\x04R\x0fpasswordVersion\x12\x1d\n" +
@@ -7145,7 +7192,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05_dataB\x10\n" +
 	"\x0e_hide_presenceB\x14\n" +
 	"\x12_hide_read_markersB\x16\n" +
-	"\x14_reject_new_contacts\"\xe1\x01\n" +
+	"\x14_reject_new_contacts\"\x83\x02\n" +
 	"\x0eSetHostProfile\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1d\n" +
@@ -7153,7 +7200,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"avatar_uri\x18\x03 \x01(\tR\tavatarUri\x12'\n" +
 	"\x0freplaces_avatar\x18\x04 \x01(\bR\x0ereplacesAvatar\x120\n" +
 	"\x04kind\x18\x05 \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12\x18\n" +
-	"\anetwork\x18\x06 \x01(\rR\anetwork\":\n" +
+	"\anetwork\x18\x06 \x01(\rR\anetwork\x12\x17\n" +
+	"\x04data\x18\a \x01(\tH\x00R\x04data\x88\x01\x01B\a\n" +
+	"\x05_data\":\n" +
 	"\fBlockAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"\xa9\x01\n" +
@@ -7488,7 +7537,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fBackupWindow\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\"\n" +
-	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xd9\x01\n" +
+	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xd6\x02\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
@@ -7496,9 +7545,15 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04data\x18\x03 \x01(\tH\x01R\x04data\x88\x01\x01\x12,\n" +
 	"\x05rules\x18\x04 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12\x16\n" +
-	"\x06unread\x18\x06 \x01(\x04R\x06unreadB\x0f\n" +
+	"\x06unread\x18\x06 \x01(\x04R\x06unread\x12#\n" +
+	"\rremove_others\x18\a \x01(\bR\fremoveOthers\x12\x19\n" +
+	"\x05topic\x18\b \x01(\tH\x02R\x05topic\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"avatar_uri\x18\t \x01(\tH\x03R\tavatarUri\x88\x01\x01B\x0f\n" +
 	"\r_display_nameB\a\n" +
-	"\x05_data\"=\n" +
+	"\x05_dataB\b\n" +
+	"\x06_topicB\r\n" +
+	"\v_avatar_uri\"=\n" +
 	"\rRemoveMembers\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\"]\n" +
@@ -7876,6 +7931,7 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[8].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[11].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}

@@ -1407,10 +1407,16 @@ type RoomDetails struct {
 	// Number of members in the last RoomChanged; see room_large.go.
 	AnnouncedMembers uint64 `protobuf:"varint,11,opt,name=announced_members,json=announcedMembers,proto3" json:"announced_members,omitempty"`
 	// Log position of the last import, under which RoomEvent has its entry.
-	ImportIndex   uint64 `protobuf:"varint,12,opt,name=import_index,json=importIndex,proto3" json:"import_index,omitempty"`
-	ImportNumber  uint32 `protobuf:"varint,13,opt,name=import_number,json=importNumber,proto3" json:"import_number,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ImportIndex  uint64 `protobuf:"varint,12,opt,name=import_index,json=importIndex,proto3" json:"import_index,omitempty"`
+	ImportNumber uint32 `protobuf:"varint,13,opt,name=import_number,json=importNumber,proto3" json:"import_number,omitempty"`
+	// Whether avatar_uri belongs to the application; see EnsureRoom.
+	AvatarFromHost bool `protobuf:"varint,14,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	// Times in the operation IDs of the newest EnsureRoom, and of the newest one
+	// with remove_others; see orderEnsureRoom.
+	EnsureTimeMs       int64 `protobuf:"varint,15,opt,name=ensure_time_ms,json=ensureTimeMs,proto3" json:"ensure_time_ms,omitempty"`
+	RemoveOthersTimeMs int64 `protobuf:"varint,16,opt,name=remove_others_time_ms,json=removeOthersTimeMs,proto3" json:"remove_others_time_ms,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *RoomDetails) Reset() {
@@ -1530,6 +1536,27 @@ func (x *RoomDetails) GetImportIndex() uint64 {
 func (x *RoomDetails) GetImportNumber() uint32 {
 	if x != nil {
 		return x.ImportNumber
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
+}
+
+func (x *RoomDetails) GetEnsureTimeMs() int64 {
+	if x != nil {
+		return x.EnsureTimeMs
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetRemoveOthersTimeMs() int64 {
+	if x != nil {
+		return x.RemoveOthersTimeMs
 	}
 	return 0
 }
@@ -4195,7 +4222,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
-	"\x05large\x18\x03 \x03(\x04R\x05large\"\xb9\x03\n" +
+	"\x05large\x18\x03 \x03(\x04R\x05large\"\xbc\x04\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -4211,7 +4238,10 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	" \x01(\x04R\x05payer\x12+\n" +
 	"\x11announced_members\x18\v \x01(\x04R\x10announcedMembers\x12!\n" +
 	"\fimport_index\x18\f \x01(\x04R\vimportIndex\x12#\n" +
-	"\rimport_number\x18\r \x01(\rR\fimportNumber\"\x88\t\n" +
+	"\rimport_number\x18\r \x01(\rR\fimportNumber\x12(\n" +
+	"\x10avatar_from_host\x18\x0e \x01(\bR\x0eavatarFromHost\x12$\n" +
+	"\x0eensure_time_ms\x18\x0f \x01(\x03R\fensureTimeMs\x121\n" +
+	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\"\x88\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +

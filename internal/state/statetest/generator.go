@@ -238,6 +238,11 @@ func (g *Generator) hostPayload() proto.Message {
 			c.DisplayName = &text
 			c.Rules = &fsmpb.Rules{Invite: fsmpb.Role_ROLE_MEMBER * fsmpb.Role(g.IntN(2))}
 		}
+		if n == 1 {
+			c.RemoveOthers = true
+			c.Topic = &text
+			c.AvatarUri = new([]string{"", "https://shop.example/1.png"}[g.timeMS%2])
+		}
 		return c
 	case n < 5:
 		return &fsmpb.RemoveMembers{Room: room, Members: members}
@@ -424,6 +429,9 @@ func (g *Generator) payload(account uint64) proto.Message {
 		role, endBan := g.role()
 		return &fsmpb.SetRole{Room: room, Name: g.userName(), Role: role, EndBan: endBan}
 	case 29, 30:
+		if g.timeMS%3 == 0 {
+			return &fsmpb.UpdateRoom{Room: room, Data: &text}
+		}
 		return &fsmpb.UpdateRoom{Room: room, Topic: &text}
 	case 31:
 		name, skeleton := g.roomName()
@@ -475,7 +483,11 @@ func (g *Generator) payload(account uint64) proto.Message {
 	case 63, 64:
 		return &fsmpb.BlockAccount{Name: g.userName(), Remove: g.IntN(2) == 0}
 	case 65:
-		return &fsmpb.UpdateAccount{DisplayName: &text, RejectNewContacts: new(g.IntN(3) == 0), HostUser: g.timeMS%4 == 0}
+		c := &fsmpb.UpdateAccount{DisplayName: &text, RejectNewContacts: new(g.IntN(3) == 0), HostUser: g.timeMS%4 == 0}
+		if g.timeMS%3 == 0 {
+			c.Data = &text
+		}
+		return c
 	case 66:
 		return &fsmpb.UpdateSession{Label: &text, PushToken: new(text[:1])}
 	case 67, 68, 69:

@@ -87,6 +87,7 @@ func toRoom(r state.Room) *chatpb.Room {
 		DisplayName:          r.DisplayName,
 		Topic:                r.Topic,
 		AvatarUri:            r.AvatarURI,
+		AvatarFromHost:       r.AvatarFromHost,
 		Data:                 r.Data,
 		Peer:                 r.Peer,
 		CreateTime:           toTimestamp(r.CreateTimeMS),

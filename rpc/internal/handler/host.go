@@ -30,27 +30,38 @@ func (s hostService) EnsureUser(
 	ctx context.Context, r *adminpb.EnsureUserRequest,
 ) (*adminpb.EnsureUserResponse, error) {
 	name, err := s.accountName("user", r.User)
-	user := Identity{ID: name, DisplayName: r.DisplayName, AvatarURI: r.AvatarUri}
-	if _, avatarURI := user.profile(); avatarURI != r.AvatarUri { // profile has omitted it
-		err = cmp.Or(checkSize("avatar_uri", r.AvatarUri, state.MaxTopic),
-			grpcerr.Invalid("avatar_uri", "names a file of the cluster; use a URL"))
-	}
-	if err := cmp.Or(err, checkSize("display_name", r.DisplayName, state.MaxDisplayName)); err != nil {
+	if err := cmp.Or(
+		err,
+		checkSize("display_name", r.DisplayName, state.MaxDisplayName),
+		checkHostAvatar(r.AvatarUri),
+		checkSize("data", r.GetData(), state.MaxData),
+	); err != nil {
 		return nil, err
 	}
 
-	return &adminpb.EnsureUserResponse{}, s.ensureUser(ctx, r.OperationId, user)
+	user := Identity{ID: name, DisplayName: r.DisplayName, AvatarURI: r.AvatarUri}
+	return &adminpb.EnsureUserResponse{}, s.ensureUser(ctx, r.OperationId, user, r.Data)
 }
 
-// ensureUser either creates the account of a user, or changes its profile.
-func (s hostService) ensureUser(ctx context.Context, operationID string, user Identity) error {
+// checkHostAvatar validates the address of a picture from the application. A
+// file of the cluster belongs to its uploader, and is deleted with its use.
+func checkHostAvatar(uri string) error {
+	if _, isStored := state.FileID(uri); isStored {
+		return grpcerr.Invalid("avatar_uri", "names a file of the cluster; use a URL")
+	}
+	return checkSize("avatar_uri", uri, state.MaxTopic)
+}
+
+// ensureUser either creates the account of a user, or changes its profile. If
+// data is nil, the account keeps its custom data.
+func (s hostService) ensureUser(ctx context.Context, operationID string, user Identity, data *string) error {
 	a, err := s.findHostAccount(user.ID)
 	if err != nil {
 		return err
 	}
 
 	if a.ID == 0 {
-		if err := s.createUser(ctx, operationID, user); !errors.Is(err, chaterr.ErrNameTaken) {
+		if err := s.createUser(ctx, operationID, user, data); !errors.Is(err, chaterr.ErrNameTaken) {
 			return err
 		}
 		// Another call has created the account in the meantime.
@@ -64,14 +75,14 @@ func (s hostService) ensureUser(ctx context.Context, operationID string, user Id
 
 	// Even a call that changes nothing needs its command. Otherwise its retry
 	// would count as a new call, and could undo a deletion.
-	change := &state.SetHostProfile{Account: a.ID}
+	change := &state.SetHostProfile{Account: a.ID, Data: data}
 	change.DisplayName, change.AvatarUri = user.profile()
 	change.ReplacesAvatar = change.DisplayName != ""
 	return s.proposeForUser(ctx, operationID, user, change)
 }
 
 // createUser creates the account of a user, who may have been deleted.
-func (s hostService) createUser(ctx context.Context, operationID string, user Identity) error {
+func (s hostService) createUser(ctx context.Context, operationID string, user Identity, data *string) error {
 	known, err := s.requireHostUser(ctx, user.ID)
 	if err != nil {
 		return err
@@ -81,6 +92,9 @@ func (s hostService) createUser(ctx context.Context, operationID string, user Id
 
 	change := newRegistration(known)
 	change.Recreates = true
+	if data != nil {
+		change.Data = *data
+	}
 	return s.proposeForUser(ctx, operationID, user, change)
 }
 
@@ -106,20 +120,33 @@ func (s hostService) EnsureRoom(
 	ctx context.Context, r *adminpb.EnsureRoomRequest,
 ) (*adminpb.EnsureRoomResponse, error) {
 	command := &state.EnsureRoom{
-		Key:         r.Key,
-		DisplayName: r.DisplayName,
-		Data:        r.Data,
-		Rules:       toStateRules(r.Rules),
-		Unread:      r.Unread,
+		Key:          r.Key,
+		DisplayName:  r.DisplayName,
+		Topic:        r.Topic,
+		AvatarUri:    r.AvatarUri,
+		Data:         r.Data,
+		Rules:        toStateRules(r.Rules),
+		RemoveOthers: r.RemoveOthers,
+		Unread:       r.Unread,
 	}
+	if r.RemoveOthers && len(r.Members) > state.MaxNamedMembers { // "make several calls" would be bad advice
+		return nil, grpcerr.Invalid("members", "has %d users, at most %d are allowed; "+
+			"omit remove_others, make several calls, and call RemoveMembers", len(r.Members), state.MaxNamedMembers)
+	}
+
 	var err error
 	command.Members, err = s.memberNames(r.Members)
-	err = cmp.Or(checkRoomKey("key", r.Key),
-		checkRoomFields(command.Rules, r.GetDisplayName(), "", "", r.GetData()), err)
-	if err != nil {
+	if err := cmp.Or(
+		checkRoomKey("key", r.Key),
+		checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), "", r.GetData()),
+		checkHostAvatar(r.GetAvatarUri()),
+		err,
+	); err != nil {
 		return nil, err
 	}
 
+	// Even a call that changes nothing needs its command. Otherwise its retry
+	// would count as a new call, and could undo a newer one.
 	result, err := s.proposeWithAccounts(ctx, r.OperationId, command, command.Members...)
 	if err != nil {
 		return nil, err
@@ -172,8 +199,15 @@ func (s hostService) proposeWithAccounts(
 			return nil, fmt.Errorf("%w: a user has registered %q before it was reserved; "+
 				"reserve another name, or delete that account", chaterr.ErrNameTaken, name)
 		}
-		if a.ID == 0 {
-			unknown = name
+		if a.ID != 0 {
+			continue
+		}
+
+		// EnsureRoom skips a deleted user, so the next users need their accounts.
+		unknown = name
+		if isDeleted, err := s.isDeletedName(name); err != nil {
+			return nil, err
+		} else if !isDeleted {
 			break
 		}
 	}

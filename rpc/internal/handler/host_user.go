@@ -311,10 +311,15 @@ func (s *Service) hasHostUsers() bool {
 
 // isDeletedHostUser reports whether a user of the application must stay without
 // an account.
-func (s *Service) isDeletedHostUser(name string) (isDeleted bool, err error) {
+func (s *Service) isDeletedHostUser(name string) (bool, error) {
 	if !s.hasHostUsers() {
 		return false, nil
 	}
+	return s.isDeletedName(name)
+}
+
+// isDeletedName reports whether a deleted account holds a name.
+func (s *Service) isDeletedName(name string) (isDeleted bool, err error) {
 	err = s.withView(func(v *state.View) (err error) {
 		isDeleted, err = v.IsDeletedName(name)
 		return err

@@ -15,6 +15,7 @@ import (
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 )
 
 // TestHostUser_CredentialsEnd: both kinds of streams end after the
@@ -62,20 +63,24 @@ func TestHostUser_EraseDeleted(t *testing.T) {
 	}
 }
 
-// TestHostUser_DeletedMember: the error must not advise the application to
-// create a user without saying that the application has deleted that user.
+// TestHostUser_DeletedMember: a deleted member is skipped, and the next member
+// still gets an account. The error for a deleted sender must not advise the
+// application to create a user without saying that it has deleted that user.
 func TestHostUser_DeletedMember(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	h.options.LookupUser = func(_ context.Context, id string) (Identity, error) { return Identity{ID: id}, nil }
-	ensureRoom := func() error {
-		r := &adminpb.EnsureRoomRequest{OperationId: newOperationID(), Key: "order:1", Members: []string{"ann"}}
-		_, err := hostService{Service: h.Service}.EnsureRoom(t.Context(), r)
-		return err
+	host := hostService{Service: h.Service}
+	ensureRoom := func(members ...string) (count uint64) {
+		r := &adminpb.EnsureRoomRequest{OperationId: newOperationID(), Key: "order:1", Members: members}
+		return must.Get(host.EnsureRoom(t.Context(), r)).Room.Members
 	}
-	assert.NoError(t, ensureRoom())
+	assert.Equal(t, 1, ensureRoom("ann"))
 
 	h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "ann"})
-	err := ensureRoom()
+	assert.Equal(t, 1, ensureRoom("ann", "tom"))
+
+	message := &chatpb.SendRequest{Target: &chatpb.Target{To: &chatpb.Target_RoomKey{RoomKey: "order:1"}}, Text: "x"}
+	_, err := host.Post(t.Context(), &adminpb.PostRequest{Sender: "ann", Message: message})
 	assert.IsError(t, err, chaterr.ErrNoSuchUser)
 	assert.Contains(t, err.Error(), `"ann" was deleted; omit the user`)
 }

@@ -88,7 +88,7 @@ func cleanRequest(req any) {
 	case *chatpb.UpdateSessionRequest:
 		cleanLabels(r.Label)
 	case *adminpb.EnsureRoomRequest:
-		cleanLabels(r.DisplayName)
+		cleanLabels(r.DisplayName, r.Topic)
 	case *adminpb.ImportMessagesRequest: // the handler cleans the messages, because it reports each change
 		cleanLabels(&r.DisplayName, &r.Topic)
 	case *adminpb.PostRequest:

@@ -43,6 +43,6 @@ export type HostClient = Service<typeof HostService>;
  * chat, whose token must be a host key. Never give that key to a browser.
  *
  *     const host = createHostClient(new Client({ endpoints, token: process.env.CHAT_HOST_KEY }));
- *     const { room } = await host.ensureRoom({ key: "order:1", members: ["ann", "sam"] });
+ *     const { room } = await host.ensureRoom({ key: "order:1", members: ["ann", "sam"], removeOthers: true });
  */
 export const createHostClient = (chat: Client): HostClient => createClient(HostService, chat.transport);

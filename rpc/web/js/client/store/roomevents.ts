@@ -234,8 +234,9 @@ export class RoomEvents {
     if (imported) this.#rooms.reloadPaced(room.id, true);
     if (room.firstSeq !== changed.firstSeq) this.#expireMessages(changed);
 
-    const { name, displayName, topic, avatarUri, data, rules, members } = changed;
-    this.#store.update(room.id, { room: { ...room, name, displayName, topic, avatarUri, data, rules, members } });
+    const { name, displayName, topic, avatarUri, avatarFromHost, data, rules, members } = changed;
+    const shared = { name, displayName, topic, avatarUri, avatarFromHost, data, rules, members };
+    this.#store.update(room.id, { room: { ...room, ...shared } });
 
     // The event may stand for the changes of members.
     this.#memberMarkers.reload([room.id]);

@@ -72,7 +72,8 @@ export type Account = Message<"raftchat.v1.Account"> & {
 
   /**
    * Custom data, which the cluster stores and does not interpret. Empty for
-   * strangers.
+   * strangers. If the application authenticates the users, only the application
+   * can change it. Otherwise it is a claim of the user.
    *
    * @generated from field: string data = 6;
    */
@@ -923,7 +924,7 @@ export type UpdateAccountRequest = Message<"raftchat.v1.UpdateAccountRequest"> &
   avatarUri?: string | undefined;
 
   /**
-   * At most 4,096 bytes.
+   * At most 4,096 bytes. See Account.data for who can change it.
    *
    * @generated from field: optional string data = 4;
    */

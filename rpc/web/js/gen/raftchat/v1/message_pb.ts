@@ -265,6 +265,9 @@ export const MessageIdSchema: GenMessage<MessageId> = /*@__PURE__*/
  * the call fails with NO_SUCH_FILE (NOT_FOUND). For other files, all fields are
  * claims of the sender.
  *
+ * Another URI with the media type "text/x-link-preview" is a link preview. Only
+ * the application can add one: a node drops the previews that a user sends.
+ *
  * @generated from message raftchat.v1.Attachment
  */
 export type Attachment = Message$1<"raftchat.v1.Attachment"> & {

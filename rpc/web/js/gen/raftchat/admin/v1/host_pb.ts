@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/host.proto.
  */
 export const file_raftchat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJhChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCSIUChJFbnN1cmVVc2VyUmVzcG9uc2UiwgEKEUVuc3VyZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRILCgNrZXkYAiABKAkSGQoMZGlzcGxheV9uYW1lGAMgASgJSACIAQESEQoEZGF0YRgEIAEoCUgBiAEBEiEKBXJ1bGVzGAUgASgLMhIucmFmdGNoYXQudjEuUnVsZXMSDwoHbWVtYmVycxgGIAMoCRIOCgZ1bnJlYWQYByABKARCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YSI1ChJFbnN1cmVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iHgoPRmluZFJvb21SZXF1ZXN0EgsKA2tleRgBIAEoCSIzChBGaW5kUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIl4KC1Bvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIpCgdtZXNzYWdlGAIgASgLMhgucmFmdGNoYXQudjEuU2VuZFJlcXVlc3QSDgoGc2VuZGVyGAMgASgJIjUKDFBvc3RSZXNwb25zZRIlCgdyZWNlaXB0GAEgASgLMhQucmFmdGNoYXQudjEuUmVjZWlwdCJcChFBcHBlbmRQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGYXBwZW5kGAIgASgLMiEucmFmdGNoYXQudjEuQXBwZW5kTWVzc2FnZVJlcXVlc3QiFAoSQXBwZW5kUG9zdFJlc3BvbnNlIlwKEVVwZGF0ZVBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZ1cGRhdGUYAiABKAsyIS5yYWZ0Y2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdCIUChJVcGRhdGVQb3N0UmVzcG9uc2UiRgoTUmVhZE1lc3NhZ2VzUmVxdWVzdBIvCgVxdWVyeRgBIAEoCzIgLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QiRwoUUmVhZE1lc3NhZ2VzUmVzcG9uc2USLwoEcGFnZRgBIAEoCzIhLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIi4KD1JlYWRGaWxlUmVxdWVzdBILCgN1cmkYASABKAkSDgoGb2Zmc2V0GAIgASgEIk0KEFJlYWRGaWxlUmVzcG9uc2USKwoKYXR0YWNobWVudBgBIAEoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgCIAEoDCK2BAoVSW1wb3J0TWVzc2FnZXNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYCiABKAkSEQoJcm9vbV9uYW1lGAIgASgJEhEKCXNvdXJjZV9pZBgMIAEoCRIOCgZwdWJsaWMYDSABKAgSFAoMZGlyZWN0X3VzZXJzGAMgAygJEhQKDGRpc3BsYXlfbmFtZRgEIAEoCRINCgV0b3BpYxgFIAEoCRIPCgdtZW1iZXJzGAYgAygJEjQKCG1lc3NhZ2VzGAcgAygLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlElEKDWRpc3BsYXlfbmFtZXMYCCADKAsyOi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuRGlzcGxheU5hbWVzRW50cnkSFQoNdmFsaWRhdGVfb25seRgJIAEoCBIXCg9jb25maXJtZWRfdXNlcnMYCyADKAkSVAoPdXNlcl9zb3VyY2VfaWRzGA4gAygLMjsucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LlVzZXJTb3VyY2VJZHNFbnRyeRozChFEaXNwbGF5TmFtZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjQKElVzZXJTb3VyY2VJZHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIugCCg9JbXBvcnRlZE1lc3NhZ2USCgoCaWQYASABKAkSDgoGc2VuZGVyGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgt1cGRhdGVfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YBSABKAkSEwoLdGhyZWFkX3Jvb3QYBiABKAkSNgoJcmVhY3Rpb25zGAcgAygLMiMucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEiwKC2F0dGFjaG1lbnRzGAogAygLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAsgASgJEgwKBHR5cGUYDCABKAkSDgoGcGlubmVkGA0gASgIIi4KEEltcG9ydGVkUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBXVzZXJzGAIgAygJIngKFkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USDwoHcm9vbV9pZBgBIAEoCRINCgVhZGRlZBgCIAEoBRIQCghleGlzdGluZxgDIAEoBRIsCgVub3RlcxgEIAMoCzIdLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGUiWgoKSW1wb3J0Tm90ZRINCgVpbmRleBgBIAEoBRIvCgRraW5kGAIgASgOMiEucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSqLAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIdChlJTVBPUlRfTk9URV9LSU5EX1JFSkVDVEVEEAMymAcKC0hvc3RTZXJ2aWNlElkKCkVuc3VyZVVzZXISJC5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVVzZXJSZXNwb25zZRJZCgpFbnN1cmVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVzcG9uc2USUwoIRmluZFJvb20SIi5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEmIKDVJlbW92ZU1lbWJlcnMSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRJHCgRQb3N0Eh4ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaHy5yYWZ0Y2hhdC5hZG1pbi52MS5Qb3N0UmVzcG9uc2USWQoKQXBwZW5kUG9zdBIkLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElkKClVwZGF0ZVBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXNwb25zZRJfCgxSZWFkTWVzc2FnZXMSJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GicucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USUwoIUmVhZEZpbGUSIi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEmUKDkltcG9ydE1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJ9ChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCRIRCgRkYXRhGAUgASgJSACIAQFCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlIp8CChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQFCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmkiNQoSRW5zdXJlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiMwoQRmluZFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJOChRSZW1vdmVNZW1iZXJzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdtZW1iZXJzGAMgAygJIhcKFVJlbW92ZU1lbWJlcnNSZXNwb25zZSJeCgtQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSKQoHbWVzc2FnZRgCIAEoCzIYLnJhZnRjaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgDIAEoCSI1CgxQb3N0UmVzcG9uc2USJQoHcmVjZWlwdBgBIAEoCzIULnJhZnRjaGF0LnYxLlJlY2VpcHQiXAoRQXBwZW5kUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBmFwcGVuZBgCIAEoCzIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJcChFVcGRhdGVQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGdXBkYXRlGAIgASgLMiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QiFAoSVXBkYXRlUG9zdFJlc3BvbnNlIkYKE1JlYWRNZXNzYWdlc1JlcXVlc3QSLwoFcXVlcnkYASABKAsyIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkcKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEi8KBHBhZ2UYASABKAsyIS5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXNwb25zZSIuCg9SZWFkRmlsZVJlcXVlc3QSCwoDdXJpGAEgASgJEg4KBm9mZnNldBgCIAEoBCJNChBSZWFkRmlsZVJlc3BvbnNlEisKCmF0dGFjaG1lbnQYASABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYAiABKAwitgQKFUltcG9ydE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhAKCHJvb21fa2V5GAogASgJEhEKCXJvb21fbmFtZRgCIAEoCRIRCglzb3VyY2VfaWQYDCABKAkSDgoGcHVibGljGA0gASgIEhQKDGRpcmVjdF91c2VycxgDIAMoCRIUCgxkaXNwbGF5X25hbWUYBCABKAkSDQoFdG9waWMYBSABKAkSDwoHbWVtYmVycxgGIAMoCRI0CghtZXNzYWdlcxgHIAMoCzIiLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZRJRCg1kaXNwbGF5X25hbWVzGAggAygLMjoucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgSFwoPY29uZmlybWVkX3VzZXJzGAsgAygJElQKD3VzZXJfc291cmNlX2lkcxgOIAMoCzI7LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5Vc2VyU291cmNlSWRzRW50cnkaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARo0ChJVc2VyU291cmNlSWRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLoAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjYKCXJlYWN0aW9ucxgHIAMoCzIjLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkUmVhY3Rpb24SDAoEdGV4dBgIIAEoCRIQCghtZW50aW9ucxgJIAMoCRIsCgthdHRhY2htZW50cxgKIAMoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgLIAEoCRIMCgR0eXBlGAwgASgJEg4KBnBpbm5lZBgNIAEoCCIuChBJbXBvcnRlZFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgV1c2VycxgCIAMoCSJ4ChZJbXBvcnRNZXNzYWdlc1Jlc3BvbnNlEg8KB3Jvb21faWQYASABKAkSDQoFYWRkZWQYAiABKAUSEAoIZXhpc3RpbmcYAyABKAUSLAoFbm90ZXMYBCADKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIloKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSLwoEa2luZBgCIAEoDjIhLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGVLaW5kEgwKBHRleHQYAyABKAkqiwEKDkltcG9ydE5vdGVLaW5kEiAKHElNUE9SVF9OT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhJTVBPUlRfTk9URV9LSU5EX0NMRUFORUQQARIaChZJTVBPUlRfTk9URV9LSU5EX0VNUFRZEAISHQoZSU1QT1JUX05PVEVfS0lORF9SRUpFQ1RFRBADMpgHCgtIb3N0U2VydmljZRJZCgpFbnN1cmVVc2VyEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlVXNlclJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVzcG9uc2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureUserRequest
@@ -50,6 +50,14 @@ export type EnsureUserRequest = Message<"raftchat.admin.v1.EnsureUserRequest"> &
    * @generated from field: string avatar_uri = 4;
    */
   avatarUri: string;
+
+  /**
+   * Custom data, at most 4,096 bytes, which the user cannot change. Everybody
+   * who sees the user can read it. If it is not set, the account keeps its data.
+   *
+   * @generated from field: optional string data = 5;
+   */
+  data?: string | undefined;
 };
 
 /**
@@ -97,8 +105,8 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
   displayName?: string | undefined;
 
   /**
-   * Custom data, at most 4,096 bytes. If it is not set, the room keeps its
-   * data.
+   * Custom data, at most 4,096 bytes, which members can read but not change. If
+   * it is not set, the room keeps its data.
    *
    * @generated from field: optional string data = 4;
    */
@@ -113,8 +121,8 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
   rules?: Rules | undefined;
 
   /**
-   * At most 100 users, who become members without an invitation. Banned users
-   * are skipped, and other members stay.
+   * At most 100 users, who become members without an invitation. Banned and
+   * deleted users are skipped. Other members stay, unless remove_others is set.
    *
    * @generated from field: repeated string members = 6;
    */
@@ -128,6 +136,32 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
    * @generated from field: uint64 unread = 7;
    */
   unread: bigint;
+
+  /**
+   * Makes members the complete list, which must not be empty. All other members,
+   * also moderators and bots, are removed as by RemoveMembers, and all
+   * invitations end. Bans stay, and so do the roles of the listed members. The
+   * room may have at most 100 members before the call.
+   *
+   * @generated from field: bool remove_others = 8;
+   */
+  removeOthers: boolean;
+
+  /**
+   * At most 1,024 bytes. If it is not set, the room keeps its topic.
+   *
+   * @generated from field: optional string topic = 9;
+   */
+  topic?: string | undefined;
+
+  /**
+   * The address of the room's picture: at most 1,024 bytes, and not a file of
+   * the cluster. The components load it, and members cannot change it. If it is
+   * not set, the room keeps its picture.
+   *
+   * @generated from field: optional string avatar_uri = 10;
+   */
+  avatarUri?: string | undefined;
 };
 
 /**
@@ -889,16 +923,25 @@ export const HostService: GenService<{
   },
   /**
    * EnsureRoom creates the private room with a key, or updates it and adds
-   * members, in one step. Concurrent calls with one key return the same room. A
-   * call that changes nothing causes no event.
+   * members, in one step. With remove_others, it also removes all other members.
+   * Concurrent calls with one key return the same room, and take effect one
+   * after the other. A call that changes nothing causes no event.
    *
    * The room has no owner, and stays when its members leave.
    * AdminService.DeleteRoom deletes it, and frees the key for a new room.
    *
-   * Reasons: NO_SUCH_USER (NOT_FOUND) names the unknown member. The call then
-   * changes no room.
+   * Reasons, after which the call has changed no room:
    *
-   * Retry: safe.
+   *   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+   *   - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
+   *     100 members.
+   *   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
+   *     room, and has arrived after a call with a newer operation ID. This only
+   *     concerns a call that is at least a second late, and only if one of the
+   *     two has remove_others. Read your data again, and use a new ID.
+   *
+   * Retry: safe. Without an operation ID, a retry counts as a new call, and can
+   * undo a newer one.
    *
    * @generated from rpc raftchat.admin.v1.HostService.EnsureRoom
    */
