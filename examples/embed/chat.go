@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"example.com/chat"
-	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -17,11 +16,7 @@ func (s *shop) authenticate(ctx context.Context) (chat.Identity, error) {
 
 // openConversation gives an order its conversation, which begins with a card.
 func (s *shop) openConversation(ctx context.Context, o order) error {
-	room, err := s.node.Admin().EnsureRoom(ctx, admin.Room{
-		Key:         "order:" + o.ID,
-		DisplayName: "Order " + o.ID,
-		Members:     []string{o.Buyer.ID, o.Seller.ID},
-	})
+	room, err := s.node.Admin().EnsureRoom(ctx, o.room())
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,7 @@
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
 //   - chat.go connects users, orders and pages, in less than 40 lines.
+//     room.go describes the room of an order.
 //   - page.html has the tags of the chat. In the directory static, shop.js
 //     draws the cards, and shop.css gives the chat the colors of the shop.
 //   - offer.go adds a feature of the shop's own to the chat: "Make an offer".

@@ -31,11 +31,15 @@ type item struct {
 	Name    string `json:"name"`
 	Picture string `json:"picture"`
 	Price   string `json:"price"`
+	Photo   string `json:"-"` // the address of the picture of an order's room
 }
 
 // catalog has the items of the shop. The item appears in a card, so a buyer
 // could forge the card if any text were allowed.
-var catalog = []item{{"a book", "📗", "€24.00"}, {"a pen", "🖋️", "€9.50"}}
+var catalog = []item{
+	{"a book", "📗", "€24.00", "/static/book.svg"},
+	{"a pen", "🖋️", "€9.50", "/static/pen.svg"},
+}
 
 // order is an order. Its JSON is the data of its card.
 type order struct {

@@ -65,3 +65,21 @@ func TestOrders_LeaderDies(t *testing.T) {
 		}
 	})
 }
+
+// TestOrders_OtherSeller: the room of an order follows the order.
+func TestOrders_OtherSeller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestShop()
+		ctx := t.Context()
+		c := chattest.New(t, 1, s.options()...)
+		o := order{ID: "1", Item: catalog[0], Buyer: alice, Seller: seller}
+		must(c.Leader().Admin().EnsureRoom(ctx, o.room()))
+
+		o.Seller = bob
+		must(c.Leader().Admin().EnsureRoom(ctx, o.room()))
+		room := must(c.Client(alice.ID).RoomByKey(ctx, "order:1"))
+		assert.Equal(t, []string{bob.ID}, room.OtherMembers)
+		assert.Equal(t, "a book for €24.00", room.Topic)
+		assert.NotZero(t, must(staticFiles.ReadFile(room.AvatarURI[1:])))
+	})
+}

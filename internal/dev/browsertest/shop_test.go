@@ -105,6 +105,7 @@ func TestShop(t *testing.T) {
 	alice.sees("chat-room > * > .card", "Order 2 is placed")
 	alice.expect(`getComputedStyle($("chat-room >>> [part=frame]")).color === getComputedStyle(document.body).color`, "true")
 	alice.sees("chat-room >>> [part=header]", "Sam's Books")
+	alice.waitFor(`$("chat-room >>> [part=header] .avatar img")?.naturalWidth === 64`)
 	alice.fill("[part=input]", "Can you wrap it as a **gift**?")
 	sam.sees("chat-unread >>> [part=badge]", "4")
 
