@@ -117,7 +117,7 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 	switch {
 	case len(c.GetData()) > MaxData:
 		return tooLong("data", MaxData)
-	case !c.ByApplication && changesHostField(c, a, profile):
+	case !c.ByApplication && changesHostField(c, profile):
 		return notAllowed("the application supplies this display name or avatar; change it there")
 	case !c.ByApplication && c.HostUser && c.Data != nil && *c.Data != profile.Data:
 		return notAllowed("only the application can change the data of its users; omit data")

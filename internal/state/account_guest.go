@@ -22,13 +22,21 @@ func (t *tx) createGuest(c *CreateGuest) *Result {
 	return t.addSession(account, a, c.TokenHash, &fsmpb.Session{})
 }
 
-// MayBeGuest reports whether the application may authenticate a guest as this
+// mayBeGuest reports whether the application may authenticate a guest as an
 // account. That includes an account which the application has created before the
-// guest's first call. It excludes an account that a full user has used, which a
-// visitor's old cookie must neither open nor cause to expire.
-func (a *Account) MayBeGuest() bool {
-	isUnused := a.Kind == Person && a.LoginTimeMS == 0 && !a.Operator
-	return a.Kind == Guest || isUnused
+// guest's first call. It excludes an account that a full user has used, or that
+// was given the kind Person, which a visitor's old cookie must neither open nor
+// cause to expire.
+func mayBeGuest(a *fsmpb.Account) bool {
+	isUndecided := a.Kind == 0 && a.LoginTimeMs == 0 && !a.Operator
+	return a.Kind == Guest || isUndecided
+}
+
+// MayBeGuest reports whether [SetHostProfile] can make an account that of a
+// guest.
+func (v *View) MayBeGuest(account uint64) (bool, error) {
+	a := v.activeAccount(account)
+	return a != nil && mayBeGuest(a), v.err
 }
 
 // admitGuest applies the rules for guests to an account that the application has
@@ -39,36 +47,43 @@ func (t *tx) admitGuest(account uint64, a *fsmpb.Account, network uint32) {
 	t.joinPool(account, Guest, network)
 }
 
-// promoteGuest makes a guest a full user of the application. The caller writes a
-// and profile.
-func (t *tx) promoteGuest(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) {
+// promoteGuest makes a guest a person. The account no longer expires, nor shares
+// the limits of a pool, and the guest's sessions end. The caller writes a.
+func (t *tx) promoteGuest(account uint64, a *fsmpb.Account) {
 	t.unlistGuest(account, a)
 	t.leavePool(account)
 	t.endSessions(account, a)
 	a.Kind = Person
-
-	// Without the mark of a guest, a chosen name could imitate anybody.
-	if !profile.DisplayNameFromHost {
-		profile.DisplayName = ""
-	}
 }
 
 // expireGuest deletes the account of a guest. It has no effect if the guest has
 // returned since the leader has found it.
 func (t *tx) expireGuest(c *ExpireGuest) *Result {
-	if a := t.activeAccount(c.Account); kindOf(a) == Guest && guestExpired(a.LoginTimeMs, t.batch.meta.TimeMs) {
+	if a := t.activeAccount(c.Account); canExpire(a) && guestExpired(a.LoginTimeMs, t.batch.meta.TimeMs) {
 		return t.removeAccount(c.Account, a, false)
 	}
 	return &Result{}
 }
 
+// canExpire reports whether an account belongs in listGuests. A disabled guest
+// stays, because a visitor of the application could otherwise wait for the
+// expiry, and return with a new account. a may be nil.
+func canExpire(a *fsmpb.Account) bool { return a.GetKind() == Guest && !a.Disabled }
+
 func guestExpired(lastUseMS, nowMS int64) bool {
 	return isOlder(lastUseMS, nowMS, (GuestLifetime + renewalInterval).Milliseconds())
 }
 
-// unlistGuest removes an account from listGuests, if it is a guest.
+// listGuest adds an account to listGuests, if it can expire.
+func (t *tx) listGuest(account uint64, a *fsmpb.Account) {
+	if canExpire(a) {
+		t.set(guestKey(a.LoginTimeMs, account), nil)
+	}
+}
+
+// unlistGuest reverses listGuest.
 func (t *tx) unlistGuest(account uint64, a *fsmpb.Account) {
-	if a.Kind == Guest {
+	if canExpire(a) {
 		t.remove(guestKey(a.LoginTimeMs, account))
 	}
 }
@@ -77,6 +92,9 @@ func (r *reader) isGuest(account uint64) bool { return kindOf(r.account(account)
 
 // IsGuest reports whether an account is that of a guest.
 func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account), v.err }
+
+// IsGuest is like [View.IsGuest].
+func (w *Viewer) IsGuest(account uint64) (bool, error) { return w.view.IsGuest(account) }
 
 // ExpiredGuests returns up to limit accounts of guests that have expired at
 // nowMS, so that the leader can propose [ExpireGuest] for them. nowMS may be

@@ -129,9 +129,7 @@ func (t *tx) renewSession(*RenewSession) *Result {
 func (t *tx) putLoginTime(account uint64, a *fsmpb.Account) {
 	t.unlistGuest(account, a)
 	a.LoginTimeMs = t.batch.meta.TimeMs
-	if a.Kind == Guest {
-		t.set(guestKey(a.LoginTimeMs, account), nil)
-	}
+	t.listGuest(account, a)
 	t.put(accountKey(account), a)
 }
 

@@ -30,10 +30,15 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	case kind != Person && hasPassword:
 		return invalid("only persons have passwords; set the kind PERSON, or omit the password")
 	case kind == Guest && c.GetOperator():
-		return invalid("guests cannot be operators; set the kind PERSON and a password")
-	case kind == Person && a.Kind == Guest && !hasPassword:
+		return invalid("guests cannot be operators; also set the kind PERSON")
+	case kind == Person && a.Kind == Guest && !hasPassword && !c.HostUser:
 		return invalid("a guest who becomes a person could not log in; also set a password")
 	}
+
+	if kind == Person && a.Kind == Guest {
+		t.promoteGuest(account, a)
+	}
+	t.unlistGuest(account, a) // whether it can expire may change below
 
 	// The kind determines whether sessions expire. An operator may have the
 	// tokens of a bot that the application takes over.
@@ -44,10 +49,9 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	a.HostBot = hostBot
 	if kind != kindOf(a) {
-		t.unlistGuest(account, a)
 		t.leavePool(account)
-		a.Kind = kind
 	}
+	a.Kind = cmp.Or(c.Kind, a.Kind) // also Person for a person; see mayBeGuest
 
 	if c.QuotaBytes != nil {
 		t.setQuota(account, *c.QuotaBytes)
@@ -68,6 +72,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	}
 	setIfPresent(&a.Operator, c.Operator)
 	setIfPresent(&a.Disabled, c.Disabled)
+	t.listGuest(account, a)
 	return t.recordAccount(account, a, profile)
 }
 

@@ -66,6 +66,26 @@ func TestGuest_Expires(t *testing.T) {
 	}
 }
 
+// TestGuest_Disabled: a disabled guest does not expire, because the visitor could
+// then return. The expiry continues when the account is enabled.
+func TestGuest_Disabled(t *testing.T) {
+	h := newHarness(t)
+	guest := h.mustApply(Actor{}, &RegisterAccount{Name: "visitor", PasswordHash: noPassword, Guest: true}).Account
+	h.nowMS += 100 * dayMS
+
+	for _, disabled := range []bool{true, false} {
+		h.mustApply(Actor{}, &AdminUpdateAccount{Name: "visitor", Disabled: &disabled})
+		if expired, _ := h.newView().ExpiredGuests(h.nowMS, 9); (len(expired) == 0) != disabled {
+			t.Errorf("disabled: %t, but %v have expired", disabled, expired)
+		}
+
+		h.mustApply(Actor{}, &ExpireGuest{Account: guest})
+		if _, exists, _ := h.newView().Account(guest); exists != disabled {
+			t.Errorf("disabled: %t, but the account exists: %t", disabled, exists)
+		}
+	}
+}
+
 // TestOwner_Succession: a guest never inherits a room, and a disabled account
 // only if there is nobody else.
 func TestOwner_Succession(t *testing.T) {

@@ -14,17 +14,17 @@ func (t *tx) setHostProfile(c *SetHostProfile) *Result {
 	}
 
 	profile := t.profile(c.Account)
-	former := newAccount(c.Account, a, profile)
+	formerKind := kindOf(a)
 	switch {
-	case c.Kind == Guest && !former.MayBeGuest():
+	case c.Kind == Guest && !mayBeGuest(a):
 		return notAllowed("the account belongs to a full user; authenticate as that user")
 	case c.Kind == Guest:
 		t.admitGuest(c.Account, a, c.Network)
-	case c.Kind == Person && former.Kind == Guest:
-		t.promoteGuest(c.Account, a, profile)
+	case c.Kind == Person && formerKind == Guest:
+		t.promoteGuest(c.Account, a)
 	}
 
-	if changed := applyHostProfile(profile, c); !changed && kindOf(a) == former.Kind {
+	if changed := applyHostProfile(profile, c); !changed && kindOf(a) == formerKind {
 		return &Result{Account: c.Account}
 	}
 	return t.recordAccount(c.Account, a, profile)
@@ -64,10 +64,10 @@ func applyHostProfile(p *fsmpb.Profile, c *SetHostProfile) (changed bool) {
 // changesHostField reports whether a command would change a field that belongs
 // to the application. A form sends its unchanged fields too, so an equal value
 // is no change.
-func changesHostField(c *UpdateAccount, a *fsmpb.Account, p *fsmpb.Profile) bool {
+func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
 	// Nobody sees the ID of a user of the application, so a chosen name could
-	// imitate anybody. Interfaces mark a guest.
-	isHostName := p.DisplayNameFromHost || (c.HostUser && a.Kind != Guest)
+	// imitate anybody.
+	isHostName := p.DisplayNameFromHost || c.HostUser
 
 	changesName := c.DisplayName != nil && *c.DisplayName != p.DisplayName
 	changesAvatar := c.AvatarUri != nil && *c.AvatarUri != p.AvatarUri

@@ -61,6 +61,7 @@ type modelAccount struct {
 	operator        bool
 	hasPassword     bool
 	hasLoggedIn     bool
+	wasGivenKind    bool
 	disabled        bool
 }
 
@@ -417,7 +418,7 @@ func (m *model) registerAccount(p *RegisterAccount, r *Result) fsmpb.Reason {
 func (m *model) setHostKind(a *modelAccount, kind AccountKind) fsmpb.Reason {
 	switch {
 	case kind == Guest && a.kind != Guest:
-		if a.kind == Bot || a.hasLoggedIn || a.operator {
+		if a.wasGivenKind || a.kind == Bot || a.hasLoggedIn || a.operator {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		a.kind = Guest
@@ -426,9 +427,6 @@ func (m *model) setHostKind(a *modelAccount, kind AccountKind) fsmpb.Reason {
 		a.kind = Person
 		a.sessions = nil
 		a.hostSession = m.newID()
-		if !a.nameFromHost {
-			a.displayName = ""
-		}
 	}
 	return 0
 }
@@ -487,7 +485,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if p.HostUser && p.Data != nil { // the generator repeats no data
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
-		isHostName := a.nameFromHost || (p.HostUser && a.kind != Guest)
+		isHostName := a.nameFromHost || p.HostUser
 		if isHostName && *p.DisplayName != a.displayName {
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}

@@ -120,11 +120,16 @@ func (m *model) manageAccount(actor Actor, name string, payload proto.Message, r
 		}
 		return m.createSession(&CreateSession{Account: r.Account, PasswordVersion: a.passwordVersion}, r)
 	case *AdminUpdateAccount:
-		if p.Kind == Guest || (a.kind == Guest && (p.GetOperator() || p.Kind == Person)) {
+		needsPassword := p.Kind == Person && !p.HostUser
+		if p.Kind == Guest || (a.kind == Guest && (p.GetOperator() || needsPassword)) {
 			return fsmpb.Reason_REASON_INVALID
 		}
 
+		if a.kind == Guest && p.Kind == Person {
+			m.setHostKind(a, Person)
+		}
 		a.kind = cmp.Or(p.Kind, a.kind)
+		a.wasGivenKind = a.wasGivenKind || p.Kind != 0
 		a.disabled = *p.Disabled
 		if p.EndSessions {
 			a.sessions = nil

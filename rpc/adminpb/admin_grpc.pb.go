@@ -99,16 +99,21 @@ type AdminServiceClient interface {
 	// UpdateAccount changes the fields of an account that are set in the request.
 	//
 	// All sessions of the account end if the account is disabled, or gets a
-	// password or another kind. A guest cannot log in again, so a guest whose
-	// session ends loses access for good, and its account still expires. An
-	// account that becomes a bot loses its password.
+	// password or another kind. A guest of CreateGuest cannot log in again, so a
+	// guest whose session ends loses access for good. The account of a guest does
+	// not expire while it is disabled. An account that becomes a bot loses its
+	// password.
+	//
+	// If the application authenticates the users, the kind PERSON makes a guest a
+	// full user, who keeps the rooms and messages. Calls as a guest with this ID
+	// then fail with UNAUTHENTICATED, even if the guest has never made a call.
 	//
 	// Reasons:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND).
 	//   - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
-	//     guest would become a person without a password, or if a bot or a guest
-	//     would have a password.
+	//     guest of CreateGuest would become a person without a password, or if a
+	//     bot or a guest would have a password.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
 	//
 	// Retry: as for CreateAccount.
@@ -471,16 +476,21 @@ type AdminServiceServer interface {
 	// UpdateAccount changes the fields of an account that are set in the request.
 	//
 	// All sessions of the account end if the account is disabled, or gets a
-	// password or another kind. A guest cannot log in again, so a guest whose
-	// session ends loses access for good, and its account still expires. An
-	// account that becomes a bot loses its password.
+	// password or another kind. A guest of CreateGuest cannot log in again, so a
+	// guest whose session ends loses access for good. The account of a guest does
+	// not expire while it is disabled. An account that becomes a bot loses its
+	// password.
+	//
+	// If the application authenticates the users, the kind PERSON makes a guest a
+	// full user, who keeps the rooms and messages. Calls as a guest with this ID
+	// then fail with UNAUTHENTICATED, even if the guest has never made a call.
 	//
 	// Reasons:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND).
 	//   - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
-	//     guest would become a person without a password, or if a bot or a guest
-	//     would have a password.
+	//     guest of CreateGuest would become a person without a password, or if a
+	//     bot or a guest would have a password.
 	//   - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
 	//
 	// Retry: as for CreateAccount.

@@ -331,8 +331,8 @@ type AccountServiceClient interface {
 	// same new token.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller, and ends all its sessions.
-	// It requires the password, except for a guest. The messages of the account
-	// remain, without the name of the sender.
+	// It requires the password, except for a guest of CreateGuest. The messages of
+	// the account remain, without the name of the sender.
 	//
 	// The account leaves all public and private rooms, as with
 	// RoomService.LeaveRoom: another member inherits each room that the account
@@ -346,7 +346,8 @@ type AccountServiceClient interface {
 	//
 	// Callers: users.
 	//
-	// Reasons: as for ChangePassword, except that guests are allowed.
+	// Reasons: as for ChangePassword, except that the guests of CreateGuest are
+	// allowed. The application's guests get HOST_ACCOUNTS, like its other users.
 	//
 	// Retry: safe. After a success, a retry with the same token fails with
 	// UNAUTHENTICATED, because the session has ended.
@@ -373,7 +374,9 @@ type AccountServiceClient interface {
 	// users, the matching members of the caller's rooms follow, oldest account
 	// first. An archived room counts if it is among the caller's newest 1,000.
 	//
-	// No pattern matches a disabled account.
+	// No pattern matches a disabled account. A guest of the application is found
+	// only by the exact name, and only by users who have shared a room with the
+	// guest.
 	//
 	// Callers: users.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
@@ -396,8 +399,7 @@ type AccountServiceClient interface {
 	BatchGetPresences(ctx context.Context, in *BatchGetPresencesRequest, opts ...grpc.CallOption) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// application supplies, or the display name of an account with name_is_id
-	// that is no guest.
+	// application supplies, or the display name of an account with name_is_id.
 	//
 	// Callers: users.
 	//
@@ -918,8 +920,8 @@ type AccountServiceServer interface {
 	// same new token.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
 	// DeleteAccount deletes the account of the caller, and ends all its sessions.
-	// It requires the password, except for a guest. The messages of the account
-	// remain, without the name of the sender.
+	// It requires the password, except for a guest of CreateGuest. The messages of
+	// the account remain, without the name of the sender.
 	//
 	// The account leaves all public and private rooms, as with
 	// RoomService.LeaveRoom: another member inherits each room that the account
@@ -933,7 +935,8 @@ type AccountServiceServer interface {
 	//
 	// Callers: users.
 	//
-	// Reasons: as for ChangePassword, except that guests are allowed.
+	// Reasons: as for ChangePassword, except that the guests of CreateGuest are
+	// allowed. The application's guests get HOST_ACCOUNTS, like its other users.
 	//
 	// Retry: safe. After a success, a retry with the same token fails with
 	// UNAUTHENTICATED, because the session has ended.
@@ -960,7 +963,9 @@ type AccountServiceServer interface {
 	// users, the matching members of the caller's rooms follow, oldest account
 	// first. An archived room counts if it is among the caller's newest 1,000.
 	//
-	// No pattern matches a disabled account.
+	// No pattern matches a disabled account. A guest of the application is found
+	// only by the exact name, and only by users who have shared a room with the
+	// guest.
 	//
 	// Callers: users.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
@@ -983,8 +988,7 @@ type AccountServiceServer interface {
 	BatchGetPresences(context.Context, *BatchGetPresencesRequest) (*BatchGetPresencesResponse, error)
 	// UpdateAccount changes the fields of the caller's account that are set in
 	// the request. It fails with NOT_ALLOWED if it would change a field that the
-	// application supplies, or the display name of an account with name_is_id
-	// that is no guest.
+	// application supplies, or the display name of an account with name_is_id.
 	//
 	// Callers: users.
 	//

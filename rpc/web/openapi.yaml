@@ -555,8 +555,8 @@ paths:
     post:
       summary: |-
         DeleteAccount deletes the account of the caller, and ends all its sessions.
-        It requires the password, except for a guest. The messages of the account
-        remain, without the name of the sender.
+        It requires the password, except for a guest of CreateGuest. The messages of
+        the account remain, without the name of the sender.
       description: |-
         The account leaves all public and private rooms, as with
         RoomService.LeaveRoom: another member inherits each room that the account
@@ -570,7 +570,8 @@ paths:
 
         Callers: users.
 
-        Reasons: as for ChangePassword, except that guests are allowed.
+        Reasons: as for ChangePassword, except that the guests of CreateGuest are
+        allowed. The application's guests get HOST_ACCOUNTS, like its other users.
 
         Retry: safe. After a success, a retry with the same token fails with
         UNAUTHENTICATED, because the session has ended.
@@ -637,7 +638,9 @@ paths:
         users, the matching members of the caller's rooms follow, oldest account
         first. An archived room counts if it is among the caller's newest 1,000.
 
-        No pattern matches a disabled account.
+        No pattern matches a disabled account. A guest of the application is found
+        only by the exact name, and only by users who have shared a room with the
+        guest.
 
         Callers: users.
       operationId: AccountService_ListAccounts
@@ -736,8 +739,7 @@ paths:
       summary: |-
         UpdateAccount changes the fields of the caller's account that are set in
         the request. It fails with NOT_ALLOWED if it would change a field that the
-        application supplies, or the display name of an account with name_is_id
-        that is no guest.
+        application supplies, or the display name of an account with name_is_id.
       description: |-
         Callers: users.
 
@@ -2168,16 +2170,21 @@ paths:
         request.
       description: |-
         All sessions of the account end if the account is disabled, or gets a
-        password or another kind. A guest cannot log in again, so a guest whose
-        session ends loses access for good, and its account still expires. An
-        account that becomes a bot loses its password.
+        password or another kind. A guest of CreateGuest cannot log in again, so a
+        guest whose session ends loses access for good. The account of a guest does
+        not expire while it is disabled. An account that becomes a bot loses its
+        password.
+
+        If the application authenticates the users, the kind PERSON makes a guest a
+        full user, who keeps the rooms and messages. Calls as a guest with this ID
+        then fail with UNAUTHENTICATED, even if the guest has never made a call.
 
         Reasons:
 
           - NO_SUCH_USER (NOT_FOUND).
           - INVALID (INVALID_ARGUMENT) if a guest would become an operator, if a
-            guest would become a person without a password, or if a bot or a guest
-            would have a password.
+            guest of CreateGuest would become a person without a password, or if a
+            bot or a guest would have a password.
           - HOST_ACCOUNTS and TLS_REQUIRED for a password, as for CreateAccount.
 
         Retry: as for CreateAccount.

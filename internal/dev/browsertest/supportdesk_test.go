@@ -13,6 +13,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -119,6 +120,90 @@ func TestSupportDesk(t *testing.T) {
 	desk.expectDeleted(rooms, files)
 }
 
+// TestSupportDesk_SignUp: in both ways of the guide, the user gets the visitor's
+// conversation. The page with the old cookie loses it, and the cookie is void.
+func TestSupportDesk_SignUp(t *testing.T) {
+	id := visitor(visitorSecret).ID
+	for name, user := range map[string]string{"same ID": id, "other ID": "u1"} {
+		t.Run(name, func(t *testing.T) {
+			pages.enter(t)
+			ctx := t.Context()
+			desk := startSupportDesk(t)
+			desk.createsRooms.Store(true)
+			close(desk.modelIsReady)
+
+			guest := openURL(t, "visitor", desk.url+"/shop", pageOptions{})
+			guest.click("[part=launcher]", "")
+			guest.waitFor(`$focused().matches("textarea")`)
+			guest.fill("textarea", "Where is my parcel?")
+			guest.sees(".row", "It left our store today.")
+
+			help := admin.Room{Key: "acme:help:" + id, Members: []string{"u2"}}
+			must.Get(desk.node.Admin().EnsureRoom(ctx, help))
+			bob := desk.newUserNamed("u2")
+
+			for range 2 { // the application repeats the call after an error
+				if user == id {
+					desk.customers.Store(id, chat.Identity{ID: id, DisplayName: "Vera Kim"})
+					assert.NoError(t, signUp(ctx, desk.node, id, "Vera Kim"))
+				} else {
+					assert.NoError(t, takeOverHelp(ctx, desk.node, id, user))
+				}
+			}
+			bob.sendDraft(client.ToKey(help.Key), client.Draft{Text: "Your refund is on its way."})
+			guest.misses(".row", "")
+
+			_ = openHelp(ctx, desk.node, id) // whatever a script with the old cookie achieves
+			body := desk.listRoomsAsVisitor()
+			assert.True(t, regexp.MustCompile("UNAUTHENTICATED|ACCOUNT_DISABLED").MatchString(body), "%s", body)
+
+			var texts []string
+			for m, err := range desk.newUserNamed(user).History(ctx, client.ToKey(help.Key), client.Query{}) {
+				assert.NoError(t, err)
+				texts = append(texts, m.Text)
+			}
+			assert.SliceContains(t, texts, "Where is my parcel?")
+			assert.SliceContains(t, texts, "Your refund is on its way.")
+		})
+	}
+}
+
+// TestSupportDesk_SignUpWithoutChat: the cookie of a visitor who has never opened
+// the popup does not open the user's rooms either.
+func TestSupportDesk_SignUpWithoutChat(t *testing.T) {
+	ctx := t.Context()
+	desk := startSupportDesk(t)
+	id := visitor(visitorSecret).ID
+	assert.NoError(t, takeOverHelp(ctx, desk.node, id, "u1"))
+
+	desk.customers.Store(id, chat.Identity{ID: id, DisplayName: "Vera Kim"})
+	assert.NoError(t, signUp(ctx, desk.node, id, "Vera Kim"))
+	assert.Contains(t, desk.listRoomsAsVisitor(), "UNAUTHENTICATED")
+}
+
+// TestSupportDesk_NoDirectMessage: the list of members offers an employee a
+// direct message to a colleague, but not to a guest.
+func TestSupportDesk_NoDirectMessage(t *testing.T) {
+	pages.enter(t)
+	desk := startSupportDesk(t)
+	desk.listRoomsAsVisitor() // creates the guest
+	help := admin.Room{Key: "help", DisplayName: "Help", Members: []string{visitor(visitorSecret).ID, "u1", "u2"}}
+	must.Get(desk.node.Admin().EnsureRoom(t.Context(), help))
+
+	inbox := desk.newUserNamed("u2").open("<chat-app></chat-app>")
+	inbox.click(".entry", "Help")
+	inbox.click("button.title", "")
+
+	inbox.click("chat-members button", "Actions for Ann Lee")
+	inbox.sees(".menu", "Send direct message")
+	inbox.click("chat-members button", "Actions for Ann Lee")
+	inbox.misses(".menu", "")
+
+	inbox.click("chat-members button", "Actions for Visitor")
+	inbox.sees(".menu", "Block")
+	inbox.misses(".menu", "Send direct message")
+}
+
 // TestSupportDesk_KeepsOtherRooms: the deletion of a tenant spares a room to
 // which its user is only invited. An empty ID, for which ListRooms returns all
 // rooms, deletes none.
@@ -169,6 +254,7 @@ type supportDesk struct {
 	testSite
 	createsRooms atomic.Bool   // otherwise /help fails
 	modelIsReady chan struct{} // the bot waits until it is closed
+	customers    sync.Map      // the Identity of each visitor who has signed up, by ID
 }
 
 func startSupportDesk(t *testing.T) *supportDesk {
@@ -178,16 +264,22 @@ func startSupportDesk(t *testing.T) *supportDesk {
 		"u2": {ID: "u2", DisplayName: "Bob Roy"},
 	}
 	d := &supportDesk{modelIsReady: make(chan struct{})}
+	findUser := func(id string) chat.Identity {
+		if customer, found := d.customers.Load(id); found {
+			return customer.(chat.Identity)
+		}
+		return employees[id]
+	}
 	d.testSite = startSite(t, func(o *chat.Options) {
 		o.UsersStartConversations = true
 		o.Bots = map[string]chat.Bot{"assistant": {DisplayName: "Assistant", Answer: d.answer}}
-		o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) { return employees[id], nil }
+		o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) { return findUser(id), nil }
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			header := func(name string) string { return strings.Join(metadata.ValueFromIncomingContext(ctx, name), "") }
 			if secret, isVisitor := strings.CutPrefix(header("cookie"), "visitor="); isVisitor {
 				return visitor(secret), nil
 			}
-			return employees[strings.TrimPrefix(header("authorization"), "Bearer ")], nil
+			return findUser(strings.TrimPrefix(header("authorization"), "Bearer ")), nil
 		}
 	})
 
@@ -220,6 +312,18 @@ func (d *supportDesk) answer(ctx context.Context, q chat.Question, a *chat.Answe
 	}
 	_, err := io.WriteString(a, "It left our store today.")
 	return err
+}
+
+// listRoomsAsVisitor returns the response to a call with the visitor's cookie.
+func (d *supportDesk) listRoomsAsVisitor() string {
+	url := d.url + "/chat/raftchat.v1.RoomService/ListRooms"
+	request := must.Get(http.NewRequestWithContext(d.t.Context(), http.MethodPost, url, strings.NewReader("{}")))
+	request.Header.Set("Content-Type", "application/json")
+	request.AddCookie(&http.Cookie{Name: "visitor", Value: visitorSecret})
+
+	response := must.Get(http.DefaultClient.Do(request))
+	defer response.Body.Close()
+	return string(must.Get(io.ReadAll(response.Body)))
 }
 
 // expectDeleted expects that neither the application nor the remaining accounts
@@ -277,6 +381,36 @@ func openHelp(ctx context.Context, node *chat.Node, user string) error {
 		DisplayName: "Help",
 		Members:     []string{user, "assistant"},
 	})
+	return err
+}
+
+// signUp makes a visitor a full user, who keeps the ID and the rooms. The
+// visitor's cookie no longer opens the chat.
+func signUp(ctx context.Context, node *chat.Node, id, name string) error {
+	err := node.Admin().EnsureUser(ctx, admin.User{ID: id, DisplayName: name})
+	if err != nil {
+		return err
+	}
+
+	_, err = node.Admin().UpdateAccount(ctx, &adminpb.UpdateAccountRequest{
+		User: id,
+		Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON,
+	})
+	return err
+}
+
+// takeOverHelp locks a visitor's cookie out, and gives the visitor's room to a
+// user with another ID.
+func takeOverHelp(ctx context.Context, node *chat.Node, guest, user string) error {
+	_, err := node.Admin().UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: guest, Disabled: new(true)})
+	if errors.Is(err, client.ErrNoSuchUser) {
+		return nil // the visitor has never opened the popup, or has expired
+	}
+	if err != nil {
+		return err
+	}
+
+	_, err = node.Admin().EnsureRoom(ctx, admin.Room{Key: "acme:help:" + guest, Members: []string{user}})
 	return err
 }
 

@@ -571,7 +571,8 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 type AccountKind int32
 
 const (
-	// In a record, it means a person.
+	// In a record, it means a person. Unlike with PERSON, the application can
+	// still authenticate a guest as the account until its first login.
 	AccountKind_ACCOUNT_KIND_UNSPECIFIED AccountKind = 0
 	AccountKind_ACCOUNT_KIND_PERSON      AccountKind = 1
 	AccountKind_ACCOUNT_KIND_GUEST       AccountKind = 2
@@ -1449,7 +1450,7 @@ type UpdateAccount struct {
 	// rejected if it would change a field that belongs to the application.
 	ByApplication bool `protobuf:"varint,7,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
 	// Whether the application authenticates the users. Then the display name
-	// belongs to the application even if it has supplied none, except for guests.
+	// belongs to the application even if it has supplied none.
 	HostUser      bool `protobuf:"varint,8,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5425,8 +5426,9 @@ type AdminUpdateAccount struct {
 	EndSessions  bool        `protobuf:"varint,7,opt,name=end_sessions,json=endSessions,proto3" json:"end_sessions,omitempty"`
 	// For a new account, as in RegisterAccount.
 	Skeleton string `protobuf:"bytes,8,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
-	// Whether the new account is that of a user of the application, whose
-	// skeleton need not be free.
+	// Whether the account is that of a user of the application. The skeleton of
+	// such a user need not be free, and a guest becomes a person without a
+	// password.
 	HostUser bool `protobuf:"varint,9,opt,name=host_user,json=hostUser,proto3" json:"host_user,omitempty"`
 	// As in Usage. A negative number removes the account's own quota.
 	QuotaBytes *int64 `protobuf:"varint,10,opt,name=quota_bytes,json=quotaBytes,proto3,oneof" json:"quota_bytes,omitempty"`

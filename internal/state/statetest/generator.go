@@ -186,9 +186,11 @@ func (g *Generator) adminPayload() proto.Message {
 	case n == 1 || n == 2:
 		return &fsmpb.AdminDeleteRoom{Room: pick(g, g.publicRooms)}
 	case n < 7:
+		creates := *sometimes()
 		return &fsmpb.AdminUpdateAccount{
 			Name:        name,
-			Create:      *sometimes(),
+			Create:      creates,
+			HostUser:    !creates && g.timeMS%2 == 0,
 			Kind:        fsmpb.AccountKind(1 + g.IntN(3)),
 			Disabled:    sometimes(),
 			EndSessions: true,

@@ -433,7 +433,8 @@ func (s accountService) UpdateAccount(
 }
 
 // confirmPassword verifies the caller's password and returns the account.
-// Guests and clients within the process need no password.
+// Clients within the process need no password, nor do the guests of CreateGuest.
+// The users and guests of an Authenticator get ErrHostAccounts.
 //
 // A retry of an operation that was already carried out is not verified either:
 // the password may have changed since, and the retry must get the result of the
@@ -459,14 +460,17 @@ func (s accountService) confirmPassword(
 		}
 		return v.Account(callerFromContext(ctx).Account)
 	})
-	if err != nil || carriedOut || byApplication(ctx) || a.Kind == state.Guest {
-		return a, err
-	}
 
-	if s.options.Authenticator != nil {
+	switch {
+	case err != nil, carriedOut, byApplication(ctx):
+		return a, err
+	case s.options.Authenticator != nil:
 		return a, chaterr.ErrHostAccounts
+	case a.Kind == state.Guest:
+		return a, nil
+	default:
+		return a, s.verifyPassword(ctx, a, password)
 	}
-	return a, s.verifyPassword(ctx, a, password)
 }
 
 // checkRetriedPassword returns ErrOperationMismatch if a call is a retry, and

@@ -62,7 +62,7 @@ func (s *accountSearch) addFromDirectory(ctx context.Context, afterName string) 
 	err := s.withQueuedView(ctx, func(v *state.View) (err error) {
 		viewer := s.viewerOf(ctx, v)
 		next, err = v.Accounts(afterName, maxExaminedRecords, s.matches, func(a state.Account) bool {
-			return a.Disabled || s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
+			return !s.isSearchable(ctx, a) || s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
 		})
 		return err
 	})
@@ -95,7 +95,7 @@ func (s *accountSearch) addFromOwnRooms(ctx context.Context) (string, error) {
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
 		viewer := s.viewerOf(ctx, v)
 		next, err = v.AccountsInRooms(rooms, above, maxExaminedRecords, func(a state.Account) bool {
-			if a.Disabled || a.Name == exactName || !s.matches(a.Name, a.DisplayName) {
+			if !s.isSearchable(ctx, a) || a.Name == exactName || !s.matches(a.Name, a.DisplayName) {
 				return true
 			}
 			return s.page.add(s.markID(toAccount(viewer, a)), encodeNumberToken(a.ID))

@@ -123,6 +123,7 @@ func (s adminService) UpdateAccount(
 	}
 	a, err := s.changeAccount(ctx, r, r.Password, &state.AdminUpdateAccount{
 		Name:           name,
+		HostUser:       s.options.Authenticator != nil,
 		Kind:           state.AccountKind(r.Kind),
 		Operator:       r.Operator,
 		Disabled:       r.Disabled,

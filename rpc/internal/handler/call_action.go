@@ -65,6 +65,9 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	if err := s.checkReach(ctx, req); err != nil {
 		return nil, err
 	}
+	if err := s.checkGuestTarget(ctx, req); err != nil {
+		return nil, err
+	}
 
 	hasHooks := s.options.Authorizer != nil || s.options.BeforeCommit != nil
 	if byApplication(ctx) || !hasHooks {

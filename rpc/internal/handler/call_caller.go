@@ -244,7 +244,9 @@ func (s *Service) requireAccess(ctx context.Context, v *state.View) error {
 	}
 
 	if s.options.Authenticator != nil { // a logout may concern another client
-		if a, exists, err := v.Account(caller.Account); !exists || a.Disabled {
+		a, exists, err := v.Account(caller.Account)
+		wasPromoted := isHostGuest(ctx) && a.Kind != state.Guest
+		if !exists || a.Disabled || wasPromoted {
 			return cmp.Or(err, chaterr.ErrUnauthenticated)
 		}
 	} else if caller.Session != 0 {

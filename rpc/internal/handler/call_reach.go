@@ -104,7 +104,7 @@ func (s *Service) seesUser(ctx context.Context, viewer *state.Viewer, account ui
 	case account == 0:
 		return false, nil
 	case s.callerReach(ctx) == reachEverybody:
-		return true, nil
+		return s.seesInDirectory(ctx, viewer, account)
 	default:
 		return viewer.HasMet(account)
 	}

@@ -328,8 +328,14 @@ func (c *connectStream) submit(ctx context.Context, commands []*state.Command, c
 // a message before it is sent.
 func (s *Service) needsHook(ctx context.Context, r *chatpb.SendRequest) bool {
 	o := s.options
-	mustCheckRecipient := r.GetTarget().GetUser() != "" && (o.LookupUser != nil || s.callerReach(ctx) != reachEverybody)
+	mustCheckRecipient := r.GetTarget().GetUser() != "" && (o.LookupUser != nil || s.limitsRecipients(ctx))
 	return o.Authorizer != nil || o.BeforeCommit != nil || mustCheckRecipient
+}
+
+// limitsRecipients reports whether there can be users to whom the caller may not
+// send a first message. These are hidden users and the application's guests.
+func (s *Service) limitsRecipients(ctx context.Context) bool {
+	return s.callerReach(ctx) != reachEverybody || s.hidesGuests(ctx)
 }
 
 var errGoexit = errors.New("a function of the application has called runtime.Goexit")

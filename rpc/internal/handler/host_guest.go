@@ -1,15 +1,20 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
+	"example.com/chat/rpc/chatpb"
 )
 
 // A host guest is a host user with [Identity.Guest]. The rules for all guests
-// apply, and the reach is always reachOwnRooms.
+// apply, and the reach is always reachOwnRooms. Only the application names,
+// promotes and deletes such a guest, and gives the guest rooms.
 
 // hostGuestKey is the context key that marks the caller as a host guest.
 type hostGuestKey struct{}
@@ -35,8 +40,11 @@ func hasKindOf(v *state.View, a state.Account, user Identity) (bool, error) {
 // returns the account afterwards. The kind differs if a guest has signed up, or
 // if the application has named a guest before the guest's first call.
 func (s *Service) ensureKind(ctx context.Context, a state.Account, user Identity) (state.Account, error) {
-	var hasKind bool
+	var hasKind, mayBeGuest bool
 	err := s.withView(func(v *state.View) (err error) {
+		if mayBeGuest, err = v.MayBeGuest(a.ID); err != nil {
+			return err
+		}
 		hasKind, err = hasKindOf(v, a, user)
 		return err
 	})
@@ -50,7 +58,7 @@ func (s *Service) ensureKind(ctx context.Context, a state.Account, user Identity
 	case !user.Guest:
 		change.Kind = state.Person
 		_, err = s.proposeCommand(ctx, "", change)
-	case a.MayBeGuest():
+	case mayBeGuest:
 		change.Kind = state.Guest
 		change.Network = poolTag(s.clientAddressOf(ctx))
 		_, err = s.proposeGuest(ctx, a.Name, change)
@@ -66,4 +74,70 @@ func (s *Service) ensureKind(ctx context.Context, a state.Account, user Identity
 		err = deletedUserError(user.ID, true)
 	}
 	return a, err
+}
+
+// hidesGuests reports whether a call is that of a user of the application. No
+// option lets these users search for guests, or start a conversation with one.
+func (s *Service) hidesGuests(ctx context.Context) bool {
+	_, isAdminCall := ctx.Value(adminCallerKey{}).(adminCaller)
+	isUser := callerFromContext(ctx).Account != 0 && !isAdminCall && !byApplication(ctx)
+	return isUser && s.options.Authenticator != nil
+}
+
+// isSearchable reports whether the caller's search for users may find an account.
+func (s *Service) isSearchable(ctx context.Context, a state.Account) bool {
+	isHiddenGuest := a.Kind == state.Guest && s.hidesGuests(ctx)
+	return !a.Disabled && !isHiddenGuest
+}
+
+// seesInDirectory is seesUser for a caller with reachEverybody. A guest is not
+// in the directory, so only those who have met the guest see the account.
+func (s *Service) seesInDirectory(ctx context.Context, viewer *state.Viewer, account uint64) (bool, error) {
+	if !s.hidesGuests(ctx) {
+		return true, nil
+	}
+	if isGuest, err := viewer.IsGuest(account); !isGuest {
+		return err == nil, err
+	}
+	return viewer.HasMet(account)
+}
+
+var errContactsGuest = fmt.Errorf("%w: only the application gives rooms to a guest; use a room that it has created",
+	chaterr.ErrNotAllowed)
+
+// checkGuestTarget rejects a request that would give a room to a guest, or that
+// names a guest whom the caller does not see. It runs after checkReach, which
+// is enough for a caller who starts no conversations.
+func (s *Service) checkGuestTarget(ctx context.Context, req any) error {
+	if s.callerReach(ctx) == reachOwnRooms || !s.hidesGuests(ctx) {
+		return nil
+	}
+	name := s.targetName(req)
+	if name == "" {
+		return nil
+	}
+
+	return s.checkInState(ctx, req, func(v *state.View) error {
+		account, _ := v.AccountID(name) // IsGuest returns the error
+		if isGuest, err := v.IsGuest(account); !isGuest {
+			return err
+		}
+		if sees, err := s.seesUser(ctx, s.viewerOf(ctx, v), account); !sees {
+			return cmp.Or(err, chaterr.ErrNoSuchUser)
+		}
+
+		roleChange, _ := req.(*chatpb.SetRoleRequest)
+		if roleChange.GetRole() == chatpb.MemberRole_MEMBER_ROLE_INVITED {
+			return errContactsGuest
+		}
+		if !namesDirectRoom(req.(proto.Message)) {
+			return nil
+		}
+
+		room, err := v.DirectRoom(callerFromContext(ctx).Account, name)
+		if room == 0 {
+			return cmp.Or(err, errContactsGuest)
+		}
+		return err
+	})
 }

@@ -98,7 +98,6 @@ func TestHostGuest_Lifecycle(t *testing.T) {
 		expireGuests()
 		second := callerFromContext(must.Get(h.authenticateAs(guest, ip)))
 		assert.NotEqual(t, first.Account, second.Account)
-		h.mustPropose(second, &state.UpdateAccount{DisplayName: new("Support"), HostUser: true})
 
 		ctx := must.Get(h.authenticateAs(Identity{ID: guest.ID}, ip))
 		assert.NotEqual(t, second.Session, callerFromContext(ctx).Session)
@@ -109,6 +108,33 @@ func TestHostGuest_Lifecycle(t *testing.T) {
 		expireGuests()
 		a := must.Get(h.accountByName(guest.ID))
 		assert.Equal(t, second.Account, a.ID)
-		assert.Equal(t, "", a.DisplayName)
 	})
+}
+
+// TestHostGuest_Promoted: UpdateAccount ends the guest's access, also for a call
+// that waits for its read, and the account leaves its pool. A repetition does
+// not log the new user out.
+func TestHostGuest_Promoted(t *testing.T) {
+	const ip = "203.0.113.1"
+	h := newTestHost(t, zap.NewNop())
+	promote := func() {
+		ctx := context.WithValue(t.Context(), adminCallerKey{}, adminCaller{isTrusted: true})
+		request := &adminpb.UpdateAccountRequest{User: "visitor", Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON}
+		_, err := adminService{Service: h.Service}.UpdateAccount(ctx, request)
+		assert.NoError(t, err)
+	}
+
+	waiting := must.Get(h.authenticateAs(Identity{ID: "visitor", Guest: true}, ip))
+	promote()
+	_, err := roomService{Service: h.Service}.ListRooms(waiting, &chatpb.ListRoomsRequest{})
+	assert.IsError(t, err, chaterr.ErrUnauthenticated)
+	assert.NoError(t, h.withView(func(v *state.View) error {
+		usage, err := v.Usage(callerFromContext(waiting).Account)
+		assert.Zero(t, usage.Pool)
+		return err
+	}))
+
+	user := callerFromContext(must.Get(h.authenticateAs(Identity{ID: "visitor"}, ip)))
+	promote()
+	assert.Equal(t, user, hostActor(must.Get(h.accountByName("visitor"))))
 }

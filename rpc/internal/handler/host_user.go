@@ -365,7 +365,8 @@ func (s *Service) lookUpHostUser(ctx context.Context, id string) (Identity, erro
 }
 
 // callLookupUser calls [Options.LookupUser], which must be set. It returns the
-// zero Identity for an unknown user.
+// zero Identity for an unknown user, and for a guest who is hidden from the
+// caller.
 func (s *Service) callLookupUser(ctx context.Context, id string) (user Identity, err error) {
 	if err = s.callHook(ctx, "LookupUser", func(ctx context.Context) (err error) {
 		user, err = s.options.LookupUser(ctx, id)
@@ -377,6 +378,9 @@ func (s *Service) callLookupUser(ctx context.Context, id string) (user Identity,
 	// Many databases ignore case. Another spelling of an ID must not get an
 	// account, because nobody would ever read its messages.
 	if user.ID != id {
+		return Identity{}, nil
+	}
+	if user.Guest && s.hidesGuests(ctx) { // without an account, nobody has met the guest
 		return Identity{}, nil
 	}
 	return user, nil

@@ -1,4 +1,4 @@
-import { AccountKind, reason, type Message, type Privacy } from "chat-client";
+import { reason, type Message, type Privacy } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ask, type Field } from "../widgets/dialog.ts";
@@ -35,7 +35,7 @@ export async function editProfile(from: Element) {
     value: account.displayName,
     hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
   };
-  const isHostName = account.displayNameFromHost || (account.nameIsId && account.kind !== AccountKind.GUEST);
+  const isHostName = account.displayNameFromHost || account.nameIsId;
   const showsContacts = session.usersStartConversations || account.privacy?.rejectNewContacts;
   const fields: Field[] = [
     ...(isHostName ? [] : [nameField]),

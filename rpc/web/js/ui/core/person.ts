@@ -15,6 +15,12 @@ export const profile = (user: string) => session.mirror.profile(user, { picture:
 export const isGuest = () => profile(session.user)?.kind === AccountKind.GUEST;
 
 /**
+ * isHostGuest reports whether a user is a guest of the application, with whom
+ * other users cannot start a conversation.
+ */
+export const isHostGuest = (user: string) => profile(user)?.kind === AccountKind.GUEST && hasID(user);
+
+/**
  * hasID reports whether the name of a user is an ID from the application, which
  * the elements never show. Until the profile of the user is loaded, the account
  * of the page's own user decides.

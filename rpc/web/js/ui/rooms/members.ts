@@ -8,7 +8,7 @@ import { t, type Strings } from "../core/locale.ts";
 import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
 import { listStyles, Pages, renderEmpty, renderFilter, renderUser, type ReadPage } from "../widgets/pages.ts";
 import { openPanel } from "../widgets/panel.ts";
-import { isGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
+import { isHostGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { blockItem } from "../account/privacy.ts";
 import { hasRoomList, isDirect } from "../core/room.ts";
@@ -36,8 +36,7 @@ const maxVisibleMembers = 100;
 
 /** hidesAudience follows the rule of RoomService.ListMembers. */
 function hidesAudience(room?: Room): boolean {
-  const isVisitor = session.hasHostAccounts && isGuest();
-  const seesMembers = session.usersStartConversations && !isVisitor;
+  const seesMembers = session.usersStartConversations && !isHostGuest(session.user);
   return !!room && !seesMembers && room.members > maxVisibleMembers && room.role < MODERATOR;
 }
 
@@ -156,7 +155,7 @@ class Members extends ChatElement {
 
   #messageItem(room: Room, name: string): MenuItem | undefined {
     if (!name || name === session.user || isDirect(room) || session.mirror.blocked.includes(name)) return;
-    if (!hasRoomList(this) || !mayStart()) return;
+    if (!hasRoomList(this) || !mayStart() || isHostGuest(name)) return;
 
     const run = async () => {
       const response = await session.client.rooms.openDirectRoom({ name });

@@ -1608,8 +1608,8 @@ export const AccountService: GenService<{
   },
   /**
    * DeleteAccount deletes the account of the caller, and ends all its sessions.
-   * It requires the password, except for a guest. The messages of the account
-   * remain, without the name of the sender.
+   * It requires the password, except for a guest of CreateGuest. The messages of
+   * the account remain, without the name of the sender.
    *
    * The account leaves all public and private rooms, as with
    * RoomService.LeaveRoom: another member inherits each room that the account
@@ -1623,7 +1623,8 @@ export const AccountService: GenService<{
    *
    * Callers: users.
    *
-   * Reasons: as for ChangePassword, except that guests are allowed.
+   * Reasons: as for ChangePassword, except that the guests of CreateGuest are
+   * allowed. The application's guests get HOST_ACCOUNTS, like its other users.
    *
    * Retry: safe. After a success, a retry with the same token fails with
    * UNAUTHENTICATED, because the session has ended.
@@ -1666,7 +1667,9 @@ export const AccountService: GenService<{
    * users, the matching members of the caller's rooms follow, oldest account
    * first. An archived room counts if it is among the caller's newest 1,000.
    *
-   * No pattern matches a disabled account.
+   * No pattern matches a disabled account. A guest of the application is found
+   * only by the exact name, and only by users who have shared a room with the
+   * guest.
    *
    * Callers: users.
    *
@@ -1721,8 +1724,7 @@ export const AccountService: GenService<{
   /**
    * UpdateAccount changes the fields of the caller's account that are set in
    * the request. It fails with NOT_ALLOWED if it would change a field that the
-   * application supplies, or the display name of an account with name_is_id
-   * that is no guest.
+   * application supplies, or the display name of an account with name_is_id.
    *
    * Callers: users.
    *
