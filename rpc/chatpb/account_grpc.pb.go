@@ -49,7 +49,7 @@ const (
 //
 // First steps: A new client knows only the addresses in its configuration, so
 // it should have the addresses of several nodes. After Login, GetStatus returns
-// all servers.
+// all servers to a gRPC client.
 //
 // A client that lists first and subscribes afterwards would miss the changes in
 // between. So the client calls EventService.Subscribe, waits for the first
@@ -638,7 +638,7 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 // First steps: A new client knows only the addresses in its configuration, so
 // it should have the addresses of several nodes. After Login, GetStatus returns
-// all servers.
+// all servers to a gRPC client.
 //
 // A client that lists first and subscribes afterwards would miss the changes in
 // between. So the client calls EventService.Subscribe, waits for the first

@@ -141,7 +141,8 @@ type GetStatusResponse struct {
 	// A human-readable reason if ready is false.
 	Detail string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
 	// The servers of the latest raft configuration that the node knows. Empty
-	// unless the caller is a user.
+	// unless the caller is a user. Also empty for guests, and for users who call
+	// through the node's HTTP handler.
 	Servers []*Server `protobuf:"bytes,8,rep,name=servers,proto3" json:"servers,omitempty"`
 	// Empty before the node belongs to a cluster.
 	ClusterId string `protobuf:"bytes,9,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`

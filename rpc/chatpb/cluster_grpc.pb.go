@@ -29,10 +29,10 @@ const (
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceClient interface {
-	// GetStatus returns the state of the responding node. If the caller is a
-	// user, it also returns the servers of the cluster. A node responds even if
-	// it has no leader, is draining or has failed, and never waits for a newer
-	// state.
+	// GetStatus returns the state of the responding node. If a user calls over
+	// gRPC and is no guest, it also returns the servers of the cluster. A node
+	// responds even if it has no leader, is draining or has failed, and never
+	// waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
@@ -77,10 +77,10 @@ func (c *clusterServiceClient) GetSettings(ctx context.Context, in *GetSettingsR
 //
 // ClusterService reports the state of the cluster.
 type ClusterServiceServer interface {
-	// GetStatus returns the state of the responding node. If the caller is a
-	// user, it also returns the servers of the cluster. A node responds even if
-	// it has no leader, is draining or has failed, and never waits for a newer
-	// state.
+	// GetStatus returns the state of the responding node. If a user calls over
+	// gRPC and is no guest, it also returns the servers of the cluster. A node
+	// responds even if it has no leader, is draining or has failed, and never
+	// waits for a newer state.
 	//
 	// Callers: everyone. See AccountService for the definition of users.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)

@@ -35,7 +35,8 @@ const (
 // If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
 // ask this node for the others. So the trailer metadata "chat-servers" has the
 // addresses of the servers of the cluster, as far as the node knows them.
-// Continue on one of these servers.
+// Continue on one of these servers. As with ClusterService.GetStatus, guests and
+// callers over HTTP do not get the addresses.
 type EventServiceClient interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,
@@ -240,7 +241,8 @@ func (c *eventServiceClient) SendSignal(ctx context.Context, in *SendSignalReque
 // If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
 // ask this node for the others. So the trailer metadata "chat-servers" has the
 // addresses of the servers of the cluster, as far as the node knows them.
-// Continue on one of these servers.
+// Continue on one of these servers. As with ClusterService.GetStatus, guests and
+// callers over HTTP do not get the addresses.
 type EventServiceServer interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,

@@ -222,12 +222,31 @@ func omitVariable(m proto.Message) {
 		m.Receipt.Duplicate = false
 	case *chatpb.GetStatusResponse:
 		m.AppliedIndex = 0
+		m.Servers = nil // see TestHandler_NoServers
 		m.ServerTime = nil
 	case *chatpb.ListAccountsResponse:
 		for _, a := range m.Accounts {
 			a.LoginTime = nil
 		}
 	}
+}
+
+// TestHandler_NoServers: only the clients of the gRPC server learn the
+// addresses of the nodes.
+func TestHandler_NoServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startHost(t, testOptions{})
+		alice := h.login("alice")
+		countServers := func(call callFunc) int {
+			result := call(unaryMethods()["raftchat.v1.GetStatusRequest"], &chatpb.GetStatusRequest{}, alice)
+			return len(result.response.(*chatpb.GetStatusResponse).Servers)
+		}
+
+		assert.Equal(t, 1, countServers(h.callGRPC(h.dialGRPC(h.nodes[0].addr))))
+		assert.Zero(t, countServers(h.callGRPC(h.dialGRPC(h.nodes[0].httpAddr))))
+		assert.Zero(t, countServers(h.callHTTP(h.newHTTPClient(1), "application/proto", proto.Marshal, proto.Unmarshal)))
+		assert.Zero(t, countServers(h.openSocket().call))
+	})
 }
 
 // TestHandler_Methods calls all methods over HTTP, with valid and with empty

@@ -42,7 +42,7 @@ tags:
 
       First steps: A new client knows only the addresses in its configuration, so
       it should have the addresses of several nodes. After Login, GetStatus returns
-      all servers.
+      all servers to a gRPC client.
 
       A client that lists first and subscribes afterwards would miss the changes in
       between. So the client calls EventService.Subscribe, waits for the first
@@ -279,7 +279,8 @@ tags:
       If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
       ask this node for the others. So the trailer metadata "chat-servers" has the
       addresses of the servers of the cluster, as far as the node knows them.
-      Continue on one of these servers.
+      Continue on one of these servers. As with ClusterService.GetStatus, guests and
+      callers over HTTP do not get the addresses.
   - name: FileService
     description: |-
       FileService stores the files of attachments and avatars in the bucket of the
@@ -2030,10 +2031,10 @@ paths:
   /raftchat.v1.ClusterService/GetStatus:
     post:
       summary: |-
-        GetStatus returns the state of the responding node. If the caller is a
-        user, it also returns the servers of the cluster. A node responds even if
-        it has no leader, is draining or has failed, and never waits for a newer
-        state.
+        GetStatus returns the state of the responding node. If a user calls over
+        gRPC and is no guest, it also returns the servers of the cluster. A node
+        responds even if it has no leader, is draining or has failed, and never
+        waits for a newer state.
       description: 'Callers: everyone. See AccountService for the definition of users.'
       operationId: ClusterService_GetStatus
       responses:
@@ -3652,7 +3653,8 @@ definitions:
           $ref: '#/definitions/Server'
         description: |-
           The servers of the latest raft configuration that the node knows. Empty
-          unless the caller is a user.
+          unless the caller is a user. Also empty for guests, and for users who call
+          through the node's HTTP handler.
       clusterId:
         type: string
         description: Empty before the node belongs to a cluster.

@@ -129,7 +129,7 @@ func TestHandler_Stream(t *testing.T) {
 					end = frame
 				}
 				if !strings.HasPrefix(end, "end ") || !strings.Contains(end, `"DRAINING"`) ||
-					!strings.Contains(strings.ToLower(end), `"chat-servers":["n1.sim:8443"]`) {
+					strings.Contains(end, "n1.sim") { // only gRPC clients learn the addresses of the nodes
 					t.Errorf("the last frame is %s", end)
 				}
 

@@ -109,11 +109,11 @@ func (s *Service) requireGuestsAllowed(ctx context.Context) error {
 	})
 }
 
-// callerIsGuest reports whether the caller is a guest. If the state cannot be
+// isGuest reports whether an account is that of a guest. If the state cannot be
 // read, it returns true, because guests have fewer rights.
-func (s *Service) callerIsGuest(ctx context.Context) (isGuest bool) {
+func (s *Service) isGuest(account uint64) (isGuest bool) {
 	err := s.withView(func(v *state.View) (err error) {
-		isGuest, err = v.IsGuest(callerFromContext(ctx).Account)
+		isGuest, err = v.IsGuest(account)
 		return err
 	})
 	return isGuest || err != nil
@@ -122,5 +122,5 @@ func (s *Service) callerIsGuest(ctx context.Context) (isGuest bool) {
 // hasDirectory reports whether the caller may list all accounts and public
 // rooms.
 func (s *Service) hasDirectory(ctx context.Context) bool {
-	return s.options.PublicDirectory && !s.callerIsGuest(ctx)
+	return s.options.PublicDirectory && !s.isGuest(callerFromContext(ctx).Account)
 }

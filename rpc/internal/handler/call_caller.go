@@ -59,30 +59,26 @@ func (s *Service) withCaller(ctx context.Context, caller state.Actor) (context.C
 	return ctx, err
 }
 
-// isUserCall reports whether the caller of a status method is an authenticated
-// user, or has a host key. It returns false if an error or a panic prevents the
-// check, because a failed node must still report its status.
-func (s *Service) isUserCall(ctx context.Context, method string) (isUser bool) {
-	if s.hostKeyOf(ctx) != 0 {
-		return s.clientAddressOf(ctx).isPrivate
-	}
-
+// isFullUserCall reports whether the caller of a status method is an
+// authenticated user and no guest. It returns false if an error or a panic
+// prevents the check, because a failed node must still report its status.
+func (s *Service) isFullUserCall(ctx context.Context, method string) (isFullUser bool) {
 	err := s.runWithRecover(method, func() error {
-		_, hasIdentity, err := s.identify(ctx)
-		isUser = hasIdentity
+		user, hasIdentity, err := s.identify(ctx)
 		if hasIdentity || err != nil {
+			isFullUser = !user.Guest
 			return err
 		}
 
 		_, hash, err := bearerToken(ctx)
-		if err == nil && s.options.Freshness() != Replaying {
-			var session state.Actor
-			session, _, err = s.readSession(hash)
-			isUser = session.Session != 0
+		if err != nil || s.options.Freshness() == Replaying {
+			return err
 		}
+		session, _, err := s.readSession(hash)
+		isFullUser = session.Session != 0 && !s.isGuest(session.Account)
 		return err
 	})
-	return isUser && err == nil
+	return isFullUser && err == nil
 }
 
 // authenticateCall authenticates the caller of a method, and waits until this

@@ -6,6 +6,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // clusterService implements raftchat.v1.ClusterService.
@@ -22,10 +23,33 @@ func (s clusterService) GetStatus(ctx context.Context, _ *chatpb.GetStatusReques
 		// The original detail may contain file names; see publicError.
 		resp.Detail = chaterr.ErrFault.Error()
 	}
-	if !s.isUserCall(ctx, chatpb.ClusterService_GetStatus_FullMethodName) {
+	if !s.statusListsServers(ctx) {
 		resp.Servers = nil
 	}
 	return resp, nil
+}
+
+// The addresses of the servers are often private, and only gRPC clients need
+// them, for a failover. So callers over HTTP do not learn them, nor do guests,
+// because anybody can become a guest. A host key has the rights of an operator.
+
+// statusListsServers reports whether the caller of GetStatus learns the servers.
+func (s *Service) statusListsServers(ctx context.Context) bool {
+	if s.hostKeyOf(ctx) != 0 {
+		return s.clientAddressOf(ctx).isPrivate
+	}
+	return !isHTTPCall(ctx) && s.isFullUserCall(ctx, chatpb.ClusterService_GetStatus_FullMethodName)
+}
+
+// trailerListsServers reports whether the caller of a stream learns the servers.
+func (s *Service) trailerListsServers(ctx context.Context) bool {
+	account := callerFromContext(ctx).Account
+	return !isHTTPCall(ctx) && account != 0 && !s.isGuest(account)
+}
+
+func isHTTPCall(ctx context.Context) bool {
+	_, isHTTP := httpcall.From[httpcall.HTTPCall](ctx)
+	return isHTTP
 }
 
 func (s clusterService) GetSettings(context.Context, *chatpb.GetSettingsRequest) (*chatpb.GetSettingsResponse, error) {

@@ -516,7 +516,8 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 			}
 
 			err := handle(srv, wrapped)
-			if errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved) {
+			mustMove := errors.Is(err, chaterr.ErrDraining) || errors.Is(err, chaterr.ErrNodeRemoved)
+			if mustMove && s.trailerListsServers(wrapped.Context()) {
 				s.setServersTrailer(stream)
 			}
 			return s.hideNotMember(wrapped.Context(), err)

@@ -1282,7 +1282,7 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *
  * First steps: A new client knows only the addresses in its configuration, so
  * it should have the addresses of several nodes. After Login, GetStatus returns
- * all servers.
+ * all servers to a gRPC client.
  *
  * A client that lists first and subscribes afterwards would miss the changes in
  * between. So the client calls EventService.Subscribe, waits for the first

@@ -83,7 +83,8 @@ export type GetStatusResponse = Message<"raftchat.v1.GetStatusResponse"> & {
 
   /**
    * The servers of the latest raft configuration that the node knows. Empty
-   * unless the caller is a user.
+   * unless the caller is a user. Also empty for guests, and for users who call
+   * through the node's HTTP handler.
    *
    * @generated from field: repeated raftchat.v1.Server servers = 8;
    */
@@ -410,10 +411,10 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
  */
 export const ClusterService: GenService<{
   /**
-   * GetStatus returns the state of the responding node. If the caller is a
-   * user, it also returns the servers of the cluster. A node responds even if
-   * it has no leader, is draining or has failed, and never waits for a newer
-   * state.
+   * GetStatus returns the state of the responding node. If a user calls over
+   * gRPC and is no guest, it also returns the servers of the cluster. A node
+   * responds even if it has no leader, is draining or has failed, and never
+   * waits for a newer state.
    *
    * Callers: everyone. See AccountService for the definition of users.
    *

@@ -935,7 +935,8 @@ export const MessagesHiddenSchema: GenMessage<MessagesHidden> = /*@__PURE__*/
  * If a stream ends with DRAINING or NODE_REMOVED, the client may be unable to
  * ask this node for the others. So the trailer metadata "chat-servers" has the
  * addresses of the servers of the cluster, as far as the node knows them.
- * Continue on one of these servers.
+ * Continue on one of these servers. As with ClusterService.GetStatus, guests and
+ * callers over HTTP do not get the addresses.
  *
  * @generated from service raftchat.v1.EventService
  */
