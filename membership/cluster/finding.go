@@ -103,8 +103,9 @@ const (
 	// fault, for example that it cannot fetch the keys of its identity
 	// provider.
 	AuthenticatorFails Code = "AUTHENTICATOR_FAILS"
-	// ClientsShareAddress means that all recent logins came from one address,
-	// probably that of a proxy. Rate limits by address then protect nobody.
+	// ClientsShareAddress means that all recent logins and new guests came from
+	// one address, probably that of a proxy. Rate limits by address then protect
+	// nobody, and one guest can use up the quota of all guests.
 	ClientsShareAddress Code = "CLIENTS_SHARE_ADDRESS"
 )
 

@@ -86,6 +86,7 @@ func (s *Service) proposeGuest(ctx context.Context, name string, payload proto.M
 
 	result, err := s.proposeCommand(ctx, "", payload)
 	if err == nil {
+		s.lastLogins.add(s.clientAddressOf(ctx), result.Account)
 		s.logSecurity(ctx, guestCreated, name)
 	} else if !errors.Is(err, chaterr.ErrUnknownOutcome) {
 		undo()

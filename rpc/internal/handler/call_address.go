@@ -118,7 +118,7 @@ const minSharedUsers = 10
 
 // lastLogins detects a proxy that the application has not configured. It
 // collects the users who log in from one shared address, and starts again at
-// each login from another address.
+// each login from another address. A new guest counts as a login.
 type lastLogins struct {
 	mu    sync.Mutex // guards the fields below
 	addr  netip.Addr
@@ -142,7 +142,7 @@ func (l *lastLogins) add(client clientAddress, account uint64) {
 // same internal address, and returns that address. The address then probably
 // belongs to a proxy, and [Options.TrustedProxies] is missing. Clients behind
 // such a proxy have no rate limits of their own for failed logins and
-// registrations.
+// registrations, and all guests behind it share one quota.
 func (s *Service) SharedAddress() (addr netip.Addr, ok bool) {
 	l := &s.lastLogins
 	l.mu.Lock()

@@ -57,6 +57,20 @@ func TestHostGuest_SharesLimits(t *testing.T) {
 	}
 }
 
+// TestHostGuest_BehindUnknownProxy: the node notices that all its guests have
+// one private address.
+func TestHostGuest_BehindUnknownProxy(t *testing.T) {
+	for ip, isProxy := range map[string]bool{"10.0.0.1": true, "203.0.113.1": false} {
+		h := newTestHost(t, zap.NewNop())
+		for i := range minSharedUsers {
+			must.Get(h.authenticateAs(Identity{ID: fmt.Sprint("v", i), Guest: true}, ip))
+		}
+
+		_, isShared := h.SharedAddress()
+		assert.Equal(t, isProxy, isShared, "%s", ip)
+	}
+}
+
 // TestHostGuest_NamedFirst: a guest has the same limits if the application has
 // created the account.
 func TestHostGuest_NamedFirst(t *testing.T) {

@@ -311,8 +311,8 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 
 	if addr, ok := r.handlers.SharedAddress(); ok && !isLocalhost(o.Advertise) {
 		findings = append(findings, finding.Warning(cluster.ClientsShareAddress, o.NodeID,
-			fmt.Sprintf("the last users have logged in from the same address %s, which is probably that of a proxy; "+
-				"the limits per address do not apply to them", addr),
+			fmt.Sprintf("the last users or guests have come from the same address %s, which is probably that of a proxy; "+
+				"logins from it have no limit per address, and all its guests share one quota", addr),
 			"add this address to the trusted proxies, so that each client behind the proxy has limits of its own"))
 	}
 
