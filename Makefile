@@ -4,6 +4,7 @@ APIDIFF_VERSION            = v0.0.0-20261121134650-e1094eeca1b5
 BUF_VERSION                = v1.75.0
 GOLANGCI_LINT_VERSION      = v2.15.0
 GOTESTSUM_VERSION          = v1.13.0
+GOVULNCHECK_VERSION        = v1.10.0
 PROTOC_GEN_OPENAPI_VERSION = v2.34.0
 PROTOC_GEN_GO_VERSION      = v1.36.12
 PROTOC_GEN_GO_GRPC_VERSION = v1.6.2
@@ -15,8 +16,9 @@ APIDIFF := $(BIN)/apidiff-$(APIDIFF_VERSION)
 BUF := $(BIN)/buf-$(BUF_VERSION)
 GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
+GOVULNCHECK := $(BIN)/govulncheck-$(GOVULNCHECK_VERSION)
 
-.PHONY: all check format lint test test-browser test-deploy test-hosts test-runtimes systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts long-runtimes long-windows soak fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
+.PHONY: all check format lint vulncheck test test-browser test-deploy test-hosts test-runtimes systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts long-runtimes long-windows soak fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
 
 all: check test
 
@@ -30,6 +32,12 @@ format:
 lint: $(GOLANGCI_LINT)
 	$(GOLANGCI_LINT) run --config .ci/golangci.yaml ./...
 	cd examples/mcp && $(GOLANGCI_LINT) run --config ../../.ci/golangci.yaml --disable forbidigo ./...
+
+# vulncheck fails when the code calls a function of Go or of a dependency that has a known vulnerability. It needs the
+# database at vuln.go.dev, which changes without a commit, so only the nightly workflow and the release run it.
+vulncheck: $(GOVULNCHECK)
+	$(GOVULNCHECK) ./...
+	cd examples/mcp && $(GOVULNCHECK) ./...
 
 test:
 	$(GO) test ./...
@@ -255,6 +263,10 @@ $(GOLANGCI_LINT):
 $(GOTESTSUM):
 	GOBIN=$(BIN) $(GO) install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
 	mv $(BIN)/gotestsum $@
+
+$(GOVULNCHECK):
+	GOBIN=$(BIN) $(GO) install golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
+	mv $(BIN)/govulncheck $@
 
 $(BIN)/protoc-gen-go: Makefile
 	GOBIN=$(BIN) $(GO) install google.golang.org/protobuf/cmd/protoc-gen-go@$(PROTOC_GEN_GO_VERSION)

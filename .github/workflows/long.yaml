@@ -25,6 +25,16 @@ jobs:
           name: fuzz-inputs
           path: "**/testdata/fuzz"
           if-no-files-found: ignore
+  vulnerabilities:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26" # the newest patch release, as for a release; go.mod names the oldest
+          check-latest: true
+      - run: make vulncheck
   readme: # both commands of the README, on the machines of developers
     strategy:
       fail-fast: false

@@ -20,6 +20,7 @@ jobs:
           go-version: "1.26" # the newest patch release; go.mod names the oldest
           check-latest: true
           cache: false # other workflows can write to the cache
+      - run: make vulncheck
       - run: make dist
       - name: Check the program
         run: |
