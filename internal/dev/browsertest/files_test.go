@@ -235,7 +235,8 @@ func TestFiles_Photos(t *testing.T) {
 	tab.run(`allow()`)
 	tab.waitFor(`$$(".photos img").map((e) => e.naturalWidth).join() === "40,1500"`)
 	tab.expect(`$("img", $find(".photo", "far.png"))`, "null")
-	tab.waitFor(`$("audio").duration === 1`)
+	tab.click("[part=audio] button", "Play song.wav")
+	tab.waitFor(`$("audio")?.duration === 1`)
 
 	tab.focus(".photo", "cat.png")
 	tab.press("Enter")

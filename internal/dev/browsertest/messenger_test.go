@@ -32,6 +32,8 @@ func TestFirstConversation(t *testing.T) {
 	tab.sees(".row a[href='https://example.com/returns']", "example.com/returns")
 	tab.misses(".divider", "New messages")
 
+	tab.click("[part=audio] button", "Play a.wav")
+	tab.click("[part=audio] button", "Play b.wav")
 	tab.waitFor(`$$("audio").filter((a) => a.duration === 1).length === 2`)
 	tab.run(`for (const audio of $$("audio")) await Object.assign(audio, { loop: true }).play()`)
 	tab.expect(`$$("audio").map((a) => a.paused)`, "true,false")

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/web"
 )
@@ -86,15 +88,17 @@ func TestVoice(t *testing.T) {
 	reader := ben.open(room.appTag())
 	reader.sees("[part=preview]", "Voice message")
 	reader.waitFor(`$("chat-voice span")?.textContent.split(":").reduce((m, s) => 60 * m + +s) == %s`, name[1])
-	reader.waitFor(`$("chat-voice audio").readyState > 0`)
 	reader.checkPart("a voice message", "chat-voice")
 
 	// A busy machine drops sound, so the file may be shorter than its name says.
 	reader.setValue("chat-voice input", "0.05")
 	reader.waitFor(`$("audio").currentTime > 0 && !$("audio").seeking`)
-	reader.run(`globalThis.hasEnded = false; $("audio").onended = () => (hasEnded = true); $("audio").playbackRate = 4`)
+	reader.run(`Object.assign(globalThis, { hasEnded: false, hasSeeked: false });
+	  $("audio").onended = () => (hasEnded = true);
+	  $("audio").onseeked = () => (hasSeeked ||= $("audio").currentTime > 0);
+	  $("audio").defaultPlaybackRate = 4`)
 	reader.click("chat-voice button", "Play Voice message")
-	reader.waitFor(`hasEnded && $("audio").played.start(0) > 0 && $("chat-voice input").value === "0"`)
+	reader.waitFor(`hasEnded && hasSeeked && $("chat-voice input").value === "0"`)
 
 	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "nice"})
 	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "very nice", ReplyTo: m.Seq})
@@ -107,11 +111,70 @@ func TestVoice(t *testing.T) {
 	tab.run(`MediaRecorder.isTypeSupported = (type) => type === "audio/mp4"`)
 	tab.record(1)
 	tab.press("Enter")
-	reader.waitFor(`$$("chat-voice audio")[1]?.readyState > 0`)
+	reader.waitFor(`$$("chat-voice").length === 2`)
+	reader.run(`$$("chat-voice button")[1].click()`)
+	reader.waitFor(`$$("chat-voice audio")[1].readyState > 0`)
 
 	// A file that the browser cannot play can still be saved.
 	ben.attach(room, ben.upload("voice-message-5s.ogg", "audio/ogg", []byte("OggS\x00 and no more")))
+	reader.waitFor(`$$("chat-voice").length === 3`)
+	reader.run(`$$("chat-voice button")[2].click()`)
 	reader.sees("[part=voice]:has([aria-label='Download Voice message']) .error", "Cannot be played")
+}
+
+// TestAudio_LoadsAfterClick: a page requests neither a voice message nor another
+// audio file before the user plays it.
+func TestAudio_LoadsAfterClick(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	ben.attach(room, ben.upload("voice-message-1s.ogg", "", silentWAV()), ben.upload("song.wav", "", silentWAV()))
+	ben.attach(room, ben.upload("cat.png", "", noisePNG(t, 40, 30)))
+
+	// The list of requested files is complete when the later photo has loaded.
+	tab := ann.open(room.tag(), pageOptions{script: `
+	  const files = Object.getPrototypeOf(chat.files);
+	  const { show } = files;
+	  Object.assign(globalThis, { requested: [], isDown: false });
+	  files.show = function (element, uri, options) {
+	    requested.push(element.localName);
+	    isDown ? options.onError() : show.call(this, element, uri, options);
+	  }`})
+	tab.waitFor(`$(".photo img")?.naturalWidth === 40`)
+	tab.sees("chat-voice span", "0:01")
+	tab.checkPart("audio before a click", "chat-attachments")
+	tab.screenshot("audio-before")
+
+	tab.setValue("chat-voice input", "0.5")
+	tab.expect(`[requested, $$("audio[src]").length]`, "img,0")
+
+	const height = `$("[part=audio]").offsetHeight`
+	before := eval[int](t, tab, height)
+	tab.click("[part=audio] button", "Play song.wav")
+	tab.waitFor(`$("[part=audio] audio:focus")?.ended`)
+	assert.Equal(t, before, eval[int](t, tab, height))
+	tab.expect(`requested`, "img,audio")
+
+	// The voice message starts at the chosen position.
+	const voice = `$("chat-voice audio")`
+	tab.run(`%s.onseeking = ({ target }) => (globalThis.start ??= target.currentTime)`, voice)
+	tab.click("chat-voice button", "Play Voice message")
+	tab.waitFor(`%s.played.length && %[1]s.paused`, voice)
+	tab.expect(`start >= 0.5`, "true")
+
+	// It also plays if its URL has stopped working.
+	tab.run(`%s.src += "expired"`, voice)
+	tab.click("chat-voice button", "Play Voice message")
+	tab.waitFor(`!%s.src.endsWith("expired") && %[1]s.played.length`, voice)
+
+	// After a failure, one click on the button for a retry plays it.
+	tab.reload()
+	tab.sees("chat-voice span", "0:01")
+	tab.run(`isDown = true`)
+	tab.click("chat-voice button", "Play Voice message")
+	tab.sees("[part=voice] .error", "Cannot be played")
+	tab.run(`isDown = false`)
+	tab.click("[part=voice] button", "Try again")
+	tab.waitFor(`%s?.played.length && $focused() === $("chat-voice button")`, voice)
 }
 
 // TestVoice_Microphone: the microphone is on only while the user sees the
@@ -205,5 +268,6 @@ func TestVoice_Page(t *testing.T) {
 	tab.click("[part=record]", "")
 	tab.waitFor(`$("[role=timer]")?.textContent >= "0:01"`)
 	tab.click(".recorder button", "Send")
-	tab.waitFor(`$("chat-voice audio")?.readyState > 0`)
+	tab.click("chat-voice:not([inert]) button", "Play Voice message")
+	tab.waitFor(`$("chat-voice audio").readyState > 0`)
 }

@@ -129,9 +129,15 @@ export class Files {
     this.#shown.set(element, replaced);
     const signal = o.signal ? anySignal(o.signal, replaced.signal) : replaced.signal;
 
+    // Chromium pauses a player that fails, but fires "pause" only after "error".
+    let isPlaying = "paused" in element && !element.paused;
+    element.addEventListener("play", () => (isPlaying = true), { signal });
+    element.addEventListener("pause", () => (isPlaying = false), { signal });
+
     let failures = 0;
     let failureEnd = 0; // as in Date.now
     const load = async (cause?: "error" | "stall") => {
+      const wasInterrupted = cause === "error" && isPlaying;
       if (cause === "error") {
         failures = Date.now() < failureEnd ? failures + 1 : 1;
         failureEnd = Date.now() + failureTime;
@@ -142,7 +148,9 @@ export class Files {
       if (failures >= maxFailures) throw new ChatError("NOT_LOADED", "the browser cannot load or show this file");
       const isUnchanged = cause !== "error" && url === element.src;
       if (signal.aborted || isUnchanged) return;
-      setSource(element, url, !!cause);
+
+      // The user may have pressed Play before the element had its first URL.
+      setSource(element, url, !!cause || !element.src, wasInterrupted);
 
       // An unresponsive node causes no error event for minutes.
       const isWaiting = () => ("complete" in element ? !element.naturalWidth : element.readyState < 1);
@@ -208,10 +216,15 @@ async function withoutMetadata(file: Blob): Promise<Content> {
 }
 
 /** setSource sets a URL. With resume, audio and video continue to play. */
-function setSource(element: HTMLImageElement | HTMLMediaElement, url: string, resume: boolean) {
+function setSource(
+  element: HTMLImageElement | HTMLMediaElement,
+  url: string,
+  resume: boolean,
+  wasInterrupted: boolean,
+) {
   const { currentTime, paused } = element as HTMLMediaElement;
   element.src = url;
   if (!resume || !("play" in element)) return;
   element.currentTime = currentTime;
-  if (!paused) element.play().catch(() => {}); // The user can start it again.
+  if (!paused || wasInterrupted) element.play().catch(() => {}); // The user can start it again.
 }

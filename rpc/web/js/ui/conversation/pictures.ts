@@ -44,8 +44,8 @@ export class PictureQueue {
   add(e: CustomEvent<() => void>) {
     const element = e.target as Element;
     const row = element.closest<HTMLElement>(".row:not(.own)");
-    // A video exists only after the user has started it.
-    if (!row || element.matches("video")) return;
+    // Audio and video have a source only after the user has started them.
+    if (!row || element.matches("audio, video")) return;
     e.preventDefault();
 
     const now = performance.now();

@@ -116,7 +116,9 @@ class Attachments extends ChatElement {
     }
     chat-attachments .facts small { min-height: 1lh; font-size: 0.82em; }
     chat-attachments .facts small:not(.error) { color: var(--soft); }
-    chat-attachments audio { display: block; width: calc(100% - 16px); height: 36px; margin: 0 8px 8px; }
+    chat-attachments :is(audio, .listen) { display: block; width: calc(100% - 16px); height: 36px; margin: 0 8px 8px; }
+    chat-attachments .listen { border-radius: 18px; background: var(--tint); color: var(--accent); }
+    chat-attachments .listen svg { margin: auto; fill: currentColor; }
   `;
 
   #failed = new Set<string>(); // URIs
@@ -224,17 +226,24 @@ class Attachments extends ChatElement {
     </div>`;
     if (isVideo) return html`<div class="card" part="video">${this.#renderVideo(a)}${row}</div>`;
     if (voiceSeconds(a)) return html`<div class="card" part="voice">${hasFailed ? row : this.#renderVoice(a)}</div>`;
+    return html`<div class="card" part="audio">${row}${this.#renderAudio(a)}</div>`;
+  }
 
-    const source = this.isNear && !hasFailed ? this.#source(a.uri) : nothing;
-    return html`<div class="card" part="audio">
-      ${row}<audio controls preload="metadata" aria-label=${name} ${source}></audio>
-    </div>`;
+  /** Like a video, audio is only a button until it plays, and so loads nothing. */
+  #renderAudio(a: Attachment) {
+    const name = attachmentName(a);
+    if (this.#playing.has(a.uri)) {
+      return html`<audio controls autoplay aria-label=${name} data-uri=${a.uri} ${this.#source(a.uri)}></audio>`;
+    }
+
+    return html`<button type="button" class="listen" aria-label=${t("playFile", { name })} @click=${() => this.#play(a)}
+      >${icon("play")}</button>`;
   }
 
   /** Time runs from left to right in all languages. */
   #renderVoice(a: Attachment) {
     return html`<chat-voice dir="ltr" role="group" aria-label=${t("voiceMessage")} .seconds=${voiceSeconds(a)}
-      .onError=${() => this.#fail(a.uri)} .uri=${this.isNear ? a.uri : ""}></chat-voice>`;
+      .onError=${() => this.#fail(a.uri)} .uri=${a.uri} .autoplay=${this.#playing.has(a.uri)}></chat-voice>`;
   }
 
   /** A video is only a picture until it plays, and so needs no connection. */
@@ -259,7 +268,8 @@ class Attachments extends ChatElement {
     this.requestUpdate();
 
     await this.updateComplete;
-    [...this.querySelectorAll("video")].find((video) => video.dataset.uri === uri)?.focus({ preventScroll: true });
+    const players = [...this.querySelectorAll<HTMLElement>("audio, video")];
+    players.find((player) => player.dataset.uri === uri)?.focus({ preventScroll: true });
   }
 }
 define("chat-attachments", Attachments);

@@ -29,16 +29,24 @@ export function formatClock(seconds: number): string {
 /**
  * VoicePlayer plays a voice message. It shows the duration until the message
  * starts, and then the position.
+ *
+ * The sender chooses the size of the file, so the player gets its source only
+ * when the user starts it.
  */
 class VoicePlayer extends ChatElement {
-  static properties = { uri: {}, seconds: { type: Number } };
+  static properties = { uri: {}, seconds: { type: Number }, hasStarted: { state: true } };
 
-  /** The stored file, or "" while it must not be loaded. */
-  declare uri: string;
+  /** The stored file. A message that is not sent yet has none. */
+  declare uri?: string;
   declare seconds: number;
+
+  /** Whether the user has already asked to play the message, as with Retry. */
+  declare autoplay?: boolean;
 
   /** onError is called if the file cannot be loaded or decoded. */
   declare onError: () => void;
+
+  declare private hasStarted?: boolean;
 
   static styles = css`
     chat-voice { display: flex; align-items: center; gap: 10px; min-height: 54px; padding: 5px 12px 5px 8px; }
@@ -84,9 +92,20 @@ class VoicePlayer extends ChatElement {
         aria-valuetext="${formatClock(currentTime)} / ${formatClock(this.seconds)}" @input=${this.#seek}
         ${style({ "--played": `${(100 * currentTime) / length}%` })} />
       <span>${formatClock(isAtStart ? this.seconds : currentTime)}</span>
-      <audio preload="metadata" ${this.uri ? storedSource(this.uri, this.onError) : nothing}
-        @play=${this.#redraw} @pause=${this.#redraw} @emptied=${this.#redraw} @timeupdate=${this.#redraw}
+      <audio preload="none" ${this.uri && this.hasStarted ? storedSource(this.uri, this.onError) : nothing}
+        @play=${this.#start} @pause=${this.#redraw} @emptied=${this.#redraw} @timeupdate=${this.#redraw}
         @ended=${this.#rewind}></audio>`;
+  }
+
+  protected firstUpdated() {
+    if (!this.autoplay) return;
+    this.querySelector("button")!.focus({ preventScroll: true });
+    this.#toggle();
+  }
+
+  #start() {
+    this.hasStarted = true;
+    this.requestUpdate();
   }
 
   #toggle() {
