@@ -107,7 +107,9 @@ func checkReactFeatures(t *testing.T, dir string) {
 	a.sees("#titles", "First,Second")
 	a.sees("#unread", "1")
 	a.sees("#cards", "2")
+	a.lists("Second") // the filter omits the open room
 	a.click("chat-room-list >>> a, button", "Second")
+	a.lists("First")
 	a.sees("[part~=message]", "in the second room")
 	a.sees("#cards", "0")
 	a.sees("#unread", "0")

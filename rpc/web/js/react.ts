@@ -11,7 +11,7 @@
 import type { Message, Mirror } from "chat-client";
 import * as React from "react";
 import { createPortal } from "react-dom";
-import { registerCard, session, type Card, type MessageActions } from "./ui/index.ts";
+import { registerCard, session, type Card, type MessageActions, type RoomFilter } from "./ui/index.ts";
 
 export { addStrings, configure, logout, session } from "./ui/index.ts";
 
@@ -66,6 +66,9 @@ interface Props {
   /** The id of the ChatRoom that shows the chosen conversation. */
   for?: string;
 
+  /** filter chooses the conversations that the list shows. */
+  filter?: RoomFilter;
+
   /** The components that show messages with a type. */
   cards?: Cards;
 
@@ -92,16 +95,16 @@ type RoomProps = ConversationProps | "roomKey" | "onMissingRoom";
 export const ChatRoom = component<"chat-room", RoomProps>("chat-room");
 
 /** ChatPopup shows a button that opens one conversation, or their list. */
-export const ChatPopup = component<"chat-popup", RoomProps | "lazy" | "onOpen" | "onUnread">("chat-popup");
+export const ChatPopup = component<"chat-popup", RoomProps | "filter" | "lazy" | "onOpen" | "onUnread">("chat-popup");
 
 /** ChatRoomList shows and finds the conversations of the user. */
-export const ChatRoomList = component<"chat-room-list", "for" | "onOpen">("chat-room-list");
+export const ChatRoomList = component<"chat-room-list", "for" | "filter" | "onOpen">("chat-room-list");
 
 /** ChatUnread shows the number of unread messages, of one room or of all. */
 export const ChatUnread = component<"chat-unread", "roomKey" | "onUnread">("chat-unread");
 
 /** ChatApp shows the list of conversations beside the open one. */
-export const ChatApp = component<"chat-app", ConversationProps | "onOpen" | "onTitle">("chat-app");
+export const ChatApp = component<"chat-app", ConversationProps | "filter" | "onOpen" | "onTitle">("chat-app");
 
 /** React 18 warns of a layout effect on a server. */
 const useLayoutEffect = globalThis.document ? React.useLayoutEffect : React.useEffect;
@@ -109,7 +112,8 @@ const useLayoutEffect = globalThis.document ? React.useLayoutEffect : React.useE
 function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<ElementProps<T> & Pick<Props, P>> {
   function Component(props: Props & React.HTMLAttributes<HTMLElement>, ref: React.Ref<HTMLElement>) {
     const { onMissingRoom, onOpen, onTitle, onUnread, ...values } = props;
-    const { roomKey, hideActions, voiceMessages, messageActions, cards, className, hidden, lazy, ...rest } = values;
+    const { roomKey, hideActions, voiceMessages, messageActions, filter, cards, className, hidden, lazy, ...rest } =
+      values;
     const element = React.useRef<HTMLElement>(null);
     React.useImperativeHandle(ref, () => element.current!, []);
 
@@ -126,6 +130,7 @@ function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<Eleme
 
     // React 18 writes each prop of a custom element as a text with its own name.
     useLayoutEffect(() => void Object.assign(element.current!, { messageActions }), [messageActions]);
+    useLayoutEffect(() => void Object.assign(element.current!, { filter }), [filter]);
     const attributes = {
       "room-key": roomKey,
       "hide-actions": hideActions,

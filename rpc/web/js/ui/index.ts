@@ -20,6 +20,7 @@ export { ChatUnread } from "./elements/chatunread.ts";
 export { addStrings, t, type Strings } from "./core/locale.ts";
 export type { MessageActions } from "./message/actions.ts";
 export type { MenuItem } from "./widgets/menu.ts";
+export type { RoomFilter } from "./rooms/filter.ts";
 export type { OpenDetail } from "./rooms/roomlist.ts";
 export { configure, logout, session, type Configuration } from "./core/session.ts";
 

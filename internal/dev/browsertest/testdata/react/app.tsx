@@ -24,7 +24,7 @@ export function App({ firstKey }: { firstKey: string }) {
       <b id="titles">{titles?.join()}</b> <b id="unread">{unread}</b> <b id="cards">{cards}</b>
       <ChatUnread onUnread={({ count }) => setUnread(count)} /> <chat-unread room="none" />
       <ChatRoom roomKey={key} cards={{ poll: Poll }} />
-      <ChatRoomList style={{ height: 200 }} onOpen={({ key }) => setKey(key)} />
+      <ChatRoomList style={{ height: 200 }} filter={(room) => room.key !== key} onOpen={({ key }) => setKey(key)} />
     </CountCards>
   );
 }

@@ -1,4 +1,4 @@
-import { MemberRole, type Event as ChatEvent, type Message } from "chat-client";
+import { MemberRole, type Event as ChatEvent, type Message, type MirroredRoom } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { announce } from "../message/announcer.ts";
 import { roomOf, type Conversation } from "../conversation/conversation.ts";
@@ -14,6 +14,7 @@ import { notifies } from "../account/notifications.ts";
 import { panelOf } from "../widgets/panel.ts";
 import { renderAvatar, renderName } from "../core/person.ts";
 import { parentRoom, title } from "../core/room.ts";
+import { filterProperty, matches, type RoomFilter } from "../rooms/filter.ts";
 import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
@@ -40,13 +41,16 @@ export interface TitleDetail {
  * "chat-open" and "chat-title", so that the page can do that.
  */
 export class ChatApp extends ConversationElement {
-  static properties = { room: {} };
+  static properties = { room: {}, filter: filterProperty };
 
   /**
    * The open conversation; see OpenDetail.room. If none is set at the start, a
-   * wide element opens the newest room that has nothing unread.
+   * wide element opens the newest room of its list that has nothing unread.
    */
   declare room?: string;
+
+  /** filter chooses the conversations that the list shows. */
+  declare filter?: RoomFilter;
 
   /** menuItems returns further items whenever the user opens the menu. */
   declare menuItems?: () => MenuItems;
@@ -199,10 +203,13 @@ export class ChatApp extends ConversationElement {
     this.#user = user;
     if (this.#hasStarted || mirror.state === "loading") return;
 
-    this.#hasStarted = true;
-
     // An open room is marked as read, so only the user opens an unread one.
-    const first = mirror.rooms.find((r) => r.last && !r.room.unread && !r.room.notificationSettings?.markedUnread);
+    const isRead = (r: MirroredRoom) => r.last && !r.room.unread && !r.room.notificationSettings?.markedUnread;
+    const first = mirror.rooms.find((r) => isRead(r) && matches(this.filter, r));
+    const mayMatchLater = this.filter && !first && !this.room && mirror.hasMoreRooms;
+    if (mayMatchLater) return;
+
+    this.#hasStarted = true;
     if (first && !this.room && this.clientWidth >= minWideWidth) this.#open({ key: first.key }, true);
   }
 
@@ -240,7 +247,7 @@ export class ChatApp extends ConversationElement {
     return html`<div class="app ${this.#isNarrow ? "narrow" : ""} ${isReading ? "reading" : ""}"
       @navigate=${this.#follow}
       @panel=${onPanel}>
-      <div class="side" part="side">${this.#renderAccount()}<chat-rooms .key=${key}></chat-rooms></div>
+      <div class="side" part="side">${this.#renderAccount()}<chat-rooms .key=${key} .filter=${this.filter}></chat-rooms></div>
       <chat-conversation .key=${key} .seq=${this.#seq} ?back=${this.#isNarrow}></chat-conversation>
     </div>`;
   }

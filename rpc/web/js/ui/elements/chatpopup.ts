@@ -5,6 +5,7 @@ import { define, type Place } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { session } from "../core/session.ts";
+import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
 import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
 import { readPopup, writePopup } from "../core/storage.ts";
 import { ChatRoom } from "./chatroom.ts";
@@ -62,7 +63,12 @@ const styles = css`
  * on the next page of the tab.
  */
 export class ChatPopup extends ChatRoom {
-  static properties = { ...ChatRoom.properties, open: { attribute: false }, lazy: { type: Boolean } };
+  static properties = {
+    ...ChatRoom.properties,
+    open: { attribute: false },
+    lazy: { type: Boolean },
+    filter: filterProperty,
+  };
 
   /** Whether the window is open. The page can set it, too. */
   declare open: boolean;
@@ -72,6 +78,9 @@ export class ChatPopup extends ChatRoom {
    * creates no account. The button then also appears without a user.
    */
   declare lazy?: boolean;
+
+  /** filter chooses the conversations that the list shows. */
+  declare filter?: RoomFilter;
 
   static styles = [...ChatRoom.styles, badgeStyles, styles];
 
@@ -229,7 +238,8 @@ export class ChatPopup extends ChatRoom {
     const { key, seq } = this.#chosen;
     if (key) return html`<chat-conversation .key=${key} .seq=${seq} back @navigate=${this.#go}></chat-conversation>`;
     return html`<div class="inbox"><h2 part="header">${t("messages")}</h2>
-      <chat-rooms key="" @navigate=${this.#go}></chat-rooms></div><chat-panel @navigate=${this.#go}></chat-panel>`;
+      <chat-rooms key="" .filter=${this.filter} @navigate=${this.#go}></chat-rooms></div
+      ><chat-panel @navigate=${this.#go}></chat-panel>`;
   }
 
   async #go({ detail: place }: CustomEvent<Place>) {

@@ -3,6 +3,7 @@ import type { ChatRoom } from "./chatroom.ts";
 import { define, PublicElement, type Place } from "../core/element.ts";
 import { noticeStyles, renderClosed } from "../widgets/notice.ts";
 import "../widgets/panel.ts";
+import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
 import { fireOpen } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
 import { theme } from "../core/theme.ts";
@@ -12,13 +13,16 @@ import { theme } from "../core/theme.ts";
  * conversations of the user. It fires "chat-open" when the user chooses one.
  */
 export class ChatRoomList extends PublicElement {
-  static properties = { for: {}, room: {} };
+  static properties = { for: {}, room: {}, filter: filterProperty };
 
   /** The id of a <chat-room>, which then shows the chosen conversation. */
   declare for?: string;
 
   /** Without for, the conversation that is marked; see OpenDetail.room. */
   declare room?: string;
+
+  /** filter chooses the conversations that the list shows. */
+  declare filter?: RoomFilter;
 
   static styles = [
     theme,
@@ -46,7 +50,7 @@ export class ChatRoomList extends PublicElement {
     if (!this.hasUser) return renderClosed();
     const { roomKey, room } = this.#target ?? { roomKey: "", room: this.room };
     const open = room || (roomKey && session.mirror.rooms.find((r) => r.room.key === roomKey)?.key);
-    return html`<chat-rooms .key=${open ?? ""} @navigate=${this.#open}></chat-rooms>
+    return html`<chat-rooms .key=${open ?? ""} .filter=${this.filter} @navigate=${this.#open}></chat-rooms>
       <chat-panel @navigate=${this.#open}></chat-panel>`;
   }
 }

@@ -1,13 +1,5 @@
-import {
-  compareRooms,
-  isFollowed,
-  isMuted,
-  MemberRole,
-  timestampDate,
-  type MirroredRoom,
-  type Room,
-} from "chat-client";
-import { css, html, nothing } from "lit";
+import { compareRooms, isMuted, MemberRole, timestampDate, type MirroredRoom, type Room } from "chat-client";
+import { css, html, nothing, type PropertyValues } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 import { repeat } from "lit/directives/repeat.js";
@@ -16,6 +8,7 @@ import { onDemand } from "../widgets/dialog.ts";
 import { hasDirectory } from "../core/directory.ts";
 import { ChatElement, define, type Place } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
+import { filterProperty, RoomSelection, type RoomFilter } from "./filter.ts";
 import type { Finder } from "./finder.ts";
 import { icon, iconButton } from "../core/icons.ts";
 import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.ts";
@@ -25,13 +18,13 @@ import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
 import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { isDirect, may, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
-import { session } from "../core/session.ts";
+import { retryDelay, session, sleep } from "../core/session.ts";
 import { previewDraft, renderUnsent } from "./unsent.ts";
 
 /** The number of recent threads that the list shows even if they are read. */
 const recentThreads = 3;
 
-/** The number of rooms up to which the list loads them without a click. */
+/** The number of rooms that a list without a filter loads without a click. */
 const eagerRooms = 200;
 
 /** OpenDetail is the detail of the event "chat-open". */
@@ -68,10 +61,19 @@ export const mayInvite = (room: Room) => mayStart() && may(room, "invite");
 
 /** RoomList shows the conversations of the user, and a field to find more. */
 export class RoomList extends ChatElement {
-  static properties = { key: {}, text: { state: true }, listing: { state: true }, showsAllThreads: { state: true } };
+  static properties = {
+    key: {},
+    filter: filterProperty,
+    text: { state: true },
+    listing: { state: true },
+    showsAllThreads: { state: true },
+  };
 
   /** The key of the open conversation in the mirror. */
   declare key: string;
+
+  /** The filter of the page. It does not apply to the search and the archive. */
+  declare filter?: RoomFilter;
 
   declare private text?: string;
   declare private listing?: Finder["listing"];
@@ -122,11 +124,15 @@ export class RoomList extends ChatElement {
     chat-rooms .answers .button { flex: 1; padding: 4px; text-align: center; }
     chat-rooms .more { width: 100%; margin-top: 8px; font-size: 0.9em; text-align: center; }
     chat-rooms .note { padding: 20px 12px; color: var(--soft); font-size: 0.9em; text-align: center; }
+    chat-rooms .note.unmatched { outline-offset: -2px; }
     chat-rooms .note > .button { margin-top: 12px; font-size: 1em; }
     chat-rooms .note > .button:not(.primary) { color: var(--ink); }
   `;
 
+  #selection = new RoomSelection();
+  #listed: MirroredRoom[] = []; // the rooms and threads that pass the filter
   #isLoading = false;
+  #failures = 0; // of loadRooms, in a row
 
   constructor() {
     super();
@@ -140,8 +146,25 @@ export class RoomList extends ChatElement {
 
   /** focusEntry moves the focus to a conversation, or else to the first. */
   focusEntry(key: string) {
-    const entries = [...this.querySelectorAll<HTMLElement>("button.entry")];
+    const entries = this.#entries;
     (entries.find((e) => e.dataset.key === key) ?? entries[0])?.focus();
+  }
+
+  /** If a filter leaves no conversation, the note about that takes their place. */
+  get #entries() {
+    return [...this.querySelectorAll<HTMLElement>("button.entry, .unmatched")];
+  }
+
+  /** An entry that leaves the list passes the focus to the one in its place. */
+  protected update(changed: PropertyValues) {
+    const focused = (this.getRootNode() as ShadowRoot).activeElement as HTMLElement;
+    const index = this.#entries.indexOf(focused);
+    super.update(changed);
+    if (index < 0 || focused.isConnected) return;
+
+    const entries = this.#entries;
+    const successor = entries.find((e) => e.dataset.key === focused.dataset.key) ?? entries[index] ?? entries.at(-1);
+    successor?.focus({ preventScroll: true });
   }
 
   protected render() {
@@ -169,21 +192,30 @@ export class RoomList extends ChatElement {
   protected updated() {
     const { mirror } = session;
     void mirror.unread; // which makes the mirror report the end of each mute
-    watchPeople([session.user, ...mirror.rooms.map((r) => partnerOf(r.room))]);
+
+    // The number of watched users is limited, so those of the list come first.
+    const rooms = new Set([...this.#listed, ...mirror.rooms]);
+    watchPeople([session.user, ...[...rooms].map((r) => partnerOf(r.room))]);
     if (mayStart()) hasDirectory(); // so that the menu knows it in time
 
-    // An old favorite would otherwise be missing. After an error, the button
-    // remains for another attempt.
-    if (mirror.hasMoreRooms && mirror.rooms.length < eagerRooms && !this.#isLoading) {
-      this.#isLoading = true;
-      mirror.loadRooms().then(
-        () => {
-          this.#isLoading = false;
-          this.requestUpdate();
-        },
-        () => {},
-      );
+    // An old favorite or an old match of the filter would otherwise be missing.
+    const wantsMore = this.filter || mirror.rooms.length < eagerRooms;
+    if (wantsMore && mirror.hasMoreRooms && this.isConnected && !this.#isLoading) void this.#loadRooms();
+  }
+
+  /** #loadRooms loads one page. After an error, it delays the next attempt. */
+  async #loadRooms() {
+    this.#isLoading = true;
+    try {
+      await session.mirror.loadRooms();
+      this.#failures = 0;
+    } catch {
+      this.#failures++;
+      await sleep(retryDelay(this.#failures));
     }
+
+    this.#isLoading = false;
+    if (this.isConnected) this.requestUpdate();
   }
 
   #type(e: InputEvent) {
@@ -236,13 +268,21 @@ export class RoomList extends ChatElement {
     if (mirror.state === "loading") return renderWaiting(mirror.error);
     if (!mirror.rooms.length) return this.#renderEmpty();
 
-    const select = (section: string) => mirror.rooms.filter((r) => sectionOf(r.room) === section);
+    // An open thread has its room beside it.
     const open = mirror.get(this.key);
-    const current = open && isFollowed(open.room) ? open.key : this.key.split("/")[0];
-    const recent = mirror.threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
+    const openKey = open?.key ?? this.key;
+    const [openRoom] = openKey.split("/");
+    const listed = this.#selection.select(this.filter, [...mirror.rooms, ...mirror.threads], [openKey, openRoom]);
+    this.#listed = listed;
+    if (!listed.length) return mirror.hasMoreRooms ? renderWaiting(mirror.error) : renderUnmatched();
+
+    const select = (section: string) => listed.filter((r) => !r.room.threadRoot && sectionOf(r.room) === section);
+    const threads = listed.filter((r) => r.room.threadRoot);
+    const current = open && threads.includes(open) ? openKey : openRoom;
+    const recent = threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
     const invitations = select("invitations");
     const favorites = select("favorites");
-    const others = [...select("conversations"), ...(this.showsAllThreads ? mirror.threads : recent)].sort(compareRooms);
+    const others = [...select("conversations"), ...(this.showsAllThreads ? threads : recent)].sort(compareRooms);
 
     // Tab stops at one conversation, and the arrow keys reach the others.
     const all = [...favorites, ...others];
@@ -258,7 +298,7 @@ export class RoomList extends ChatElement {
       renderSection("invitations", invitations, (r) => this.#renderInvitation(r.room)),
       renderSection("favorites", favorites, entry),
       renderSection("conversations", others, entry, invitations.length + favorites.length > 0),
-      recent.length < mirror.threads.length
+      recent.length < threads.length
         ? more(t(this.showsAllThreads ? "showFewerThreads" : "showAllThreads"), toggleThreads)
         : nothing,
       mirror.hasMoreRooms ? more(t("showMoreRooms"), loadRooms) : nothing,
@@ -346,6 +386,9 @@ export class RoomList extends ChatElement {
 define("chat-rooms", RoomList);
 
 const directoryLabel = () => t(hasDirectory() ? "showDirectory" : "findByName");
+
+const renderUnmatched = () =>
+  html`<div class="note unmatched" role="status" tabindex="-1"><slot name="empty"><p>${t("noMatchingRooms")}</p></slot></div>`;
 
 function sectionOf(room: Room) {
   if (room.role === MemberRole.INVITED) return "invitations";

@@ -240,6 +240,7 @@ export default {
   newRoomTopic: "Thema",
   newRoomTopicHint: "Worum es im Raum geht. Sie können das später ändern.",
   noArchived: "Keine archivierten Räume. Sie können einen Raum in seinen Details archivieren.",
+  noMatchingRooms: "Keine Unterhaltung passt zu diesem Filter.",
   noRooms:
     "Noch keine Unterhaltungen. Kontaktieren Sie jemanden auf dieser Website, dann erscheint die Unterhaltung hier.",
   noRoomsHint: "Noch keine Unterhaltungen. Schreiben Sie jemandem, oder erstellen Sie einen Raum.",

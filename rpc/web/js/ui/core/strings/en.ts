@@ -237,6 +237,7 @@ export const en = {
   newRoomTopic: "Topic",
   newRoomTopicHint: "What the room is about. You can change it later.",
   noArchived: "No archived rooms. You can archive a room in its details.",
+  noMatchingRooms: "No conversations match this filter.",
   noRooms: "No conversations yet. Contact someone on this site, and the conversation will appear here.",
   noRoomsHint: "No conversations yet. Find someone to message, or create a room.",
   nothingFound: "No people or rooms found. Try the exact name.",

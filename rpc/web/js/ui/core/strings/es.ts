@@ -240,6 +240,7 @@ export default {
   newRoomTopic: "Tema",
   newRoomTopicHint: "De qué trata la sala. Puedes cambiarlo más tarde.",
   noArchived: "No hay salas archivadas. Puedes archivar una sala desde sus detalles.",
+  noMatchingRooms: "Ninguna conversación coincide con este filtro.",
   noRooms: "Aún no hay conversaciones. Contacta con alguien en este sitio y la conversación aparecerá aquí.",
   noRoomsHint: "Aún no hay conversaciones. Busca a alguien para escribirle o crea una sala.",
   nothingFound: "No se encontraron usuarios ni salas. Prueba con el nombre exacto.",

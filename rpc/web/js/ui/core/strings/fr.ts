@@ -244,6 +244,7 @@ export default {
   newRoomTopic: "Sujet",
   newRoomTopicHint: "Le thème du salon. Vous pourrez le modifier plus tard.",
   noArchived: "Aucun salon archivé. Vous pouvez archiver un salon depuis ses détails.",
+  noMatchingRooms: "Aucune conversation ne correspond à ce filtre.",
   noRooms: "Pas encore de conversations. Contactez quelqu’un sur ce site et la conversation apparaîtra ici.",
   noRoomsHint: "Pas encore de conversations. Trouvez quelqu’un à qui écrire ou créez un salon.",
   nothingFound: "Aucun utilisateur ni salon trouvé. Essayez le nom exact.",

@@ -240,6 +240,7 @@ export default {
   newRoomTopic: "Assunto",
   newRoomTopicHint: "Do que trata a sala. Você pode alterar depois.",
   noArchived: "Nenhuma sala arquivada. Você pode arquivar uma sala nos detalhes dela.",
+  noMatchingRooms: "Nenhuma conversa corresponde a este filtro.",
   noRooms: "Ainda não há conversas. Fale com alguém neste site e a conversa aparecerá aqui.",
   noRoomsHint: "Ainda não há conversas. Encontre alguém para conversar ou crie uma sala.",
   nothingFound: "Nenhum usuário ou sala encontrado. Tente o nome exato.",

@@ -236,6 +236,7 @@ export default {
   newRoomTopic: "简介",
   newRoomTopicHint: "介绍聊天室的用途，之后可以修改。",
   noArchived: "没有已归档的聊天室。可在聊天室详情中归档。",
+  noMatchingRooms: "没有符合此筛选条件的会话。",
   noRooms: "暂无会话。在本网站联系他人后，会话将显示在这里。",
   noRoomsHint: "暂无会话。找人聊聊，或创建一个聊天室。",
   nothingFound: "未找到用户或聊天室。请尝试输入准确的名称。",
