@@ -42,6 +42,7 @@ const ui = await build({
   plugins: [
     { name: "client", setup: useServedClient },
     { name: "chunks", setup: keepFirstLoadTogether },
+    { name: "styles", setup: minifyStyles },
   ],
 });
 
@@ -87,6 +88,24 @@ function keepFirstLoadTogether(b) {
     const contents = `import "./${main}";` + exports.map((names) => `export ${names} from "./${path}";`).join("");
     return { contents, resolveDir: process.cwd() };
   });
+}
+
+/**
+ * To esbuild, the styles of the elements are strings, which it leaves alone.
+ * minifyStyles removes their comments and the spaces beside their punctuation.
+ * It keeps quoted texts, and a space after "}", which may end a placeholder.
+ */
+function minifyStyles(b) {
+  const minify = (styles) =>
+    styles
+      .replace(/\/\*.*?\*\//gs, "")
+      .replace(/("[^"]*")|\s*([{;,])\s*|(:)\s+|\s+(\})/g, "$1$2$3$4")
+      .replace(/\n\s*/g, " ");
+
+  b.onLoad({ namespace: "file", filter: /\.ts$/ }, ({ path }) => ({
+    contents: readFileSync(path, "utf8").replace(/(?<=\bcss`)[^`]*/g, minify),
+    loader: "ts",
+  }));
 }
 
 /** listFirstLoad returns the main module and the chunks that it needs. */
