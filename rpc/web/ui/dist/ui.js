@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-QTMKTMMM.js";
-export * from "./ui/index-JEHB5SW2.js";
+import "./ui/chunk-YCVWLS4O.js";
+export * from "./ui/index-XSSNW5NM.js";

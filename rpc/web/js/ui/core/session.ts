@@ -144,14 +144,12 @@ class Session {
   /** Whether users create and join public rooms. */
   publicRooms = false;
 
-  /** Whether the application authenticates the users. */
-  hasHostAccounts = false;
-
   #configuration: Configuration = {};
   #listeners = new Set<() => void>();
   #isStarted = false;
   #isPlanned = false;
   #isLate = false;
+  #hasHostAccounts = false;
   #closed = new AbortController(); // ends the work of the last #connect
   #token = ""; // of the stored login that this tab uses
   #tabs?: BroadcastChannel;
@@ -178,7 +176,7 @@ class Session {
 
   /** Whether a form to log in is the way to an open session. */
   get needsLogin(): boolean {
-    return this.state === "loggedOut" && this.#usesLogins && !this.#token && !!this.settings && !this.hasHostAccounts;
+    return this.state === "loggedOut" && this.#usesLogins && !this.#token && !!this.settings && !this.#hasHostAccounts;
   }
 
   /** Whether the start takes unusually long. The session keeps trying. */
@@ -461,7 +459,7 @@ class Session {
       } catch (err) {
         if (reason(err) === "UNAUTHENTICATED") {
           if (!this.settings) await this.#loadSettings();
-          if (this.#usesLogins && this.settings && !this.hasHostAccounts) return "";
+          if (this.#usesLogins && this.settings && !this.#hasHostAccounts) return "";
         }
         if (!retryable(err)) throw err;
         await sleep(1000);
@@ -627,7 +625,7 @@ class Session {
     this.limits = response;
     this.usersStartConversations = response.usersStartConversations;
     this.publicRooms = response.publicRooms;
-    this.hasHostAccounts = response.hostAccounts;
+    this.#hasHostAccounts = response.hostAccounts;
     this.notify();
 
     // The login is from another program that has had the same address.

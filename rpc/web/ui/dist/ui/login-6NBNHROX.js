@@ -1,24 +1,4 @@
-import{$ as d,Ia as h,Na as b,Pa as f,c as g,d as a,e as u,h as m,q as n,w as e}from"./chunk-QTMKTMMM.js";var p=class extends h{static properties={isNew:{state:!0},isBusy:{state:!0},error:{state:!0}};static styles=g`
-    chat-login { display: grid; flex: 1; padding: 16px; overflow-y: auto; background: var(--side); }
-    chat-login form {
-      display: grid; grid-template-columns: minmax(0, 1fr); gap: 14px; width: min(380px, 100%); margin: auto;
-      padding: 28px; border: 1px solid var(--line); border-radius: calc(var(--radius) * 2); background: var(--paper);
-    }
-    chat-login .logo {
-      justify-self: center; padding: 11px; border-radius: calc(var(--radius) * 1.7);
-      background: var(--tint); color: var(--accent);
-    }
-    chat-login .logo svg { width: 26px; height: 26px; }
-    chat-login h2 { font-size: 1.35em; text-align: center; }
-    chat-login label { display: grid; gap: 4px; font-weight: 500; }
-    chat-login :is(small, .other) { color: var(--soft); font-weight: 400; }
-    chat-login .error:empty { display: none; }
-    chat-login :is(.button, .other) { text-align: center; }
-    chat-login .button { padding-block: 9px; }
-    chat-login .button[aria-disabled="true"] { opacity: 0.6; cursor: progress; }
-    chat-login button.other { color: var(--accent); font-weight: 550; }
-    chat-login button.other:hover { text-decoration: underline; }
-  `;firstUpdated(){document.activeElement===document.body&&window===top&&this.querySelector("input").focus({preventScroll:!0})}render(){let{registrationClosed:o,guestsAllowed:r}=n.settings??{},t=this.isNew&&!o,s=e(t?"createAccount":"logIn"),c=()=>{this.isNew=!t,this.error=""};return a`<form part="login" @submit=${i=>this.#t(i,!!t)}>
+import{Ja as h,Oa as b,Qa as f,aa as d,c as g,d as a,e as u,h as m,q as n,w as e}from"./chunk-YCVWLS4O.js";var p=class extends h{static properties={isNew:{state:!0},isBusy:{state:!0},error:{state:!0}};static styles=g` chat-login{display:grid;flex:1;padding:16px;overflow-y:auto;background:var(--side);} chat-login form{display:grid;grid-template-columns:minmax(0,1fr);gap:14px;width:min(380px,100%);margin:auto;padding:28px;border:1px solid var(--line);border-radius:calc(var(--radius) * 2);background:var(--paper);} chat-login .logo{justify-self:center;padding:11px;border-radius:calc(var(--radius) * 1.7);background:var(--tint);color:var(--accent);} chat-login .logo svg{width:26px;height:26px;} chat-login h2{font-size:1.35em;text-align:center;} chat-login label{display:grid;gap:4px;font-weight:500;} chat-login :is(small,.other){color:var(--soft);font-weight:400;} chat-login .error:empty{display:none;} chat-login :is(.button,.other){text-align:center;} chat-login .button{padding-block:9px;} chat-login .button[aria-disabled="true"]{opacity:0.6;cursor:progress;} chat-login button.other{color:var(--accent);font-weight:550;} chat-login button.other:hover{text-decoration:underline;} `;firstUpdated(){document.activeElement===document.body&&window===top&&this.querySelector("input").focus({preventScroll:!0})}render(){let{registrationClosed:o,guestsAllowed:r}=n.settings??{},t=this.isNew&&!o,s=e(t?"createAccount":"logIn"),c=()=>{this.isNew=!t,this.error=""};return a`<form part="login" @submit=${i=>this.#t(i,!!t)}>
       <slot name="login"><span class="logo">${m("thread")}</span></slot>
       <h2>${s}</h2>
       <label>${e("loginName")}

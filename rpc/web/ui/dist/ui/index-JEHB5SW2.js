@@ -1,1 +1,0 @@
-import{$a as h,_a as g,ab as i,bb as j,cb as k,db as l,q as a,r as b,s as c,u as d,w as e,xa as f}from"./chunk-QTMKTMMM.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
