@@ -151,7 +151,7 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 // can arrive late too, for example from a node that was frozen, and would bring
 // back the members that a newer call has removed. So the times in the IDs order
 // two calls if one of them has RemoveOthers. Other calls only add members, which
-// works in any order.
+// works in any order, and the last one to arrive sets the details.
 //
 // A command that has arrived within lateAfter is concurrent with the newer one,
 // and may win. A later command gets an error instead of being ignored, because
