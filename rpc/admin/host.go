@@ -23,8 +23,9 @@ type User struct {
 	DisplayName, AvatarURI string
 
 	// Data is custom data of up to 4,096 bytes, such as {"verified":true}. The
-	// user cannot change it, and everybody who sees the user can read it. An
-	// empty Data keeps the present data, unless ClearData is set.
+	// user cannot change it. Those who share a room with the user can read it,
+	// unless that room hides its audience from them. An empty Data keeps the
+	// present data, unless ClearData is set.
 	Data      string
 	ClearData bool
 }

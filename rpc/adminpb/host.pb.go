@@ -91,8 +91,9 @@ type EnsureUserRequest struct {
 	// and the user cannot change it. A request with only a display_name removes
 	// the avatar that the application has supplied.
 	AvatarUri string `protobuf:"bytes,4,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
-	// Custom data, at most 4,096 bytes, which the user cannot change. Everybody
-	// who sees the user can read it. If it is not set, the account keeps its data.
+	// Custom data, at most 4,096 bytes, which the user cannot change. Those who
+	// share a room with the user can read it, unless that room hides its audience
+	// from them. If it is not set, the account keeps its data.
 	Data          *string `protobuf:"bytes,5,opt,name=data,proto3,oneof" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

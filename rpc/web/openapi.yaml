@@ -3468,8 +3468,9 @@ definitions:
       data:
         type: string
         description: |-
-          Custom data, at most 4,096 bytes, which the user cannot change. Everybody
-          who sees the user can read it. If it is not set, the account keeps its data.
+          Custom data, at most 4,096 bytes, which the user cannot change. Those who
+          share a room with the user can read it, unless that room hides its audience
+          from them. If it is not set, the account keeps its data.
   EnsureUserResponse:
     type: object
   ExportAccountRequest:

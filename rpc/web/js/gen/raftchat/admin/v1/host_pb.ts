@@ -52,8 +52,9 @@ export type EnsureUserRequest = Message<"raftchat.admin.v1.EnsureUserRequest"> &
   avatarUri: string;
 
   /**
-   * Custom data, at most 4,096 bytes, which the user cannot change. Everybody
-   * who sees the user can read it. If it is not set, the account keeps its data.
+   * Custom data, at most 4,096 bytes, which the user cannot change. Those who
+   * share a room with the user can read it, unless that room hides its audience
+   * from them. If it is not set, the account keeps its data.
    *
    * @generated from field: optional string data = 5;
    */
