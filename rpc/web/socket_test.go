@@ -269,7 +269,14 @@ func blockingHost(t *testing.T, o testOptions) (h *testHost, unblock func()) {
 // or a panic, and before the node closes the socket.
 func TestSocket_Calls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		panics := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		statusMayEnd := make(chan struct{})
+		intercept := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+			if _, ok := req.(*chatpb.GetStatusRequest); ok { // a draining node does not end this call
+				select {
+				case <-statusMayEnd:
+				case <-ctx.Done():
+				}
+			}
 			if _, ok := req.(*chatpb.GetSettingsRequest); ok {
 				panic("a bug of the application")
 			}
@@ -278,7 +285,7 @@ func TestSocket_Calls(t *testing.T) {
 			}
 			return next(ctx, req)
 		}
-		h, unblock := blockingHost(t, testOptions{web: chat.WebOptions{UnaryInterceptor: panics, Admin: true}})
+		h, unblock := blockingHost(t, testOptions{web: chat.WebOptions{UnaryInterceptor: intercept, Admin: true}})
 		s := h.openSocket()
 
 		s.checkCall(withToken("slow2"), "OK")
@@ -310,6 +317,7 @@ func TestSocket_Calls(t *testing.T) {
 		s.checkCall(nil, "DRAINING")
 
 		unblock()
+		close(statusMayEnd)
 		for range ids[1:] {
 			if r := s.receive(); r.GetResponse() == nil {
 				t.Fatalf("got %v, want the response of an accepted call", r)
