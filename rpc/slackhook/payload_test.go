@@ -10,31 +10,6 @@ import (
 	"github.com/alecthomas/assert/v2"
 )
 
-var mrkdwnCases = []struct{ mrkdwn, want string }{
-	{"*bold* _italic_ ~gone~ **bold**", "**bold** _italic_ ~~gone~~ **bold**"},
-	{"*a* *b*, *c ~d~*", "**a** **b**, **c ~~d~~**"},
-	{"2*3*4, 2 * 3 * 4, ~/a and ~/b", "2*3*4, 2 * 3 * 4, ~/a and ~/b"},
-	{"`*a* :fire: &lt;`", "`*a* :fire: <`"},
-	{"log: ```make *all*\nfailed``` end", "log: \n```\nmake *all*\nfailed\n```\n end"},
-	{"log:\n```\nmake\n```\nend", "log:\n```\nmake\n```\nend"},
-	{"*<https://a.example/?x=1&amp;y=(2)|build #7>*", "**[build #7](https://a.example/?x=1&y=%282%29)**"},
-	{"<https://a.example|a] b> <https://a.example|[a] b>", "[a) b](https://a.example) [[a] b](https://a.example)"},
-	{"<https://a.example> https://a.example/*a*/:fire:", "https://a.example https://a.example/*a*/:fire:"},
-	{"<javascript:alert(1)|x> <nil>", "<javascript:alert(1)|x> <nil>"},
-	{"<!channel> <!here|@here> <@U1> <@U1|ada> <#C1|ops>", "@channel @here @U1 @ada #ops"},
-	{"<!subteam^S1|@sre> <!date^1^{date}|Jan 1>", "@sre Jan 1"},
-	{":fire::fire: :nothing: 10:100:1 de:ab:cd", "🔥🔥 :nothing: 10:100:1 de:ab:cd"},
-	{"&gt; a &amp;lt; &lt;!channel&gt;", "> a &lt; <!channel>"},
-}
-
-func TestConvertMrkdwn(t *testing.T) {
-	for _, tt := range mrkdwnCases {
-		if got := convertMrkdwn(tt.mrkdwn); got != tt.want {
-			t.Errorf("%q: got %q, want %q", tt.mrkdwn, got, tt.want)
-		}
-	}
-}
-
 var payloadCases = []struct{ name, body, want string }{
 	{"text", ` {"text": "a=b&c *d*", "channel": "#other", "new": [1]}`, "a=b&c **d**"},
 	{"form", "a=b&payload=" + url.QueryEscape(`{"text": "a & b"}`), "a & b"},
@@ -64,6 +39,15 @@ var payloadCases = []struct{ name, body, want string }{
 			"elements": [{"type": "broadcast", "range": "here"}, {"type": "text", "text": " "}, {"type": "emoji", "name": "fire"}]}]}]}]}`,
 		"- @here 🔥",
 	},
+	{
+		"styles of rich text",
+		`{"blocks": [{"type": "rich_text", "elements": [{"type": "rich_text_quote", "elements": [
+			{"type": "text", "text": "a < b ", "style": {"bold": true}}, {"type": "link", "url": "https://a.example", "text": "c"}]},
+			{"type": "rich_text_list", "style": "ordered", "elements": [{"elements": [{"type": "channel", "channel_id": "C1"}]}]},
+			{"type": "rich_text_preformatted", "elements": [{"type": "text", "text": "*d*"}]}]}]}`,
+		"> **a < b** [c](https://a.example)\n1. #C1\n```\n*d*\n```",
+	},
+	{"table", `{"blocks": [{"type": "table", "rows": [[{"type": "raw_text", "text": "a"}, {"type": "raw_text", "text": "b"}]]}]}`, "a | b"},
 	{"unknown block", `{"text": "instead", "blocks": [{"type": "hologram"}]}`, "instead"},
 	{"deep blocks", `{"text": "a", "blocks": [` + strings.Repeat(`{"text":`, 5000) + `"b"` + strings.Repeat("}", 5000) + "]}", "a"},
 }
@@ -78,7 +62,7 @@ func TestConvertPayload(t *testing.T) {
 
 func TestCut(t *testing.T) {
 	for _, start := range []string{"", "a", "ab"} {
-		got := cut(codeBlock(start + strings.Repeat("€", maxTextBytes)))
+		got := cut("```\n" + start + strings.Repeat("€", maxTextBytes) + "\n```")
 		if len(got) > maxTextBytes || !utf8.ValidString(got) || !strings.Contains(got, "€\n```\n\n…") {
 			t.Errorf("got %d bytes that end with %q, want whole characters and closed code", len(got), got[len(got)-60:])
 		}
@@ -90,12 +74,10 @@ func FuzzConvertPayload(f *testing.F) {
 	for _, tt := range payloadCases {
 		f.Add(tt.body)
 	}
-	for _, tt := range mrkdwnCases {
-		f.Add(tt.mrkdwn)
-	}
+	f.Add("&gt; *a* _b_ `c` ```d``` <https://a.example|e> <@U1> :fire:\n# f")
 
 	f.Fuzz(func(t *testing.T, input string) {
-		asText, err := json.Marshal(object{"text": input})
+		asText, err := json.Marshal(map[string]string{"text": input})
 		assert.NoError(t, err)
 		for _, body := range [][]byte{[]byte(input), asText} {
 			got, err := convertPayload(body)

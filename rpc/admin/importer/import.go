@@ -96,7 +96,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	}
 	defer func() { _ = f.Close() }() // only read
 
-	read, total, err := newReader(f)
+	read, total, err := newReader(f, newLabelFinder(ctx, cluster, o.Users))
 	if err != nil {
 		return Summary{}, err
 	}

@@ -216,7 +216,7 @@ func TestImport_Slack(t *testing.T) {
 				`empty a "x/team/1996-03-01.json" line 5; empty the "x/channels.json" line 3; `+
 				`error no "lost" line 1; error the "x/old/1996-03-01.json" line 1`)
 		expectHistory(t, cluster, client.ToKey("slack:C2"), "ada: secret")
-		room := expectHistory(t, cluster, client.ToKey("slack:G1"), "ada: @ben <3 this (https://a.example) 🎉 👍2|b1: passed (pinned)")
+		room := expectHistory(t, cluster, client.ToKey("slack:G1"), "ada: @benjamin <3 [this](https://a.example) 🎉 👍2|b1: passed (pinned)")
 		expectHistory(t, cluster, client.ToThread(room, 1), "benjamin: in the thread")
 	})
 }

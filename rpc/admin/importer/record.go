@@ -91,7 +91,7 @@ type reader func(yield func(record) error) error
 
 // newReader recognizes the format of a file. total is the value that
 // record.done has at the end.
-func newReader(f *os.File) (read reader, total int64, err error) {
+func newReader(f *os.File, findLabels labelFinder) (read reader, total int64, err error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, 0, err
@@ -106,7 +106,7 @@ func newReader(f *os.File) (read reader, total int64, err error) {
 	}
 
 	if bytes.Equal(magic, []byte("PK")) {
-		export, err := openSlack(f, info.Size())
+		export, err := openSlack(f, info.Size(), findLabels)
 		if err != nil {
 			return nil, 0, err
 		}

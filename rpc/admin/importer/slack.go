@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"example.com/chat/rpc/internal/slack"
 )
 
 // A small ZIP archive can expand to any size, so everything in it has a limit.
@@ -39,6 +41,8 @@ type slackExport struct {
 	names       map[string]string      // of users and channels, by their IDs
 	nameCounts  map[string]int         // of users, by their names in lower case
 	deactivated map[string]bool        // by the IDs of users
+	findLabels  labelFinder
+	labels      map[string]mentionLabel // by the names of users
 }
 
 // slackChannel is an element of channels.json or of a similar list.
@@ -57,7 +61,7 @@ type slackChannel struct {
 // conversations of groups, and of direct conversations.
 var channelLists = []string{"channels.json", "groups.json", "mpims.json", "dms.json"}
 
-func openSlack(r io.ReaderAt, size int64) (*slackExport, error) {
+func openSlack(r io.ReaderAt, size int64, findLabels labelFinder) (*slackExport, error) {
 	archive, err := zip.NewReader(r, size)
 	if err != nil {
 		return nil, fmt.Errorf("the ZIP archive is corrupt or truncated (%w); download it again", err)
@@ -78,6 +82,7 @@ func openSlack(r io.ReaderAt, size int64) (*slackExport, error) {
 		lists:       map[string]*zip.File{},
 		days:        map[string][]*zip.File{},
 		names:       map[string]string{},
+		findLabels:  findLabels,
 		nameCounts:  map[string]int{},
 		deactivated: map[string]bool{},
 	}
@@ -197,6 +202,7 @@ func (e *slackExport) readUsers(yield func(record) error) error {
 		return err
 	}
 
+	displayNames := map[string]string{}
 	for i, r := range users {
 		// Users of connected workspaces can have the same name. With one
 		// account, each would read the rooms of the other.
@@ -206,11 +212,16 @@ func (e *slackExport) readUsers(yield func(record) error) error {
 			r.kind = cleaned
 			e.names[ids[i]] = r.user
 		}
+		displayNames[r.user] = r.displayName
 		if err := yield(r); err != nil {
 			return err
 		}
 	}
-	return nil
+
+	if len(users) > 0 {
+		e.labels, err = e.findLabels(displayNames)
+	}
+	return err
 }
 
 // name returns the name of a user or a channel, or the ID if the export does
@@ -221,6 +232,9 @@ func (e *slackExport) name(id string) string {
 	}
 	return e.unusedName(id)
 }
+
+// listedName is like name, but returns "" if the export does not list the ID.
+func (e *slackExport) listedName(id string) string { return e.names[id] }
 
 // unusedName extends a name until no user of the export has chosen it.
 func (e *slackExport) unusedName(name string) string {
@@ -234,7 +248,8 @@ func (e *slackExport) unusedName(name string) string {
 // creator is the first member, and thus the owner of a room with a name.
 func (e *slackExport) describeRoom(list string, c *slackChannel, at place) record {
 	const maxNameBytes = 64 // Slack allows 80 characters
-	r := record{place: at, topic: cmp.Or(c.Topic.Value, c.Purpose.Value)}
+	converter := slack.Converter{User: e.listedName, Channel: e.listedName}
+	r := record{place: at, topic: converter.Unformatted(cmp.Or(c.Topic.Value, c.Purpose.Value))}
 	for _, id := range c.Members {
 		if e.deactivated[id] && list != "dms.json" {
 			continue // Slack still lists the user, who can no longer read the channel

@@ -13,22 +13,25 @@ import (
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/shortcode"
+	"example.com/chat/rpc/internal/slack"
 )
 
 // slackMessage is an element of the file of a day.
 type slackMessage struct {
-	TS, Subtype, Text string
-	ThreadTS          string `json:"thread_ts"`
-	User, Username    string
-	BotID             string   `json:"bot_id"`
-	PinnedTo          []string `json:"pinned_to"`
-	Edited            struct{ TS string }
-	Comment           struct{ User string }
-	Files             []slackFile
-	File              slackFile // before 2018
-	Blocks            json.RawMessage
-	Attachments       []struct{ Fallback, Title, Text string }
-	Reactions         []struct {
+	TS, Subtype    string
+	ThreadTS       string `json:"thread_ts"`
+	User, Username string
+	BotID          string   `json:"bot_id"`
+	PinnedTo       []string `json:"pinned_to"`
+	Edited         struct{ TS string }
+	Comment        struct{ User string }
+	Files          []slackFile
+	File           slackFile // before 2018
+	Text           string
+	Mrkdwn         any
+	Blocks         []any
+	Attachments    []any
+	Reactions      []struct {
 		Name  string
 		Users []string
 	}
@@ -81,16 +84,12 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 		m.UpdateTime = timestamppb.New(later)
 	}
 
-	if s.Text == "" && len(s.Attachments) > 0 {
-		var cards []string
-		for _, a := range s.Attachments {
-			cards = append(cards, cmp.Or(a.Fallback, strings.TrimSpace(a.Title+"\n"+a.Text)))
-		}
-		s.Text = strings.TrimSpace(strings.Join(cards, "\n"))
-		rec.note = "a card without a text is imported as the text of its parts"
+	var hasCard bool
+	m.Text, m.Mentions, hasCard = e.convertContent(&s)
+	if hasCard {
+		rec.note = "a card is imported as its texts and links, without its layout and controls"
 		rec.kind = cleaned
 	}
-	m.Text, m.Mentions = e.convertText(s.Text)
 
 	for _, f := range append(s.Files, s.File) {
 		switch {
@@ -112,12 +111,59 @@ func (e *slackExport) convertMessage(text []byte) (rec record) {
 		m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: key, Users: r.Users})
 	}
 
-	hasBlocks := len(s.Blocks) > len("null")
-	if hasBlocks && m.Text == "" && len(m.Attachments) == 0 {
-		return record{note: "the message has only blocks, which are not imported; add a text to it", kind: rejected}
+	if hasCard && m.Text == "" && len(m.Attachments) == 0 {
+		return record{note: "the message has only a card without texts or links; add a text to it", kind: rejected}
 	}
 	rec.message = m
 	return rec
+}
+
+// convertContent returns the Markdown of a message and the mentioned users. A
+// card is an attachment, or a block that is more than formatted text.
+func (e *slackExport) convertContent(s *slackMessage) (text string, mentions []string, hasCard bool) {
+	if s.Text != "" { // otherwise, a preview is all that the message has
+		s.Attachments = slices.DeleteFunc(s.Attachments, isLinkPreview)
+	}
+	hasLayout := slices.ContainsFunc(s.Blocks, isLayoutBlock)
+	if s.Text != "" && s.BotID == "" && !hasLayout {
+		s.Blocks = nil // the text has all that the user has typed
+	}
+
+	owners := map[string]string{} // the user for each label in this message
+	mention := func(id string) string {
+		user := e.name(id)
+		if len(mentions) < maxMentions && !slices.Contains(mentions, user) {
+			mentions = append(mentions, user)
+		}
+
+		label := e.labels[user] // empty if the export does not list the user
+		if other := owners[label.usual]; other != "" && other != user {
+			return label.distinct
+		}
+		owners[label.usual] = user
+		return label.usual
+	}
+
+	text = slack.Converter{User: mention, Channel: e.listedName}.Message(slack.Object{
+		"text":        s.Text,
+		"mrkdwn":      s.Mrkdwn,
+		"blocks":      s.Blocks,
+		"attachments": s.Attachments,
+	})
+	return text, mentions, hasLayout || len(s.Attachments) > 0
+}
+
+// isLinkPreview reports whether Slack has added an attachment for a link. A
+// forwarded message also has an address, but the text has no link to it.
+func isLinkPreview(attachment any) bool {
+	a, _ := attachment.(map[string]any)
+	isForLink := a["from_url"] != nil || a["original_url"] != nil || a["is_app_unfurl"] == true
+	return isForLink && a["is_share"] != true
+}
+
+func isLayoutBlock(block any) bool {
+	b, _ := block.(map[string]any)
+	return b["type"] != "rich_text"
 }
 
 // parseSlackTime parses seconds since 1970, such as "1456826400.000002". It
@@ -128,44 +174,4 @@ func parseSlackTime(ts string) time.Time {
 		return time.Time{}
 	}
 	return time.Unix(0, 0).Add(d)
-}
-
-var (
-	// slackMarkup matches code, a reference in angle brackets, and an emoji.
-	slackMarkup  = regexp.MustCompile("`[^`<]+`|<[^<>]+>|:[a-z0-9_+-]+:(:skin-tone-[2-6]:)?")
-	slackEscapes = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
-)
-
-// convertText replaces the markup for users, channels, links and emoji, and
-// returns the mentioned users. See
-// https://api.slack.com/reference/surfaces/formatting.
-func (e *slackExport) convertText(text string) (plain string, mentions []string) {
-	text = slackMarkup.ReplaceAllStringFunc(text, func(markup string) string {
-		switch markup[0] {
-		case '`':
-			return markup
-		case ':':
-			name, _, _ := strings.Cut(markup, ":skin-tone-")
-			return shortcode.Emoji(name)
-		}
-
-		target, label, _ := strings.Cut(markup[1:len(markup)-1], "|")
-		switch {
-		case strings.HasPrefix(target, "@"):
-			user := e.name(target[1:])
-			if len(mentions) < maxMentions && !slices.Contains(mentions, user) {
-				mentions = append(mentions, user)
-			}
-			return "@" + user
-		case strings.HasPrefix(target, "#"):
-			return "#" + cmp.Or(label, e.name(target[1:]))
-		case strings.HasPrefix(target, "!"):
-			return cmp.Or(label, "@"+target[1:])
-		case strings.HasSuffix(target, label):
-			return target
-		default:
-			return label + " (" + target + ")"
-		}
-	})
-	return slackEscapes.Replace(text), mentions
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import slackCases from "../../../internal/slack/testdata/mrkdwn.json" with { type: "json" };
 import { completeMarkdown } from "../ui/message/growing.ts";
 import { parse } from "../ui/message/syntax.ts";
 
@@ -203,3 +204,11 @@ const beginnings = [
 for (const [text, want] of beginnings) {
   test(`growing Markdown: ${JSON.stringify(text)}`, () => assert.equal(outline(completeMarkdown(text)), want));
 }
+
+test("a text of Slack reads as it did there", () => {
+  const withoutEscapes = (text) => text.replace(/[\u2060\u200a]/g, "");
+  assert.deepEqual(
+    slackCases.map(({ markdown }) => withoutEscapes(outline(markdown))),
+    slackCases.map(({ page }) => page),
+  );
+});
