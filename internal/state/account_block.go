@@ -8,9 +8,11 @@ import (
 )
 
 // blockAccount blocks an account for the actor, or ends the block.
-func (t *tx) blockAccount(c *BlockAccount) *Result {
+func (t *tx) blockAccount(c *BlockAccount) *Result { return t.setBlock(t.accountID(c.Name), c.Remove) }
+
+// setBlock is blockAccount for the ID of an account, which may be 0.
+func (t *tx) setBlock(other uint64, remove bool) *Result {
 	a := t.activeAccount(t.account)
-	other := t.accountID(c.Name)
 	k := blockedKey(t.account, other)
 	switch {
 	case a == nil:
@@ -19,12 +21,12 @@ func (t *tx) blockAccount(c *BlockAccount) *Result {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	case other == t.account:
 		return invalid("you cannot block yourself; name another user")
-	case t.has(k) != c.Remove:
+	case t.has(k) != remove:
 		return &Result{Account: t.account} // no change
 	}
 
 	switch {
-	case c.Remove:
+	case remove:
 		t.remove(k)
 		a.Blocks--
 	case a.Blocks < MaxBlocked:
@@ -42,7 +44,7 @@ func (t *tx) blockAccount(c *BlockAccount) *Result {
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Blocks{Blocks: true}}
 	e := Event{Kind: BlocksChanged, Account: t.account}
 	p := t.recordAccountChange(change, cursor.At(profile.BlocksIndex, profile.BlocksNumber), e)
-	if !c.Remove {
+	if !remove {
 		t.addEffect()
 	}
 

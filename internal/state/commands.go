@@ -141,6 +141,7 @@ type commandKind struct {
 	noSession bool // the command needs no session
 	admin     bool // the actor must be an operator, or the zero Actor
 	hostOnly  bool // the actor must be the zero Actor, and not even an operator
+	hostToo   bool // the actor may also be the zero Actor
 	retry     retryRule
 	compares  bool // the command compares states, and does not count as a change
 
@@ -262,8 +263,8 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).postMessage, commandKind{hostOnly: true, addsData: true}),
 	newKind((*tx).updatePost, commandKind{hostOnly: true, addsData: true}),
 	newKind((*tx).appendPost, commandKind{hostOnly: true, addsData: true}),
-	newKind((*tx).reserveFile, commandKind{addsData: true}),
-	newKind((*tx).confirmFile, commandKind{}),
+	newKind((*tx).reserveFile, commandKind{hostToo: true, addsData: true}),
+	newKind((*tx).confirmFile, commandKind{hostToo: true}),
 	newKind((*tx).abandonFiles, commandKind{noSession: true}),
 	newKind((*tx).queueOrphanFiles, commandKind{noSession: true}),
 	newKind((*tx).forgetFiles, commandKind{noSession: true}),

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"strings"
 
@@ -43,10 +44,14 @@ func ValidFileID(id string) bool {
 	return len(id) == fileIDSize && strings.Trim(id, fileIDAlphabet) == ""
 }
 
+// uploader returns the account whose upload a command begins or ends. Without an
+// actor, the application uploads a file for an import; see adoptFiles.
+func (t *tx) uploader() uint64 { return cmp.Or(t.account, Host) }
+
 // reserveFile begins an upload of the actor.
 func (t *tx) reserveFile(c *ReserveFile) *Result {
 	switch f := t.file(c.Id); {
-	case f.GetStatus() == fileReserved && f.Account == t.account: // a retry
+	case f.GetStatus() == fileReserved && f.Account == t.uploader(): // a retry
 		return &Result{}
 	case f != nil:
 		return invalid("the file ID is in use; upload the file again")
@@ -60,7 +65,7 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 
 	f := &fsmpb.File{
 		Status:    fileReserved,
-		Account:   t.account,
+		Account:   t.uploader(),
 		Requester: t.requester,
 		TimeMs:    t.batch.meta.TimeMs,
 		Name:      c.Name,
@@ -83,7 +88,7 @@ func (t *tx) confirmFile(c *ConfirmFile) *Result {
 		return malformed("sha256 is no SHA-256 hash")
 	case len(c.MediaType) > MaxDisplayName:
 		return tooLong("media_type", MaxDisplayName)
-	case !isCharged(f) || f.Account != t.account:
+	case !isCharged(f) || f.Account != t.uploader():
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_FILE)
 	case f.Status == fileReserved:
 		f.Status = fileUnused

@@ -25,11 +25,11 @@ func (t *tx) checkFileLimits(f *fsmpb.File) *Result {
 	_, today := t.uploadsToday(t.payer())
 
 	switch {
-	case a == nil:
+	case a == nil && f.Account != Host:
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	case f.SizeBytes > uint64(s.GetMaxFileBytes()):
 		return newRejection(fsmpb.Reason_REASON_FILE_TOO_LARGE)
-	case quota == 0:
+	case quota == 0, f.Account == Host:
 		return nil
 	case (u.Bytes+size)/grants > quota || u.Files >= MaxFiles*t.quotaYears(a):
 		return newRejection(fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED)

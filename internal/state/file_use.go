@@ -82,7 +82,7 @@ func (t *tx) trackFiles() *Result {
 		case keyProfile:
 			rejection = t.replaceFiles(before, after, fileUse{status: fileAccountAvatar, account: id})
 		case keyDetails:
-			rejection = t.replaceFiles(before, after, fileUse{status: fileRoomAvatar, account: t.account, room: id})
+			rejection = t.replaceFiles(before, after, fileUse{status: fileRoomAvatar, account: t.uploader(), room: id})
 		case keyReport:
 			t.countReports(decodeAs[fsmpb.Report](&t.reader, c.key, c.value).Reporter, after, 1)
 			t.countReports(decodeAs[fsmpb.Report](&t.reader, c.key, earlier).Reporter, before, -1)

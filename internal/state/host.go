@@ -15,7 +15,8 @@ import (
 // checked that they come from the application.
 
 // Host stands for the application where a View needs the account that reads
-// messages. It can read every room, and is never stored.
+// messages. It can read every room. It is stored only as the uploader of the
+// files for an import.
 const Host = math.MaxUint64
 
 // ensureRoom creates or updates the room with a key, and adds or replaces its
@@ -197,7 +198,7 @@ func (t *tx) ensureMember(room uint64, rec *fsmpb.Room, account, unread uint64) 
 	if !t.mayJoin(account, rec) {
 		return tooManyLargeRooms(t.accountName(account))
 	}
-	t.addMemberAt(room, rec, account, former, rec.LastSeq-min(unread, rec.LastSeq))
+	t.addMemberAt(room, rec, account, former, rec.LastSeq-min(unread, rec.LastSeq), true)
 	return nil
 }
 

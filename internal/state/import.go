@@ -10,13 +10,17 @@ import (
 
 // Parts of an [ImportMessages] command and of its result.
 type (
-	ImportedMessage  = fsmpb.ImportMessages_Message
-	ImportedReaction = fsmpb.ImportMessages_Reaction
-	ImportedUser     = fsmpb.ImportMessages_User
-	ImportOutcome    = fsmpb.ImportOutcome
+	ImportedMessage    = fsmpb.ImportMessages_Message
+	ImportedReaction   = fsmpb.ImportMessages_Reaction
+	ImportedUser       = fsmpb.ImportMessages_User
+	ImportedAccount    = fsmpb.ImportMessages_Account
+	ImportedDetails    = fsmpb.ImportMessages_Details
+	ImportedMembership = fsmpb.ImportMessages_Membership
+	ImportOutcome      = fsmpb.ImportOutcome
 )
 
-// The outcomes of an imported message. The first four mean that it was added.
+// The outcomes of an imported message, membership or account. The first four
+// mean that it was added.
 const (
 	ImportAdded         = fsmpb.ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED
 	ImportWithoutReply  = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY
@@ -27,6 +31,8 @@ const (
 	ImportFromFuture    = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
 	ImportLive          = fsmpb.ImportOutcome_IMPORT_OUTCOME_LIVE
 	ImportRoomDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED
+	ImportUserDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_USER_DELETED
+	ImportNotInRoom     = fsmpb.ImportOutcome_IMPORT_OUTCOME_NOT_IN_ROOM
 )
 
 // ImportCost returns the work to import a message, in the unit of [Cost].
@@ -37,6 +43,12 @@ func ImportCost(m *ImportedMessage) int {
 	}
 	return cost
 }
+
+// MembershipCost is [ImportCost] for a membership.
+func MembershipCost(m *ImportedMembership) int { return MaxImportCost/MaxNamedMembers + len(m.Hidden) }
+
+// AccountCost is [ImportCost] for an account.
+func AccountCost(a *ImportedAccount) int { return MaxImportCost/MaxNamedMembers + len(a.Blocked) }
 
 // importer carries out one ImportMessages.
 type importer struct {
@@ -49,14 +61,18 @@ type importer struct {
 	rejection *Result // of the first file that a message may not use
 }
 
-// importMessages adds old messages to a room. Subscribers receive one
-// RoomChanged for all of them, and sinks receive nothing.
+// importMessages adds old messages and memberships to a room, or else accounts to
+// the cluster. Subscribers receive one RoomChanged for all messages, and sinks
+// receive nothing.
 func (t *tx) importMessages(c *ImportMessages) *Result {
 	if r := checkImport(c); r != nil {
 		return r
 	}
 
 	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users))}
+	if len(c.Accounts) > 0 {
+		return im.importAccounts()
+	}
 	if r := im.openRoom(); r != nil {
 		return r
 	}
@@ -64,19 +80,28 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 	im.position = t.nextPosition() // that of the RoomChanged
 	filter := &t.batch.state.importFilter
 	filter.beginImport(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
-	im.loadPlaces(c.Messages, filter)
+	im.loadPlaces(c, filter)
 
 	r := &Result{Room: im.room.id}
 	for _, m := range c.Messages {
 		r.ImportOutcomes = append(r.ImportOutcomes, im.addMessage(m))
 	}
-	im.finish()
+	im.writeMessages()
+
+	for _, m := range c.Memberships {
+		r.ImportOutcomes = append(r.ImportOutcomes, im.addMembership(m))
+	}
+	if slices.Contains(r.ImportOutcomes[len(c.Messages):], ImportAdded) { // clients must read their markers
+		im.recordImport(im.room.id, im.room.rec)
+	}
+
+	im.hideEventsFromSinks()
 	return cmp.Or(im.rejection, r)
 }
 
 // rejectImport returns the result for a room that was deleted.
 func rejectImport(c *ImportMessages) *Result {
-	return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages))}
+	return &Result{ImportOutcomes: slices.Repeat([]ImportOutcome{ImportRoomDeleted}, len(c.Messages)+len(c.Memberships))}
 }
 
 // checkImport returns a rejection if an import is outside its limits.
@@ -89,6 +114,18 @@ func checkImport(c *ImportMessages) *Result {
 			return r
 		}
 		cost += ImportCost(m)
+	}
+	for _, m := range c.Memberships {
+		if r := checkImportedMembership(m, isUnknown); r != nil {
+			return r
+		}
+		cost += MembershipCost(m)
+	}
+	for _, a := range c.Accounts {
+		if r := checkImportedAccount(a, isUnknown); r != nil {
+			return r
+		}
+		cost += AccountCost(a)
 	}
 
 	for _, u := range c.Users {
@@ -111,15 +148,17 @@ func checkImport(c *ImportMessages) *Result {
 		return tooMany("members", MaxNamedMembers)
 	case slices.ContainsFunc(c.Members, isUnknown), slices.ContainsFunc(c.Direct, isUnknown):
 		return malformed("a member is not among the users of the import")
+	case len(c.Accounts) > 0 && len(c.Messages)+len(c.Memberships)+len(c.Members) > 0:
+		return malformed("the import has both accounts and the content of a room")
 	}
-	return nil
+	return checkRules(c.Details.GetRules())
 }
 
 func checkImportedMessage(m *ImportedMessage, isUnknown func(user uint32) bool) *Result {
 	switch {
 	case m.Key == 0:
 		return malformed("a message has no key")
-	case isUnknown(m.Sender):
+	case hasSender(m) && isUnknown(m.Sender):
 		return malformed("a sender is not among the users of the import")
 	case m.TimeMs <= 0:
 		return invalid("a message has no time after 1970; set its time")
@@ -138,8 +177,13 @@ func checkImportedMessage(m *ImportedMessage, isUnknown func(user uint32) bool) 
 		}
 	}
 
-	return checkContent(m, m.Type)
+	if m.Deleted {
+		return nil
+	}
+	return cmp.Or(checkContent(m, m.Type), checkChoices(m.Choices))
 }
+
+func hasSender(m *ImportedMessage) bool { return !m.System && !m.Deleted }
 
 // openRoom finds or creates the room, and adds its members. It returns a result
 // if the command ends here.
@@ -162,15 +206,16 @@ func (im *importer) openRoom() (r *Result) {
 	case im.roomByKey(Host, c.RoomKey) != 0:
 		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 	case c.RoomKey != "":
-		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName}); r.Room == 0 {
+		if r := im.ensureRoom(&EnsureRoom{Key: c.RoomKey, DisplayName: &c.DisplayName, Topic: &c.Topic}); r.Room == 0 {
 			return r
 		}
 		id = im.roomByKey(Host, c.RoomKey)
-	case len(members) == 0 && len(c.Messages) == 0:
+	case len(members) == 0 && len(c.Messages)+len(c.Memberships) == 0 && c.Details == nil:
 		return &Result{}
 	default:
 		// Without an owner, the room would belong to the first user who joins.
-		if len(members) == 0 && c.Public {
+		hasNoMembers := len(members)+len(c.Memberships) == 0 && c.Details == nil
+		if hasNoMembers && c.Public && hasSender(c.Messages[0]) {
 			members = []uint32{c.Messages[0].Sender}
 		}
 		id, r = im.createNamedRoom()
@@ -184,6 +229,11 @@ func (im *importer) openRoom() (r *Result) {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
 	}
 	im.importTarget = newImportTarget(&im.reader, meta.TimeMs, id, rec)
+	if isNew && c.Details != nil {
+		if r := im.describeRoom(c.Details); r != nil {
+			return r
+		}
+	}
 	if rec.Kind == DirectRoom {
 		return nil
 	}
@@ -205,6 +255,28 @@ func (im *importer) openRoom() (r *Result) {
 	return r
 }
 
+// describeRoom completes a room that the import has just created.
+func (im *importer) describeRoom(c *ImportedDetails) (rejection *Result) {
+	room := im.room
+	room.rec.CreateTimeMs = pastTime(c.CreateTimeMs, im.nowMS)
+	if room.rec.Kind == DirectRoom {
+		im.put(roomKey(room.id), room.rec)
+		return nil
+	}
+
+	details := im.details(room.id)
+	details.AvatarUri = c.AvatarUri
+	details.AvatarFromHost = c.AvatarFromHost
+	details.Data = c.Data
+	if c.Rules != nil {
+		im.setRules(room.id, room.rec, c.Rules)
+	}
+
+	im.put(detailsKey(room.id), details)
+	im.put(roomKey(room.id), room.rec)
+	return checkDetails(details)
+}
+
 // openDirectRoom creates a direct room if room is 0. Its users have talked
 // before, so neither is a stranger, and their privacy settings do not apply.
 func (im *importer) openDirectRoom(room uint64, first, second uint32) uint64 {
@@ -224,7 +296,9 @@ func (im *importer) openDirectRoom(room uint64, first, second uint32) uint64 {
 // rememberUser is ensureAccount for a member. See isDeletedUser.
 func (im *importer) rememberUser(user uint32) uint64 {
 	account := im.ensureAccount(user)
-	im.rememberSource(userSourceKey(im.batch.meta, im.command.Users[user]), account)
+	if im.activeAccount(account) != nil { // and not deleted at the source
+		im.rememberSource(userSourceKey(im.batch.meta, im.command.Users[user]), account)
+	}
 	return account
 }
 
@@ -257,7 +331,7 @@ func (im *importer) ensureAccount(user uint32) uint64 {
 		return im.accounts[user]
 	}
 
-	im.accounts[user] = im.accountID(u.Name)
+	im.accounts[user] = im.importedAccount(im.batch.meta, u.Name)
 	if im.accounts[user] == 0 {
 		// The name is valid and free, so there is no rejection.
 		im.accounts[user], _, _ = im.addAccount(newName{u.Name, u.Skeleton, true}, noPassword)
@@ -291,7 +365,6 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 		ImportKey:    m.Key,
 		TimeMs:       m.TimeMs,
 		UpdateTimeMs: m.UpdateTimeMs,
-		Type:         m.Type,
 	}
 	if m.UpdateTimeMs != 0 {
 		msg.Revision = 1
@@ -299,14 +372,14 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 
 	var thread uint64
 	if to != im.room {
-		thread = im.countReply(to, m.TimeMs)
+		thread = im.countReply(to, m)
 	}
 	if quoted := im.places[m.ReplyTo]; quoted != nil && quoted.Thread == thread {
 		msg.ReplyTo = quoted.Seq
 	} else if m.ReplyTo != 0 && (thread == 0 || m.ReplyTo != m.ThreadRoot) { // a thread shows its root anyway
 		outcome = cmp.Or(outcome, ImportWithoutReply)
 	}
-	if m.Pinned {
+	if m.Pinned && !m.Deleted {
 		if fits := im.countPin(to); fits {
 			msg.PinTimeMs = m.TimeMs
 		} else {
@@ -318,14 +391,14 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	to.rec.LastSeq = seq
 	to.rec.ImportedSeq = seq
 	to.rec.ImportedTimeMs = m.TimeMs
+	to.rec.CreateTimeMs = min(to.rec.CreateTimeMs, m.TimeMs)
 	to.changed = true
 
-	msg.Sender = im.ensureAccount(m.Sender)
-	im.addAuthor(to, msg.Sender)
-	rejection := im.attachFiles(to.id, seq, msg, m.Attachments)
-	im.rejection = cmp.Or(im.rejection, rejection)
-	im.setContent(im.room.id, msg, m, SeesMembers)
-	im.addReactions(&openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}, to, m.Reactions)
+	if m.Deleted {
+		msg.DeleteTimeMs = m.TimeMs
+	} else {
+		im.fillMessage(to, seq, msg, m)
+	}
 
 	for _, k := range listKeys(to.id, seq, msg) {
 		im.set(k, nil)
@@ -333,22 +406,60 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	im.put(im.newMessageKey(to.id, seq), msg)
 	im.places[m.Key] = &fsmpb.Imported{Thread: thread, Seq: seq}
 	im.newKeys = append(im.newKeys, m.Key)
-	im.charge(msg.Sender, messageCharge(msg))
+	im.charge(messagePayer(msg), messageCharge(msg))
 	return outcome
+}
+
+// fillMessage gives the new message seq its sender and its content.
+func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message, m *ImportedMessage) {
+	msg.Text = m.Text
+	msg.Type = m.Type
+	msg.Data = m.Data
+	msg.Silent = m.Silent
+	msg.Choices = m.Choices
+	msg.MentionsEveryone = m.MentionsEveryone
+	if hasSender(m) {
+		msg.Sender = im.ensureAccount(m.Sender)
+		im.addAuthor(to, msg.Sender)
+	}
+
+	im.adoptFiles(msg.Sender, filesOf(m.Attachments))
+	rejection := im.attachFiles(to.id, seq, msg, m.Attachments)
+	im.rejection = cmp.Or(im.rejection, rejection)
+
+	// The source has decided who may be mentioned. Its user may have left the
+	// room since, or may join it after this message.
+	for _, name := range m.Mentions {
+		if account := im.accountID(name); account != 0 && !slices.Contains(msg.Mentions, account) {
+			msg.Mentions = append(msg.Mentions, account)
+		}
+	}
+
+	if requester := im.accountID(m.Requester); requester != 0 {
+		msg.Requester = requester
+		msg.ShowsRequester = m.ShowsRequester
+		if m.ShowsRequester { // the user can then delete it; see mayDelete
+			msg.Payer = requester
+		}
+		im.set(requestedKey(requester, to.id), nil)
+	}
+
+	opened := &openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}
+	im.addReactions(opened, to, m.Reactions)
 }
 
 // countReply counts a further reply in the root of a thread. It returns the ID
 // of the thread, which it assigns for the first reply.
-func (im *importer) countReply(c *conversation, timeMS int64) (thread uint64) {
+func (im *importer) countReply(c *conversation, m *ImportedMessage) (thread uint64) {
 	if c.id == 0 {
 		c.id = im.newID()
-		c.rec.CreateTimeMs = timeMS
+		c.rec.CreateTimeMs = m.TimeMs
 		im.set(threadKey(im.room.id, c.rec.RootSeq, c.id), nil)
 	}
 	if c.root != nil {
 		c.root.Thread = c.id
-		c.root.ThreadReplyTimeMs = timeMS
-		c.root.ThreadReplies++
+		c.root.ThreadReplyTimeMs = m.TimeMs
+		c.root.ThreadReplies += uint64(oneIf(!m.Deleted))
 	}
 	return c.id
 }
@@ -419,9 +530,8 @@ func (im *importer) addReactions(m *openedMessage, to *conversation, reactions [
 	}
 }
 
-// finish writes the new places, the changed threads and the room, and keeps
-// the events of the command from the sinks.
-func (im *importer) finish() {
+// writeMessages writes the new places, the changed threads and the room.
+func (im *importer) writeMessages() {
 	slices.Sort(im.newKeys)
 	for _, k := range im.newKeys {
 		im.put(im.newImportedKey(im.room.id, k), im.places[k])
@@ -441,7 +551,9 @@ func (im *importer) finish() {
 	if im.room.changed {
 		im.recordImport(im.room.id, im.room.rec)
 	}
+}
 
+func (im *importer) hideEventsFromSinks() {
 	for i := im.eventsBefore; i < len(im.batch.events); i++ {
 		im.batch.events[i].subscribersOnly = true
 	}

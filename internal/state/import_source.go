@@ -22,20 +22,21 @@ func sourceHash(meta *fsmpb.Meta, parts ...string) [sha256.Size]byte {
 // roomSourceKey returns the key for a room that a command selects by its key,
 // its source ID or its name.
 func roomSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
-	if c.RoomKey != "" {
-		return importSourceKey(sourceHash(meta, "key", c.RoomKey))
-	}
-	if c.SourceId != "" {
+	switch {
+	case c.RoomKey != "":
+		return importSourceKey(sourceHash(meta, "key", c.RoomKey, c.SourceId))
+	case c.SourceId != "":
 		return importSourceKey(sourceHash(meta, "id", c.SourceId))
+	default:
+		return importSourceKey(sourceHash(meta, "name", c.Name))
 	}
-	return importSourceKey(sourceHash(meta, "name", c.Name))
 }
 
 // directSourceKey returns the key for a room that a command selects by its
 // direct users.
 func (r *reader) directSourceKey(meta *fsmpb.Meta, c *ImportMessages) []byte {
-	a := r.accountID(c.Users[c.Direct[0]].Name)
-	b := r.accountID(c.Users[c.Direct[1]].Name)
+	a := r.importedAccount(meta, c.Users[c.Direct[0]].Name)
+	b := r.importedAccount(meta, c.Users[c.Direct[1]].Name)
 	return importSourceKey(sourceHash(meta, "direct", string(directKey(a, b))))
 }
 
@@ -55,17 +56,31 @@ func accountSourceKey(meta *fsmpb.Meta, account uint64) []byte {
 	return importSourceKey(sourceHash(meta, "account", strconv.FormatUint(account, 10)))
 }
 
+// deletedSourceKey returns the key for a user who was deleted at the source.
+func deletedSourceKey(meta *fsmpb.Meta, name string) []byte {
+	return importSourceKey(sourceHash(meta, "deleted", name))
+}
+
+// importedAccount returns the account that a name of an import stands for, or 0.
+// It is a deleted one if the source has said so.
+func (r *reader) importedAccount(meta *fsmpb.Meta, name string) uint64 {
+	if account := r.accountID(name); account != 0 {
+		return account
+	}
+	return r.readID(deletedSourceKey(meta, name))
+}
+
 // findImportRoom returns the room of a command, or 0 if it does not exist yet.
 // isDeleted is true if an earlier import has used the room or one of its direct
 // users, which was then deleted.
 func (r *reader) findImportRoom(meta *fsmpb.Meta, c *ImportMessages) (room uint64, isDeleted bool) {
 	switch {
-	case c.Room != 0:
+	case c.Room != 0, len(c.Accounts) > 0:
 		return c.Room, false
 	case len(c.Direct) == 2:
 		a := c.Users[c.Direct[0]]
 		b := c.Users[c.Direct[1]]
-		room = r.readID(directKey(r.accountID(a.Name), r.accountID(b.Name)))
+		room = r.readID(directKey(r.importedAccount(meta, a.Name), r.importedAccount(meta, b.Name)))
 		earlier := r.readID(r.directSourceKey(meta, c))
 		isRoomDeleted := earlier != 0 && earlier != room
 		return room, isRoomDeleted || r.isDeletedUser(meta, a) || r.isDeletedUser(meta, b)
@@ -78,13 +93,14 @@ func (r *reader) findImportRoom(meta *fsmpb.Meta, c *ImportMessages) (room uint6
 }
 
 // ImportRoom returns the room of a command, without the fields that depend on
-// an account. Its ID is 0 if the room does not exist.
-func (v *View) ImportRoom(c *ImportMessages) (Room, error) {
-	id, _ := v.findImportRoom(v.meta, c)
+// an account. Its ID is 0 if the room does not exist. isNew is true if no import
+// has created it yet.
+func (v *View) ImportRoom(c *ImportMessages) (room Room, isNew bool, err error) {
+	id, isDeleted := v.findImportRoom(v.meta, c)
 	if rec := v.room(id); isManaged(rec) {
-		return newRoom(id, rec, v.details(id)), v.err
+		return newRoom(id, rec, v.details(id)), false, v.err
 	}
-	return Room{}, v.err
+	return Room{}, id == 0 && !isDeleted, v.err
 }
 
 // isDeletedUser reports whether an earlier import has made a user a member, and

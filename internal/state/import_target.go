@@ -54,7 +54,7 @@ func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outc
 		to = im.openThread(root)
 	}
 	switch {
-	case im.room.rec.LastSeq > im.room.rec.ImportedSeq || to.rec.LastSeq > to.rec.ImportedSeq:
+	case im.isLive(to):
 		return nil, ImportLive
 	case m.TimeMs < to.rec.ImportedTimeMs:
 		return nil, ImportOutOfOrder
@@ -62,19 +62,32 @@ func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outc
 	return to, ImportAdded
 }
 
-// loadPlaces finds the imported messages whose keys occur in further messages.
-func (im *importTarget) loadPlaces(messages []*ImportedMessage, filter *importFilter) {
+// isLive reports whether the room, or a conversation in it, has a message that
+// was not imported.
+func (im *importTarget) isLive(c *conversation) bool {
+	return im.room.rec.LastSeq > im.room.rec.ImportedSeq || c.rec.LastSeq > c.rec.ImportedSeq
+}
+
+// loadPlaces finds the imported messages whose keys occur in a command.
+func (im *importTarget) loadPlaces(c *ImportMessages, filter *importFilter) {
 	var keys []uint64
-	for _, m := range messages {
-		for _, k := range [...]uint64{m.Key, m.ReplyTo, m.ThreadRoot} {
+	add := func(some ...uint64) {
+		for _, k := range some {
 			if k != 0 && !filter.isNew(im.room.id, k) {
 				keys = append(keys, k)
 			}
 		}
 	}
+	for _, m := range c.Messages {
+		add(m.Key, m.ReplyTo, m.ThreadRoot)
+	}
+	for _, m := range c.Memberships {
+		add(m.ThreadRoot, m.FirstVisible, m.FirstUnread)
+		add(m.Hidden...)
+	}
 	slices.Sort(keys)
 
-	im.places = make(map[uint64]*fsmpb.Imported, len(messages))
+	im.places = make(map[uint64]*fsmpb.Imported, len(c.Messages))
 	place := &fsmpb.Imported{}
 	for _, k := range slices.Compact(keys) {
 		if im.source.get(im.source.lookupImportedKey(im.room.id, k), place) {
@@ -125,13 +138,18 @@ func (im *importTarget) mayHaveExpired(m *ImportedMessage) bool {
 	return retention != 0 && im.nowMS-m.TimeMs > retention
 }
 
-// CheckImport returns the outcomes that the messages of a valid command would
-// have, if each were the only one. It does not tell what an added message would
-// lose. Its errors are [chaterr.ErrNoSuchRoom] and [chaterr.ErrNameTaken].
+// CheckImport returns the outcomes that the messages or the accounts of a valid
+// command would have, if each were the only one. It does not tell what an added
+// message would lose, and returns no outcomes for memberships unless the room is
+// deleted. Its errors are [chaterr.ErrNoSuchRoom] and [chaterr.ErrNameTaken].
 func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	outcomes := make([]ImportOutcome, len(c.Messages))
 	room, isDeleted := v.findImportRoom(v.meta, c)
 	rec := v.room(room)
+	for _, a := range c.Accounts {
+		outcomes = append(outcomes, v.accountOutcome(v.meta, c.Users[a.User]))
+	}
+
 	switch {
 	case isDeleted:
 		return rejectImport(c).ImportOutcomes, v.err
@@ -146,7 +164,7 @@ func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	}
 
 	target := newImportTarget(&v.reader, v.meta.TimeMs, room, rec)
-	target.loadPlaces(c.Messages, &importFilter{})
+	target.loadPlaces(c, &importFilter{})
 	for i, m := range c.Messages {
 		_, outcomes[i] = target.checkMessage(m)
 	}

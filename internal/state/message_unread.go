@@ -227,8 +227,12 @@ func setMarker(m *fsmpb.Member, rec *fsmpb.Room, seq uint64) {
 }
 
 // readSeq returns the last message that a member has read. Imported messages
-// count as read, so that an import need not write a marker for each member.
+// count as read, so that an import need not write a marker for each member,
+// unless it has brought one.
 func readSeq(rec *fsmpb.Room, m *fsmpb.Member) uint64 {
+	if m.GetExactMarker() {
+		return m.ReadSeq
+	}
 	return max(m.GetReadSeq(), rec.GetImportedSeq())
 }
 

@@ -200,8 +200,15 @@ func (m *model) importMessage(room *modelRoom, p *ImportMessages, in *ImportedMe
 		msg.revision = 1
 	}
 
-	m.setContent(room, &msg, in) // before the sender is set, because blocks do not apply
+	m.setContent(room, &msg, in)
 	msg.sender = author(in.Sender)
+	msg.mentions = nil // an import keeps the mention of anybody who has an account
+	for _, name := range in.Mentions {
+		if account := m.accountIDs[name]; account != 0 {
+			msg.mentions = append(msg.mentions, account)
+		}
+	}
+	msg.everMentioned = slices.Clone(msg.mentions)
 	for _, r := range in.Reactions {
 		for _, user := range r.Users {
 			if account := author(user); !slices.Contains(msg.reactions[r.Key], account) {

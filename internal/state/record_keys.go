@@ -128,6 +128,8 @@ func hideRoomPrefix(account, room uint64) []byte { return key(keyHide, account, 
 func hidePrefix(account uint64) []byte           { return key(keyHide, account) }
 func parseHideKey(k []byte) (account uint64)     { return keyNumber(k, 0) }
 
+func parseHiddenMessageKey(k []byte) (room, seq uint64) { return keyNumber(k, 1), lastNumber(k) }
+
 func fileKey(id string) []byte { return nameKey(keyFile, id) }
 
 // parseFileKey also accepts an unusedFileKey and a queuedFileKey.

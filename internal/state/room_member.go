@@ -50,13 +50,14 @@ func (t *tx) markRead(c *MarkRead) *Result {
 // owner of a room without one, unless that room is direct, has a key, or has a
 // hidden history.
 func (t *tx) addMember(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member) {
-	t.addMemberAt(room, rec, account, former, rec.LastSeq)
+	t.addMemberAt(room, rec, account, former, rec.LastSeq, true)
 }
 
 // addMemberAt is addMember for an account that joins as if message seq were the
 // last one. A former marker stays if it is later, because the account's own
-// messages must not count as unread.
-func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member, seq uint64) {
+// messages must not count as unread. Without mayOwn, the account does not become
+// the owner.
+func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member, seq uint64, mayOwn bool) {
 	m := &fsmpb.Member{JoinedSeq: seq, Direct: rec.Kind == DirectRoom}
 	setMarker(m, rec, max(seq, former.GetReadSeq()))
 	m.ByStranger = m.Direct && account != rec.Creator
@@ -89,7 +90,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 
 	switch {
 	case rec.Kind == DirectRoom:
-	case rec.Owner == 0 && !rec.Keyed && t.mayInherit(account, m) && !hasHiddenHistory(rec):
+	case mayOwn && rec.Owner == 0 && !rec.Keyed && t.mayInherit(account, m) && !hasHiddenHistory(rec):
 		rec.Owner = account
 		t.storeRole(room, account, m, RoleModerator)
 	case m.Role != RoleReader: // a silenced account stays silenced if it leaves and returns

@@ -74,7 +74,7 @@ func (t *tx) run(d decodedCommand) *Result {
 
 	c := d.command
 	switch {
-	case d.kind.noSession, (d.kind.admin || d.kind.hostOnly) && c.Account == 0:
+	case d.kind.noSession, (d.kind.admin || d.kind.hostOnly || d.kind.hostToo) && c.Account == 0:
 	case d.kind.hostOnly:
 		return notAllowed("only the application can do this; use Node.Admin or a host key")
 	case !t.sessionActive(Actor{c.Account, c.Session}, t.batch.meta.TimeMs):

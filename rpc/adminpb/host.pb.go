@@ -1056,7 +1056,7 @@ func (x *ReadFileResponse) GetData() []byte {
 }
 
 // ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
-// needs exactly one of room_id, room_key, room_name and direct_users.
+// needs exactly one of room_id, room_key, room_name, direct_users and users.
 type ImportMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An existing room of any kind except a thread. All its readers get the
@@ -1067,17 +1067,18 @@ type ImportMessagesRequest struct {
 	// Name of a room, which the first import creates. The room is private, and
 	// its owner is the first of the members.
 	RoomName string `protobuf:"bytes,2,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
-	// The ID that the room with room_name has in its source, at most 255 bytes.
-	// If it is set, later imports find the room by this ID and not by the name.
-	// That keeps equal names of different sources apart.
+	// The ID that the room with room_name or room_key has in its source, at most
+	// 255 bytes. If it is set, later imports find the room by this ID, and not by
+	// the name or the key alone. That keeps different sources apart.
 	SourceId string `protobuf:"bytes,12,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
 	// Lets each user read the messages for room_name, including everybody who
 	// registers later. A new room is then public, and without members its first
 	// sender owns it. A private room stays private.
 	Public bool `protobuf:"varint,13,opt,name=public,proto3" json:"public,omitempty"`
-	// The two users of a direct room, which is created if it is missing.
+	// The two users of a direct room, which is created if it is missing. The first
+	// of them counts as the one who has opened it.
 	DirectUsers []string `protobuf:"bytes,3,rep,name=direct_users,json=directUsers,proto3" json:"direct_users,omitempty"`
-	// Texts of a room that this call creates. Only room_name gets a topic.
+	// Texts of a room that this call creates.
 	DisplayName string `protobuf:"bytes,4,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// At most 1,024 bytes.
 	Topic string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -1108,6 +1109,16 @@ type ImportMessagesRequest struct {
 	// confirmation if an earlier import has used the account with another ID, or
 	// if only one of the two imports has an ID. The cluster stores only a hash.
 	UserSourceIds map[string]string `protobuf:"bytes,14,rep,name=user_source_ids,json=userSourceIds,proto3" json:"user_source_ids,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The rest of a room that this call creates. With it, a room is created even
+	// without members and messages, and no sender becomes its owner.
+	Details *ImportedRoomDetails `protobuf:"bytes,15,opt,name=details,proto3" json:"details,omitempty"`
+	// Up to 1,000 memberships, which are added after the messages of the request.
+	// Unlike members, they have roles and read markers. Import them after all
+	// messages of the room, in place of members.
+	Memberships []*ImportedMembership `protobuf:"bytes,16,rep,name=memberships,proto3" json:"memberships,omitempty"`
+	// Up to 1,000 users, in a request without a room. Their accounts are created
+	// unless they exist. An existing account only gets the blocks.
+	Users         []*ImportedUser `protobuf:"bytes,17,rep,name=users,proto3" json:"users,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1240,13 +1251,437 @@ func (x *ImportMessagesRequest) GetUserSourceIds() map[string]string {
 	return nil
 }
 
+func (x *ImportMessagesRequest) GetDetails() *ImportedRoomDetails {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetMemberships() []*ImportedMembership {
+	if x != nil {
+		return x.Memberships
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetUsers() []*ImportedUser {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+// ImportedRoomDetails has the fields of raftchat.v1.Room with the same names.
+type ImportedRoomDetails struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Not set for the default rules.
+	Rules *chatpb.Rules `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
+	// An address, or a file from ImportFile.
+	AvatarUri string `protobuf:"bytes,2,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	// Whether the application supplies the avatar.
+	AvatarFromHost bool `protobuf:"varint,3,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	// At most 4,096 bytes.
+	Data string `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// If it is not set, the room is as old as its first message.
+	CreateTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedRoomDetails) Reset() {
+	*x = ImportedRoomDetails{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedRoomDetails) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedRoomDetails) ProtoMessage() {}
+
+func (x *ImportedRoomDetails) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedRoomDetails.ProtoReflect.Descriptor instead.
+func (*ImportedRoomDetails) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ImportedRoomDetails) GetRules() *chatpb.Rules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *ImportedRoomDetails) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
+func (x *ImportedRoomDetails) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
+}
+
+func (x *ImportedRoomDetails) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportedRoomDetails) GetCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreateTime
+	}
+	return nil
+}
+
+// ImportedMembership is the role of a user in a room, or the state of a member
+// who follows one of its threads. It applies only once, and only until the room
+// has a message that was not imported. So a second import undoes no removal, no
+// new role and no read marker.
+type ImportedMembership struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the user.
+	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// BANNED, or a role from INVITED to OWNER. In a direct room, it is MEMBER. It
+	// is not set with thread_root, and may be omitted with hidden.
+	Role chatpb.MemberRole `protobuf:"varint,2,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
+	// For BANNED and READER, the lowest role that may lift the restriction:
+	// MODERATOR or OWNER. NOBODY and UNSPECIFIED leave that to operators.
+	RestrictedBy chatpb.MemberRole `protobuf:"varint,3,opt,name=restricted_by,json=restrictedBy,proto3,enum=raftchat.v1.MemberRole" json:"restricted_by,omitempty"`
+	// For INVITED, the member who has invited the user. Without one who may
+	// invite, the invitation is skipped.
+	Inviter string `protobuf:"bytes,4,opt,name=inviter,proto3" json:"inviter,omitempty"`
+	// The ID of the message whose thread the user follows.
+	ThreadRoot string `protobuf:"bytes,5,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	// The ID of the first message since the user has joined; see
+	// raftchat.v1.Rules.hide_history. Empty means the first of the room. If the
+	// room has no such message, the user joins after the last one.
+	FirstVisible string `protobuf:"bytes,6,opt,name=first_visible,json=firstVisible,proto3" json:"first_visible,omitempty"`
+	// The time of first_visible. It helps if that message expires meanwhile.
+	FirstVisibleTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=first_visible_time,json=firstVisibleTime,proto3" json:"first_visible_time,omitempty"`
+	// The ID of the first message of the room or thread that the user has not
+	// read. If there is no such message, the user has read all.
+	FirstUnread string `protobuf:"bytes,8,opt,name=first_unread,json=firstUnread,proto3" json:"first_unread,omitempty"`
+	// Not set for the default settings.
+	NotificationSettings *chatpb.NotificationSettings `protobuf:"bytes,9,opt,name=notification_settings,json=notificationSettings,proto3" json:"notification_settings,omitempty"`
+	// Whether the user has archived the room.
+	Archived bool `protobuf:"varint,10,opt,name=archived,proto3" json:"archived,omitempty"`
+	// The IDs of up to 1,000 messages of the room or its threads that the user
+	// has hidden.
+	Hidden        []string `protobuf:"bytes,11,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedMembership) Reset() {
+	*x = ImportedMembership{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedMembership) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedMembership) ProtoMessage() {}
+
+func (x *ImportedMembership) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedMembership.ProtoReflect.Descriptor instead.
+func (*ImportedMembership) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ImportedMembership) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ImportedMembership) GetRole() chatpb.MemberRole {
+	if x != nil {
+		return x.Role
+	}
+	return chatpb.MemberRole(0)
+}
+
+func (x *ImportedMembership) GetRestrictedBy() chatpb.MemberRole {
+	if x != nil {
+		return x.RestrictedBy
+	}
+	return chatpb.MemberRole(0)
+}
+
+func (x *ImportedMembership) GetInviter() string {
+	if x != nil {
+		return x.Inviter
+	}
+	return ""
+}
+
+func (x *ImportedMembership) GetThreadRoot() string {
+	if x != nil {
+		return x.ThreadRoot
+	}
+	return ""
+}
+
+func (x *ImportedMembership) GetFirstVisible() string {
+	if x != nil {
+		return x.FirstVisible
+	}
+	return ""
+}
+
+func (x *ImportedMembership) GetFirstVisibleTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstVisibleTime
+	}
+	return nil
+}
+
+func (x *ImportedMembership) GetFirstUnread() string {
+	if x != nil {
+		return x.FirstUnread
+	}
+	return ""
+}
+
+func (x *ImportedMembership) GetNotificationSettings() *chatpb.NotificationSettings {
+	if x != nil {
+		return x.NotificationSettings
+	}
+	return nil
+}
+
+func (x *ImportedMembership) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+func (x *ImportedMembership) GetHidden() []string {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
+// ImportedUser is an account of another cluster. Most fields are those of
+// raftchat.v1.Account.
+type ImportedUser struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the user.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// As in ImportMessagesRequest.user_source_ids.
+	SourceId string `protobuf:"bytes,2,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
+	// The account was deleted at the source, but its messages remain. The name
+	// only stands for it in imports, and the other fields have no effect.
+	Deleted bool `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// UNSPECIFIED means PERSON.
+	Kind chatpb.AccountKind `protobuf:"varint,4,opt,name=kind,proto3,enum=raftchat.v1.AccountKind" json:"kind,omitempty"`
+	// Whether a bot can send messages with a type; see AdminService.CreateAccount.
+	HostBot bool `protobuf:"varint,5,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
+	// See ManagedAccount.disabled.
+	Disabled bool `protobuf:"varint,6,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// At most 256 bytes.
+	DisplayName string `protobuf:"bytes,7,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// Whether the application supplies the display name.
+	DisplayNameFromHost bool `protobuf:"varint,8,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
+	// An address, or a file from ImportFile.
+	AvatarUri string `protobuf:"bytes,9,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	// Whether the application supplies the avatar.
+	AvatarFromHost bool `protobuf:"varint,10,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	// At most 4,096 bytes.
+	Data string `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
+	// Not set for the default settings.
+	Privacy *chatpb.Privacy `protobuf:"bytes,12,opt,name=privacy,proto3" json:"privacy,omitempty"`
+	// If it is not set, the account is new.
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	// Not set before the first login.
+	LoginTime *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=login_time,json=loginTime,proto3" json:"login_time,omitempty"`
+	// The names of up to 1,000 users whom the user blocks. Users without an
+	// account are skipped. The same list is applied only once.
+	Blocked       []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportedUser) Reset() {
+	*x = ImportedUser{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportedUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportedUser) ProtoMessage() {}
+
+func (x *ImportedUser) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportedUser.ProtoReflect.Descriptor instead.
+func (*ImportedUser) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ImportedUser) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportedUser) GetSourceId() string {
+	if x != nil {
+		return x.SourceId
+	}
+	return ""
+}
+
+func (x *ImportedUser) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *ImportedUser) GetKind() chatpb.AccountKind {
+	if x != nil {
+		return x.Kind
+	}
+	return chatpb.AccountKind(0)
+}
+
+func (x *ImportedUser) GetHostBot() bool {
+	if x != nil {
+		return x.HostBot
+	}
+	return false
+}
+
+func (x *ImportedUser) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *ImportedUser) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *ImportedUser) GetDisplayNameFromHost() bool {
+	if x != nil {
+		return x.DisplayNameFromHost
+	}
+	return false
+}
+
+func (x *ImportedUser) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
+func (x *ImportedUser) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
+}
+
+func (x *ImportedUser) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportedUser) GetPrivacy() *chatpb.Privacy {
+	if x != nil {
+		return x.Privacy
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreateTime
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetLoginTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LoginTime
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetBlocked() []string {
+	if x != nil {
+		return x.Blocked
+	}
+	return nil
+}
+
 // ImportedMessage is a message of another chat.
 type ImportedMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Any text that identifies the message among those of its room and the
 	// threads of this room. Required. The cluster stores only a hash.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The name of the sender.
+	// The name of the sender. Empty only with system or deleted.
 	Sender string `protobuf:"bytes,2,opt,name=sender,proto3" json:"sender,omitempty"`
 	// Required. It must be after 1970, and not in the future.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
@@ -1257,31 +1692,47 @@ type ImportedMessage struct {
 	ReplyTo string `protobuf:"bytes,5,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	// ID of the earlier message in whose thread this one is a reply. If there is
 	// no such message, this one is added to the room itself. Nobody follows an
-	// imported thread.
+	// imported thread, unless a membership says so.
 	ThreadRoot string `protobuf:"bytes,6,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
 	// Up to 32 reactions, 8 of one user, and 1,000 of all users together. Further
 	// reactions are omitted.
 	Reactions []*ImportedReaction `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
 	// The fields below have the limits of raftchat.v1.SendRequest. Mentions of
-	// users who are not members are omitted.
+	// users without an account are omitted.
 	Text string `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`
 	// At most 50 names.
 	Mentions []string `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`
-	// At most 10.
+	// At most 10. Stored files come from ImportFile, and need a sender.
 	Attachments []*chatpb.Attachment `protobuf:"bytes,10,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	// Custom data, at most 4,096 bytes.
 	Data string `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
 	// See raftchat.v1.Message.type.
 	Type string `protobuf:"bytes,12,opt,name=type,proto3" json:"type,omitempty"`
 	// Pins the message, unless its room or thread has 100 pins.
-	Pinned        bool `protobuf:"varint,13,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	Pinned bool `protobuf:"varint,13,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	// The message is from the application, as after Post without a sender.
+	System bool `protobuf:"varint,14,opt,name=system,proto3" json:"system,omitempty"`
+	// Whether the message mentions all members.
+	MentionsEveryone bool `protobuf:"varint,15,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	// Whether the message does not count as unread.
+	Silent bool `protobuf:"varint,16,opt,name=silent,proto3" json:"silent,omitempty"`
+	// See raftchat.v1.Message.choices.
+	Choices []string `protobuf:"bytes,17,rep,name=choices,proto3" json:"choices,omitempty"`
+	// The user on whose behalf a bot or the application has sent the message. The
+	// message is erased with that user.
+	Requester string `protobuf:"bytes,18,opt,name=requester,proto3" json:"requester,omitempty"`
+	// Whether readers see the requester; see raftchat.v1.Message.requester.
+	ShowsRequester bool `protobuf:"varint,19,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
+	// The message was deleted or has expired, and only keeps the place of its
+	// thread. It needs nothing but id and create_time.
+	Deleted       bool `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1744,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1757,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -1400,6 +1851,55 @@ func (x *ImportedMessage) GetPinned() bool {
 	return false
 }
 
+func (x *ImportedMessage) GetSystem() bool {
+	if x != nil {
+		return x.System
+	}
+	return false
+}
+
+func (x *ImportedMessage) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *ImportedMessage) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
+func (x *ImportedMessage) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+func (x *ImportedMessage) GetRequester() string {
+	if x != nil {
+		return x.Requester
+	}
+	return ""
+}
+
+func (x *ImportedMessage) GetShowsRequester() bool {
+	if x != nil {
+		return x.ShowsRequester
+	}
+	return false
+}
+
+func (x *ImportedMessage) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 // ImportedReaction lists the users who have the same reaction to a message.
 type ImportedReaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1413,7 +1913,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1925,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1938,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -1459,20 +1959,25 @@ type ImportMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty with validate_only, and if the room was deleted.
 	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
-	// Number of messages that the call has added, or would add.
+	// Number of messages or users that the call has added, or would add.
 	Added int32 `protobuf:"varint,2,opt,name=added,proto3" json:"added,omitempty"`
-	// Number of messages whose IDs the room had already. After a retry, they
-	// include those that the first attempt has added.
+	// Number of messages whose IDs the room had already, or of users with an
+	// account. After a retry, they include those that the first attempt has added.
 	Existing int32 `protobuf:"varint,3,opt,name=existing,proto3" json:"existing,omitempty"`
-	// Notes about the messages that were changed or skipped, in their order.
-	Notes         []*ImportNote `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	// Notes about what was changed or skipped, in the order of the request.
+	Notes []*ImportNote `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	// With validate_only, the indexes of the messages or users that the call would
+	// add. Only their files need an upload.
+	NewIndexes []int32 `protobuf:"varint,5,rep,packed,name=new_indexes,json=newIndexes,proto3" json:"new_indexes,omitempty"`
+	// With validate_only, whether the room is missing, and was not deleted.
+	NewRoom       bool `protobuf:"varint,6,opt,name=new_room,json=newRoom,proto3" json:"new_room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1989,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +2002,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -1528,10 +2033,25 @@ func (x *ImportMessagesResponse) GetNotes() []*ImportNote {
 	return nil
 }
 
+func (x *ImportMessagesResponse) GetNewIndexes() []int32 {
+	if x != nil {
+		return x.NewIndexes
+	}
+	return nil
+}
+
+func (x *ImportMessagesResponse) GetNewRoom() bool {
+	if x != nil {
+		return x.NewRoom
+	}
+	return false
+}
+
 // ImportNote says why a message was not imported as it is.
 type ImportNote struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Index of the message in the request.
+	// Index of the message or the user in the request. The memberships count
+	// after the messages.
 	Index int32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// Whether the message was imported.
 	Kind ImportNoteKind `protobuf:"varint,2,opt,name=kind,proto3,enum=raftchat.admin.v1.ImportNoteKind" json:"kind,omitempty"`
@@ -1543,7 +2063,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +2075,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +2088,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -1592,11 +2112,460 @@ func (x *ImportNote) GetText() string {
 	return ""
 }
 
+type ImportFileRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From the response to the previous part. Empty for the first part.
+	UploadId string `protobuf:"bytes,1,opt,name=upload_id,json=uploadId,proto3" json:"upload_id,omitempty"`
+	// The number of bytes in the earlier parts.
+	Offset uint64 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The next bytes, at most 256 KiB.
+	Data []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	// The first part describes the file, as in raftchat.v1.UploadFileRequest.
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// The size of the whole file.
+	SizeBytes uint64 `protobuf:"varint,5,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	// The node verifies it.
+	MediaType     string `protobuf:"bytes,6,opt,name=media_type,json=mediaType,proto3" json:"media_type,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportFileRequest) Reset() {
+	*x = ImportFileRequest{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportFileRequest) ProtoMessage() {}
+
+func (x *ImportFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportFileRequest.ProtoReflect.Descriptor instead.
+func (*ImportFileRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ImportFileRequest) GetUploadId() string {
+	if x != nil {
+		return x.UploadId
+	}
+	return ""
+}
+
+func (x *ImportFileRequest) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *ImportFileRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *ImportFileRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportFileRequest) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *ImportFileRequest) GetMediaType() string {
+	if x != nil {
+		return x.MediaType
+	}
+	return ""
+}
+
+type ImportFileResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For the next part. Empty after the last one.
+	UploadId string `protobuf:"bytes,1,opt,name=upload_id,json=uploadId,proto3" json:"upload_id,omitempty"`
+	// The stored file, after the last part.
+	Attachment    *chatpb.Attachment `protobuf:"bytes,2,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportFileResponse) Reset() {
+	*x = ImportFileResponse{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportFileResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportFileResponse) ProtoMessage() {}
+
+func (x *ImportFileResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportFileResponse.ProtoReflect.Descriptor instead.
+func (*ImportFileResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ImportFileResponse) GetUploadId() string {
+	if x != nil {
+		return x.UploadId
+	}
+	return ""
+}
+
+func (x *ImportFileResponse) GetAttachment() *chatpb.Attachment {
+	if x != nil {
+		return x.Attachment
+	}
+	return nil
+}
+
+type ExportRoomsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 1,000 rooms. Deleted and missing rooms are skipped.
+	RoomIds []string `protobuf:"bytes,1,rep,name=room_ids,json=roomIds,proto3" json:"room_ids,omitempty"`
+	// From the previous response for the same rooms. Empty for the first page.
+	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportRoomsRequest) Reset() {
+	*x = ExportRoomsRequest{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportRoomsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportRoomsRequest) ProtoMessage() {}
+
+func (x *ExportRoomsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportRoomsRequest.ProtoReflect.Descriptor instead.
+func (*ExportRoomsRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ExportRoomsRequest) GetRoomIds() []string {
+	if x != nil {
+		return x.RoomIds
+	}
+	return nil
+}
+
+func (x *ExportRoomsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ExportRoomsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For each room: the room, its messages with each thread after its root, and
+	// its memberships. A room can continue on the next page. A page has at most
+	// about 1 MiB, and may be empty although more pages follow.
+	Records []*ExportedRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	// Empty after the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportRoomsResponse) Reset() {
+	*x = ExportRoomsResponse{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportRoomsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportRoomsResponse) ProtoMessage() {}
+
+func (x *ExportRoomsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportRoomsResponse.ProtoReflect.Descriptor instead.
+func (*ExportRoomsResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ExportRoomsResponse) GetRecords() []*ExportedRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *ExportRoomsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// ExportedRecord is a part of a room.
+type ExportedRecord struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Kind:
+	//
+	//	*ExportedRecord_Room
+	//	*ExportedRecord_Message
+	//	*ExportedRecord_Membership
+	Kind          isExportedRecord_Kind `protobuf_oneof:"kind"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedRecord) Reset() {
+	*x = ExportedRecord{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedRecord) ProtoMessage() {}
+
+func (x *ExportedRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedRecord.ProtoReflect.Descriptor instead.
+func (*ExportedRecord) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ExportedRecord) GetKind() isExportedRecord_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *ExportedRecord) GetRoom() *ImportMessagesRequest {
+	if x != nil {
+		if x, ok := x.Kind.(*ExportedRecord_Room); ok {
+			return x.Room
+		}
+	}
+	return nil
+}
+
+func (x *ExportedRecord) GetMessage() *ImportedMessage {
+	if x != nil {
+		if x, ok := x.Kind.(*ExportedRecord_Message); ok {
+			return x.Message
+		}
+	}
+	return nil
+}
+
+func (x *ExportedRecord) GetMembership() *ImportedMembership {
+	if x != nil {
+		if x, ok := x.Kind.(*ExportedRecord_Membership); ok {
+			return x.Membership
+		}
+	}
+	return nil
+}
+
+type isExportedRecord_Kind interface {
+	isExportedRecord_Kind()
+}
+
+type ExportedRecord_Room struct {
+	// Begins a room. It has the fields that select and describe the room, and
+	// no members, messages or memberships.
+	Room *ImportMessagesRequest `protobuf:"bytes,1,opt,name=room,proto3,oneof"`
+}
+
+type ExportedRecord_Message struct {
+	// A message with more than 1,000 reactions keeps only those of the oldest
+	// accounts.
+	Message *ImportedMessage `protobuf:"bytes,2,opt,name=message,proto3,oneof"`
+}
+
+type ExportedRecord_Membership struct {
+	// The role, the hidden messages or a followed thread of a user.
+	Membership *ImportedMembership `protobuf:"bytes,3,opt,name=membership,proto3,oneof"`
+}
+
+func (*ExportedRecord_Room) isExportedRecord_Kind() {}
+
+func (*ExportedRecord_Message) isExportedRecord_Kind() {}
+
+func (*ExportedRecord_Membership) isExportedRecord_Kind() {}
+
+type ExportUsersRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 1,000 names.
+	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportUsersRequest) Reset() {
+	*x = ExportUsersRequest{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportUsersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportUsersRequest) ProtoMessage() {}
+
+func (x *ExportUsersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportUsersRequest.ProtoReflect.Descriptor instead.
+func (*ExportUsersRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ExportUsersRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+type ExportUsersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One user for each of the first names, and at least one. Ask again for the
+	// others. A name without an account is a deleted user.
+	Users         []*ImportedUser `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportUsersResponse) Reset() {
+	*x = ExportUsersResponse{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportUsersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportUsersResponse) ProtoMessage() {}
+
+func (x *ExportUsersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportUsersResponse.ProtoReflect.Descriptor instead.
+func (*ExportUsersResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ExportUsersResponse) GetUsers() []*ImportedUser {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
 var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"\xae\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xae\x01\n" +
 	"\x11EnsureUserRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12!\n" +
@@ -1659,7 +2628,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\xea\x05\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xac\a\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -1675,13 +2644,58 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\rdisplay_names\x18\b \x03(\v2:.raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
 	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x12'\n" +
 	"\x0fconfirmed_users\x18\v \x03(\tR\x0econfirmedUsers\x12c\n" +
-	"\x0fuser_source_ids\x18\x0e \x03(\v2;.raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntryR\ruserSourceIds\x1a?\n" +
+	"\x0fuser_source_ids\x18\x0e \x03(\v2;.raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntryR\ruserSourceIds\x12@\n" +
+	"\adetails\x18\x0f \x01(\v2&.raftchat.admin.v1.ImportedRoomDetailsR\adetails\x12G\n" +
+	"\vmemberships\x18\x10 \x03(\v2%.raftchat.admin.v1.ImportedMembershipR\vmemberships\x125\n" +
+	"\x05users\x18\x11 \x03(\v2\x1f.raftchat.admin.v1.ImportedUserR\x05users\x1a?\n" +
 	"\x11DisplayNamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12UserSourceIdsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd9\x01\n" +
+	"\x13ImportedRoomDetails\x12(\n" +
+	"\x05rules\x18\x01 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\x02 \x01(\tR\tavatarUri\x12(\n" +
+	"\x10avatar_from_host\x18\x03 \x01(\bR\x0eavatarFromHost\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\tR\x04data\x12;\n" +
+	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"createTime\"\xec\x03\n" +
+	"\x12ImportedMembership\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12<\n" +
+	"\rrestricted_by\x18\x03 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\frestrictedBy\x12\x18\n" +
+	"\ainviter\x18\x04 \x01(\tR\ainviter\x12\x1f\n" +
+	"\vthread_root\x18\x05 \x01(\tR\n" +
+	"threadRoot\x12#\n" +
+	"\rfirst_visible\x18\x06 \x01(\tR\ffirstVisible\x12H\n" +
+	"\x12first_visible_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x10firstVisibleTime\x12!\n" +
+	"\ffirst_unread\x18\b \x01(\tR\vfirstUnread\x12V\n" +
+	"\x15notification_settings\x18\t \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x1a\n" +
+	"\barchived\x18\n" +
+	" \x01(\bR\barchived\x12\x16\n" +
+	"\x06hidden\x18\v \x03(\tR\x06hidden\"\xb5\x04\n" +
+	"\fImportedUser\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
+	"\tsource_id\x18\x02 \x01(\tR\bsourceId\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted\x12,\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x18.raftchat.v1.AccountKindR\x04kind\x12\x19\n" +
+	"\bhost_bot\x18\x05 \x01(\bR\ahostBot\x12\x1a\n" +
+	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12!\n" +
+	"\fdisplay_name\x18\a \x01(\tR\vdisplayName\x123\n" +
+	"\x16display_name_from_host\x18\b \x01(\bR\x13displayNameFromHost\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\t \x01(\tR\tavatarUri\x12(\n" +
+	"\x10avatar_from_host\x18\n" +
+	" \x01(\bR\x0eavatarFromHost\x12\x12\n" +
+	"\x04data\x18\v \x01(\tR\x04data\x12.\n" +
+	"\aprivacy\x18\f \x01(\v2\x14.raftchat.v1.PrivacyR\aprivacy\x12;\n" +
+	"\vcreate_time\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"createTime\x129\n" +
+	"\n" +
+	"login_time\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\tloginTime\x12\x18\n" +
+	"\ablocked\x18\x0f \x03(\tR\ablocked\"\xb5\x05\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
@@ -1699,25 +2713,67 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	" \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\v \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18\f \x01(\tR\x04type\x12\x16\n" +
-	"\x06pinned\x18\r \x01(\bR\x06pinned\":\n" +
+	"\x06pinned\x18\r \x01(\bR\x06pinned\x12\x16\n" +
+	"\x06system\x18\x0e \x01(\bR\x06system\x12+\n" +
+	"\x11mentions_everyone\x18\x0f \x01(\bR\x10mentionsEveryone\x12\x16\n" +
+	"\x06silent\x18\x10 \x01(\bR\x06silent\x12\x18\n" +
+	"\achoices\x18\x11 \x03(\tR\achoices\x12\x1c\n" +
+	"\trequester\x18\x12 \x01(\tR\trequester\x12'\n" +
+	"\x0fshows_requester\x18\x13 \x01(\bR\x0eshowsRequester\x12\x18\n" +
+	"\adeleted\x18\x14 \x01(\bR\adeleted\":\n" +
 	"\x10ImportedReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05users\x18\x02 \x03(\tR\x05users\"\x98\x01\n" +
+	"\x05users\x18\x02 \x03(\tR\x05users\"\xd4\x01\n" +
 	"\x16ImportMessagesResponse\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x14\n" +
 	"\x05added\x18\x02 \x01(\x05R\x05added\x12\x1a\n" +
 	"\bexisting\x18\x03 \x01(\x05R\bexisting\x123\n" +
-	"\x05notes\x18\x04 \x03(\v2\x1d.raftchat.admin.v1.ImportNoteR\x05notes\"m\n" +
+	"\x05notes\x18\x04 \x03(\v2\x1d.raftchat.admin.v1.ImportNoteR\x05notes\x12\x1f\n" +
+	"\vnew_indexes\x18\x05 \x03(\x05R\n" +
+	"newIndexes\x12\x19\n" +
+	"\bnew_room\x18\x06 \x01(\bR\anewRoom\"m\n" +
 	"\n" +
 	"ImportNote\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x125\n" +
 	"\x04kind\x18\x02 \x01(\x0e2!.raftchat.admin.v1.ImportNoteKindR\x04kind\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text*\x8b\x01\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"\xae\x01\n" +
+	"\x11ImportFileRequest\x12\x1b\n" +
+	"\tupload_id\x18\x01 \x01(\tR\buploadId\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x05 \x01(\x04R\tsizeBytes\x12\x1d\n" +
+	"\n" +
+	"media_type\x18\x06 \x01(\tR\tmediaType\"j\n" +
+	"\x12ImportFileResponse\x12\x1b\n" +
+	"\tupload_id\x18\x01 \x01(\tR\buploadId\x127\n" +
+	"\n" +
+	"attachment\x18\x02 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
+	"attachment\"N\n" +
+	"\x12ExportRoomsRequest\x12\x19\n" +
+	"\broom_ids\x18\x01 \x03(\tR\aroomIds\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"z\n" +
+	"\x13ExportRoomsResponse\x12;\n" +
+	"\arecords\x18\x01 \x03(\v2!.raftchat.admin.v1.ExportedRecordR\arecords\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe1\x01\n" +
+	"\x0eExportedRecord\x12>\n" +
+	"\x04room\x18\x01 \x01(\v2(.raftchat.admin.v1.ImportMessagesRequestH\x00R\x04room\x12>\n" +
+	"\amessage\x18\x02 \x01(\v2\".raftchat.admin.v1.ImportedMessageH\x00R\amessage\x12G\n" +
+	"\n" +
+	"membership\x18\x03 \x01(\v2%.raftchat.admin.v1.ImportedMembershipH\x00R\n" +
+	"membershipB\x06\n" +
+	"\x04kind\"*\n" +
+	"\x12ExportUsersRequest\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"L\n" +
+	"\x13ExportUsersResponse\x125\n" +
+	"\x05users\x18\x01 \x03(\v2\x1f.raftchat.admin.v1.ImportedUserR\x05users*\x8b\x01\n" +
 	"\x0eImportNoteKind\x12 \n" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
-	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\x98\a\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xaf\t\n" +
 	"\vHostService\x12Y\n" +
 	"\n" +
 	"EnsureUser\x12$.raftchat.admin.v1.EnsureUserRequest\x1a%.raftchat.admin.v1.EnsureUserResponse\x12Y\n" +
@@ -1732,7 +2788,11 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\x12_\n" +
 	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\x12S\n" +
 	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\x12e\n" +
-	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponse\x12Y\n" +
+	"\n" +
+	"ImportFile\x12$.raftchat.admin.v1.ImportFileRequest\x1a%.raftchat.admin.v1.ImportFileResponse\x12\\\n" +
+	"\vExportRooms\x12%.raftchat.admin.v1.ExportRoomsRequest\x1a&.raftchat.admin.v1.ExportRoomsResponse\x12\\\n" +
+	"\vExportUsers\x12%.raftchat.admin.v1.ExportUsersRequest\x1a&.raftchat.admin.v1.ExportUsersResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_raftchat_admin_v1_host_proto_rawDescOnce sync.Once
@@ -1747,7 +2807,7 @@ func file_raftchat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: raftchat.admin.v1.ImportNoteKind
 	(*EnsureUserRequest)(nil),           // 1: raftchat.admin.v1.EnsureUserRequest
@@ -1769,68 +2829,107 @@ var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(*ReadFileRequest)(nil),             // 17: raftchat.admin.v1.ReadFileRequest
 	(*ReadFileResponse)(nil),            // 18: raftchat.admin.v1.ReadFileResponse
 	(*ImportMessagesRequest)(nil),       // 19: raftchat.admin.v1.ImportMessagesRequest
-	(*ImportedMessage)(nil),             // 20: raftchat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 21: raftchat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 22: raftchat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 23: raftchat.admin.v1.ImportNote
-	nil,                                 // 24: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	nil,                                 // 25: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	(*chatpb.Rules)(nil),                // 26: raftchat.v1.Rules
-	(*chatpb.Room)(nil),                 // 27: raftchat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 28: raftchat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 29: raftchat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 30: raftchat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 31: raftchat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 32: raftchat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 33: raftchat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 34: raftchat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 35: google.protobuf.Timestamp
+	(*ImportedRoomDetails)(nil),         // 20: raftchat.admin.v1.ImportedRoomDetails
+	(*ImportedMembership)(nil),          // 21: raftchat.admin.v1.ImportedMembership
+	(*ImportedUser)(nil),                // 22: raftchat.admin.v1.ImportedUser
+	(*ImportedMessage)(nil),             // 23: raftchat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 24: raftchat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 25: raftchat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 26: raftchat.admin.v1.ImportNote
+	(*ImportFileRequest)(nil),           // 27: raftchat.admin.v1.ImportFileRequest
+	(*ImportFileResponse)(nil),          // 28: raftchat.admin.v1.ImportFileResponse
+	(*ExportRoomsRequest)(nil),          // 29: raftchat.admin.v1.ExportRoomsRequest
+	(*ExportRoomsResponse)(nil),         // 30: raftchat.admin.v1.ExportRoomsResponse
+	(*ExportedRecord)(nil),              // 31: raftchat.admin.v1.ExportedRecord
+	(*ExportUsersRequest)(nil),          // 32: raftchat.admin.v1.ExportUsersRequest
+	(*ExportUsersResponse)(nil),         // 33: raftchat.admin.v1.ExportUsersResponse
+	nil,                                 // 34: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	nil,                                 // 35: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	(*chatpb.Rules)(nil),                // 36: raftchat.v1.Rules
+	(*chatpb.Room)(nil),                 // 37: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 38: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 39: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 40: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 41: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 42: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 43: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 44: raftchat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
+	(chatpb.MemberRole)(0),              // 46: raftchat.v1.MemberRole
+	(*chatpb.NotificationSettings)(nil), // 47: raftchat.v1.NotificationSettings
+	(chatpb.AccountKind)(0),             // 48: raftchat.v1.AccountKind
+	(*chatpb.Privacy)(nil),              // 49: raftchat.v1.Privacy
 }
 var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
-	26, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
-	27, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
-	27, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
-	28, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
-	29, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
-	30, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
-	31, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
-	32, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
-	33, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
-	34, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	20, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
-	24, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	25, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	35, // 13: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	35, // 14: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	21, // 15: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	34, // 16: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	23, // 17: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
-	0,  // 18: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	1,  // 19: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
-	3,  // 20: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	5,  // 21: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	7,  // 22: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	9,  // 23: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	11, // 24: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	13, // 25: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	15, // 26: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	17, // 27: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	19, // 28: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	2,  // 29: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
-	4,  // 30: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	6,  // 31: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	8,  // 32: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	10, // 33: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	12, // 34: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	14, // 35: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	16, // 36: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	18, // 37: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	22, // 38: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	29, // [29:39] is the sub-list for method output_type
-	19, // [19:29] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	36, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
+	37, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	37, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	38, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	39, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	40, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	41, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	42, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	43, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	44, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	23, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
+	34, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	35, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	20, // 13: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
+	21, // 14: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
+	22, // 15: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
+	36, // 16: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
+	45, // 17: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
+	46, // 18: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
+	46, // 19: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
+	45, // 20: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
+	47, // 21: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	48, // 22: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
+	49, // 23: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
+	45, // 24: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
+	45, // 25: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
+	45, // 26: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	45, // 27: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	24, // 28: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	44, // 29: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	26, // 30: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 31: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	44, // 32: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	31, // 33: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
+	19, // 34: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
+	23, // 35: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
+	21, // 36: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
+	22, // 37: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
+	1,  // 38: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
+	3,  // 39: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	5,  // 40: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	7,  // 41: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	9,  // 42: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	11, // 43: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	13, // 44: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	15, // 45: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	17, // 46: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	19, // 47: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	27, // 48: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
+	29, // 49: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
+	32, // 50: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
+	2,  // 51: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 52: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 53: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 54: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 55: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 56: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 57: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 58: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	18, // 59: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	25, // 60: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	28, // 61: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
+	30, // 62: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
+	33, // 63: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
+	51, // [51:64] is the sub-list for method output_type
+	38, // [38:51] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_host_proto_init() }
@@ -1840,13 +2939,18 @@ func file_raftchat_admin_v1_host_proto_init() {
 	}
 	file_raftchat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_host_proto_msgTypes[2].OneofWrappers = []any{}
+	file_raftchat_admin_v1_host_proto_msgTypes[30].OneofWrappers = []any{
+		(*ExportedRecord_Room)(nil),
+		(*ExportedRecord_Message)(nil),
+		(*ExportedRecord_Membership)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   25,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -29,6 +29,9 @@ const (
 	HostService_ReadMessages_FullMethodName   = "/raftchat.admin.v1.HostService/ReadMessages"
 	HostService_ReadFile_FullMethodName       = "/raftchat.admin.v1.HostService/ReadFile"
 	HostService_ImportMessages_FullMethodName = "/raftchat.admin.v1.HostService/ImportMessages"
+	HostService_ImportFile_FullMethodName     = "/raftchat.admin.v1.HostService/ImportFile"
+	HostService_ExportRooms_FullMethodName    = "/raftchat.admin.v1.HostService/ExportRooms"
+	HostService_ExportUsers_FullMethodName    = "/raftchat.admin.v1.HostService/ExportUsers"
 )
 
 // HostServiceClient is the client API for HostService service.
@@ -42,8 +45,8 @@ const (
 // Callers: the application, also from another process with a host key as the
 // bearer token, and programs with the credentials of the nodes. These methods
 // read messages and send in the name of users, who cannot notice that. So they
-// are not for the accounts of operators. The audit log records imports, and all
-// calls from other processes except AppendPost.
+// are not for the accounts of operators. The audit log records imports and
+// exports, and all calls from other processes except AppendPost.
 //
 // Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
 // password would get it. A node without host keys does not have this service on
@@ -141,10 +144,11 @@ type HostServiceClient interface {
 	// edits, reactions, replies and threads. A room takes imports until a user or
 	// the application sends a message to it.
 	//
-	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
-	// no rate limit. Subscribers receive room_changed with imported in place of
-	// the messages. Missing senders, reactors and members become accounts without
-	// a password. An existing account with the same name counts as that user.
+	// An import notifies nobody, reaches no sink, and has no rate limit. It leaves
+	// nothing unread, unless memberships say so. Subscribers receive room_changed
+	// with imported in place of the messages. Missing senders, reactors and
+	// members become accounts without a password. An existing account with the
+	// same name counts as that user. A request without a room imports users.
 	//
 	// An import gives history only to those who could read it at its source. New
 	// rooms are private unless the request says public. A room that no import has
@@ -183,6 +187,28 @@ type HostServiceClient interface {
 	//
 	// Retry: safe.
 	ImportMessages(ctx context.Context, in *ImportMessagesRequest, opts ...grpc.CallOption) (*ImportMessagesResponse, error)
+	// ImportFile uploads a file for ImportMessages, which gives it to the sender
+	// of its message, or makes it an avatar. The file gets the checks of
+	// raftchat.v1.FileService.UploadFile, but no quota applies. It expires after a
+	// day unless an import uses it.
+	//
+	// A file of more than 256 KiB needs one call for each part, at the same node,
+	// and at most 30 seconds apart. After any error, begin the file again.
+	//
+	// Reasons: those of UploadFile, and NO_SUCH_FILE (NOT_FOUND) if the node does
+	// not expect this part.
+	ImportFile(ctx context.Context, in *ImportFileRequest, opts ...grpc.CallOption) (*ImportFileResponse, error)
+	// ExportRooms returns some rooms page by page, in the form that ImportMessages
+	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
+	// users whom the records name, and ReadFile returns their files.
+	//
+	// An export has nothing that is deleted, erased or expired. It is no snapshot:
+	// each page has the state at its own time. A page token is valid on all nodes.
+	ExportRooms(ctx context.Context, in *ExportRoomsRequest, opts ...grpc.CallOption) (*ExportRoomsResponse, error)
+	// ExportUsers returns the accounts of some users, in the form that
+	// ImportMessages takes. It returns no passwords, sessions or rights of
+	// operators.
+	ExportUsers(ctx context.Context, in *ExportUsersRequest, opts ...grpc.CallOption) (*ExportUsersResponse, error)
 }
 
 type hostServiceClient struct {
@@ -293,6 +319,36 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 	return out, nil
 }
 
+func (c *hostServiceClient) ImportFile(ctx context.Context, in *ImportFileRequest, opts ...grpc.CallOption) (*ImportFileResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportFileResponse)
+	err := c.cc.Invoke(ctx, HostService_ImportFile_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *hostServiceClient) ExportRooms(ctx context.Context, in *ExportRoomsRequest, opts ...grpc.CallOption) (*ExportRoomsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExportRoomsResponse)
+	err := c.cc.Invoke(ctx, HostService_ExportRooms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *hostServiceClient) ExportUsers(ctx context.Context, in *ExportUsersRequest, opts ...grpc.CallOption) (*ExportUsersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExportUsersResponse)
+	err := c.cc.Invoke(ctx, HostService_ExportUsers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HostServiceServer is the server API for HostService service.
 // All implementations must embed UnimplementedHostServiceServer
 // for forward compatibility.
@@ -304,8 +360,8 @@ func (c *hostServiceClient) ImportMessages(ctx context.Context, in *ImportMessag
 // Callers: the application, also from another process with a host key as the
 // bearer token, and programs with the credentials of the nodes. These methods
 // read messages and send in the name of users, who cannot notice that. So they
-// are not for the accounts of operators. The audit log records imports, and all
-// calls from other processes except AppendPost.
+// are not for the accounts of operators. The audit log records imports and
+// exports, and all calls from other processes except AppendPost.
 //
 // Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
 // password would get it. A node without host keys does not have this service on
@@ -403,10 +459,11 @@ type HostServiceServer interface {
 	// edits, reactions, replies and threads. A room takes imports until a user or
 	// the application sends a message to it.
 	//
-	// An import notifies nobody, reaches no sink, leaves nothing unread, and has
-	// no rate limit. Subscribers receive room_changed with imported in place of
-	// the messages. Missing senders, reactors and members become accounts without
-	// a password. An existing account with the same name counts as that user.
+	// An import notifies nobody, reaches no sink, and has no rate limit. It leaves
+	// nothing unread, unless memberships say so. Subscribers receive room_changed
+	// with imported in place of the messages. Missing senders, reactors and
+	// members become accounts without a password. An existing account with the
+	// same name counts as that user. A request without a room imports users.
 	//
 	// An import gives history only to those who could read it at its source. New
 	// rooms are private unless the request says public. A room that no import has
@@ -445,6 +502,28 @@ type HostServiceServer interface {
 	//
 	// Retry: safe.
 	ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error)
+	// ImportFile uploads a file for ImportMessages, which gives it to the sender
+	// of its message, or makes it an avatar. The file gets the checks of
+	// raftchat.v1.FileService.UploadFile, but no quota applies. It expires after a
+	// day unless an import uses it.
+	//
+	// A file of more than 256 KiB needs one call for each part, at the same node,
+	// and at most 30 seconds apart. After any error, begin the file again.
+	//
+	// Reasons: those of UploadFile, and NO_SUCH_FILE (NOT_FOUND) if the node does
+	// not expect this part.
+	ImportFile(context.Context, *ImportFileRequest) (*ImportFileResponse, error)
+	// ExportRooms returns some rooms page by page, in the form that ImportMessages
+	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
+	// users whom the records name, and ReadFile returns their files.
+	//
+	// An export has nothing that is deleted, erased or expired. It is no snapshot:
+	// each page has the state at its own time. A page token is valid on all nodes.
+	ExportRooms(context.Context, *ExportRoomsRequest) (*ExportRoomsResponse, error)
+	// ExportUsers returns the accounts of some users, in the form that
+	// ImportMessages takes. It returns no passwords, sessions or rights of
+	// operators.
+	ExportUsers(context.Context, *ExportUsersRequest) (*ExportUsersResponse, error)
 	mustEmbedUnimplementedHostServiceServer()
 }
 
@@ -484,6 +563,15 @@ func (UnimplementedHostServiceServer) ReadFile(context.Context, *ReadFileRequest
 }
 func (UnimplementedHostServiceServer) ImportMessages(context.Context, *ImportMessagesRequest) (*ImportMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportMessages not implemented")
+}
+func (UnimplementedHostServiceServer) ImportFile(context.Context, *ImportFileRequest) (*ImportFileResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportFile not implemented")
+}
+func (UnimplementedHostServiceServer) ExportRooms(context.Context, *ExportRoomsRequest) (*ExportRoomsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExportRooms not implemented")
+}
+func (UnimplementedHostServiceServer) ExportUsers(context.Context, *ExportUsersRequest) (*ExportUsersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExportUsers not implemented")
 }
 func (UnimplementedHostServiceServer) mustEmbedUnimplementedHostServiceServer() {}
 func (UnimplementedHostServiceServer) testEmbeddedByValue()                     {}
@@ -686,6 +774,60 @@ func _HostService_ImportMessages_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_ImportFile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportFileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ImportFile(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ImportFile_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ImportFile(ctx, req.(*ImportFileRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _HostService_ExportRooms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportRoomsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ExportRooms(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ExportRooms_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ExportRooms(ctx, req.(*ExportRoomsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _HostService_ExportUsers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportUsersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ExportUsers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ExportUsers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ExportUsers(ctx, req.(*ExportUsersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HostService_ServiceDesc is the grpc.ServiceDesc for HostService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -732,6 +874,18 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ImportMessages",
 			Handler:    _HostService_ImportMessages_Handler,
+		},
+		{
+			MethodName: "ImportFile",
+			Handler:    _HostService_ImportFile_Handler,
+		},
+		{
+			MethodName: "ExportRooms",
+			Handler:    _HostService_ExportRooms_Handler,
+		},
+		{
+			MethodName: "ExportUsers",
+			Handler:    _HostService_ExportUsers_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -55,7 +55,7 @@ func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) h
 		return res, nil
 	}
 
-	if path == importPath {
+	if isImport(path) {
 		return connect.NewUnaryHandler(path, call, newHandlerOptions(s.turns, maxImportSize, protojson.Unmarshal))
 	}
 	return connect.NewUnaryHandler(path, call, s.handlerOptions)

@@ -170,13 +170,15 @@ func (s *serviceMux) checkCall(mediaTypePrefix, usage string, method http.Handle
 	})
 }
 
-// importPath is the one method whose requests are large. Its handler rejects
-// callers without a host key before it decodes their requests.
-const importPath = "/raftchat.admin.v1.HostService/ImportMessages"
+// isImport reports whether a method has large requests. The handlers of these
+// methods reject callers without a host key before they decode their requests.
+func isImport(path string) bool {
+	return path == "/raftchat.admin.v1.HostService/ImportMessages" || path == "/raftchat.admin.v1.HostService/ImportFile"
+}
 
 // maxSizeOf returns the number of bytes that the body of a call may have.
 func (s *serviceMux) maxSizeOf(r *http.Request) int64 {
-	if r.URL.Path == importPath && s.options.HasHostKey != nil && s.options.HasHostKey(r) {
+	if isImport(r.URL.Path) && s.options.HasHostKey != nil && s.options.HasHostKey(r) {
 		return maxImportSize
 	}
 	return maxRequestSize

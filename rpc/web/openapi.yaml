@@ -257,8 +257,8 @@ tags:
       Callers: the application, also from another process with a host key as the
       bearer token, and programs with the credentials of the nodes. These methods
       read messages and send in the name of users, who cannot notice that. So they
-      are not for the accounts of operators. The audit log records imports, and all
-      calls from other processes except AppendPost.
+      are not for the accounts of operators. The audit log records imports and
+      exports, and all calls from other processes except AppendPost.
 
       Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
       password would get it. A node without host keys does not have this service on
@@ -2847,10 +2847,11 @@ paths:
         edits, reactions, replies and threads. A room takes imports until a user or
         the application sends a message to it.
       description: |-
-        An import notifies nobody, reaches no sink, leaves nothing unread, and has
-        no rate limit. Subscribers receive room_changed with imported in place of
-        the messages. Missing senders, reactors and members become accounts without
-        a password. An existing account with the same name counts as that user.
+        An import notifies nobody, reaches no sink, and has no rate limit. It leaves
+        nothing unread, unless memberships say so. Subscribers receive room_changed
+        with imported in place of the messages. Missing senders, reactors and
+        members become accounts without a password. An existing account with the
+        same name counts as that user. A request without a room imports users.
 
         An import gives history only to those who could read it at its source. New
         rooms are private unless the request says public. A room that no import has
@@ -2902,11 +2903,93 @@ paths:
         - name: body
           description: |-
             ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
-            needs exactly one of room_id, room_key, room_name and direct_users.
+            needs exactly one of room_id, room_key, room_name, direct_users and users.
           in: body
           required: true
           schema:
             $ref: '#/definitions/ImportMessagesRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ImportFile:
+    post:
+      summary: |-
+        ImportFile uploads a file for ImportMessages, which gives it to the sender
+        of its message, or makes it an avatar. The file gets the checks of
+        raftchat.v1.FileService.UploadFile, but no quota applies. It expires after a
+        day unless an import uses it.
+      description: |-
+        A file of more than 256 KiB needs one call for each part, at the same node,
+        and at most 30 seconds apart. After any error, begin the file again.
+
+        Reasons: those of UploadFile, and NO_SUCH_FILE (NOT_FOUND) if the node does
+        not expect this part.
+      operationId: HostService_ImportFile
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ImportFileResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ImportFileRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ExportRooms:
+    post:
+      summary: |-
+        ExportRooms returns some rooms page by page, in the form that ImportMessages
+        takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
+        users whom the records name, and ReadFile returns their files.
+      description: |-
+        An export has nothing that is deleted, erased or expired. It is no snapshot:
+        each page has the state at its own time. A page token is valid on all nodes.
+      operationId: HostService_ExportRooms
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ExportRoomsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ExportRoomsRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ExportUsers:
+    post:
+      summary: |-
+        ExportUsers returns the accounts of some users, in the form that
+        ImportMessages takes. It returns no passwords, sessions or rights of
+        operators.
+      operationId: HostService_ExportUsers
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ExportUsersResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ExportUsersRequest'
       tags:
         - HostService
   /raftchat.v1.EventService/SendSignal:
@@ -3536,6 +3619,50 @@ definitions:
         description: A complaint of the user.
     description: ExportRecord is one item of the data of a user. Later versions can
       add kinds.
+  ExportRoomsRequest:
+    type: object
+    properties:
+      roomIds:
+        type: array
+        items:
+          type: string
+        description: Up to 1,000 rooms. Deleted and missing rooms are skipped.
+      pageToken:
+        type: string
+        description: From the previous response for the same rooms. Empty for the
+          first page.
+  ExportRoomsResponse:
+    type: object
+    properties:
+      records:
+        type: array
+        items:
+          $ref: '#/definitions/ExportedRecord'
+        description: |-
+          For each room: the room, its messages with each thread after its root, and
+          its memberships. A room can continue on the next page. A page has at most
+          about 1 MiB, and may be empty although more pages follow.
+      nextPageToken:
+        type: string
+        description: Empty after the last page.
+  ExportUsersRequest:
+    type: object
+    properties:
+      names:
+        type: array
+        items:
+          type: string
+        description: 1 to 1,000 names.
+  ExportUsersResponse:
+    type: object
+    properties:
+      users:
+        type: array
+        items:
+          $ref: '#/definitions/ImportedUser'
+        description: |-
+          One user for each of the first names, and at least one. Ask again for the
+          others. A name without an account is a deleted user.
   ExportedReactions:
     type: object
     properties:
@@ -3548,6 +3675,23 @@ definitions:
           type: string
         description: At most 8; see ReactRequest.key.
     description: ExportedReactions contains the reactions of the user to one message.
+  ExportedRecord:
+    type: object
+    properties:
+      room:
+        $ref: '#/definitions/ImportMessagesRequest'
+        description: |-
+          Begins a room. It has the fields that select and describe the room, and
+          no members, messages or memberships.
+      message:
+        $ref: '#/definitions/ImportedMessage'
+        description: |-
+          A message with more than 1,000 reactions keeps only those of the oldest
+          accounts.
+      membership:
+        $ref: '#/definitions/ImportedMembership'
+        description: The role, the hidden messages or a followed thread of a user.
+    description: ExportedRecord is a part of a room.
   ExportedReport:
     type: object
     properties:
@@ -3701,6 +3845,39 @@ definitions:
     description: |-
       Highlights says where a search has found its terms in the text of a message.
       A client can mark these places without knowing the rules of the search.
+  ImportFileRequest:
+    type: object
+    properties:
+      uploadId:
+        type: string
+        description: From the response to the previous part. Empty for the first part.
+      offset:
+        type: string
+        format: uint64
+        description: The number of bytes in the earlier parts.
+      data:
+        type: string
+        format: byte
+        description: The next bytes, at most 256 KiB.
+      name:
+        type: string
+        description: The first part describes the file, as in raftchat.v1.UploadFileRequest.
+      sizeBytes:
+        type: string
+        format: uint64
+        description: The size of the whole file.
+      mediaType:
+        type: string
+        description: The node verifies it.
+  ImportFileResponse:
+    type: object
+    properties:
+      uploadId:
+        type: string
+        description: For the next part. Empty after the last one.
+      attachment:
+        $ref: '#/definitions/Attachment'
+        description: The stored file, after the last part.
   ImportMessagesRequest:
     type: object
     properties:
@@ -3720,9 +3897,9 @@ definitions:
       sourceId:
         type: string
         description: |-
-          The ID that the room with room_name has in its source, at most 255 bytes.
-          If it is set, later imports find the room by this ID and not by the name.
-          That keeps equal names of different sources apart.
+          The ID that the room with room_name or room_key has in its source, at most
+          255 bytes. If it is set, later imports find the room by this ID, and not by
+          the name or the key alone. That keeps different sources apart.
       public:
         type: boolean
         description: |-
@@ -3733,11 +3910,12 @@ definitions:
         type: array
         items:
           type: string
-        description: The two users of a direct room, which is created if it is missing.
+        description: |-
+          The two users of a direct room, which is created if it is missing. The first
+          of them counts as the one who has opened it.
       displayName:
         type: string
-        description: Texts of a room that this call creates. Only room_name gets a
-          topic.
+        description: Texts of a room that this call creates.
       topic:
         type: string
         description: At most 1,024 bytes.
@@ -3790,9 +3968,29 @@ definitions:
           Two sources may have different users with one name. So a user needs a
           confirmation if an earlier import has used the account with another ID, or
           if only one of the two imports has an ID. The cluster stores only a hash.
+      details:
+        $ref: '#/definitions/ImportedRoomDetails'
+        description: |-
+          The rest of a room that this call creates. With it, a room is created even
+          without members and messages, and no sender becomes its owner.
+      memberships:
+        type: array
+        items:
+          $ref: '#/definitions/ImportedMembership'
+        description: |-
+          Up to 1,000 memberships, which are added after the messages of the request.
+          Unlike members, they have roles and read markers. Import them after all
+          messages of the room, in place of members.
+      users:
+        type: array
+        items:
+          $ref: '#/definitions/ImportedUser'
+        description: |-
+          Up to 1,000 users, in a request without a room. Their accounts are created
+          unless they exist. An existing account only gets the blocks.
     description: |-
       ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
-      needs exactly one of room_id, room_key, room_name and direct_users.
+      needs exactly one of room_id, room_key, room_name, direct_users and users.
   ImportMessagesResponse:
     type: object
     properties:
@@ -3802,26 +4000,41 @@ definitions:
       added:
         type: integer
         format: int32
-        description: Number of messages that the call has added, or would add.
+        description: Number of messages or users that the call has added, or would
+          add.
       existing:
         type: integer
         format: int32
         description: |-
-          Number of messages whose IDs the room had already. After a retry, they
-          include those that the first attempt has added.
+          Number of messages whose IDs the room had already, or of users with an
+          account. After a retry, they include those that the first attempt has added.
       notes:
         type: array
         items:
           $ref: '#/definitions/ImportNote'
-        description: Notes about the messages that were changed or skipped, in their
-          order.
+        description: Notes about what was changed or skipped, in the order of the
+          request.
+      newIndexes:
+        type: array
+        items:
+          type: integer
+          format: int32
+        description: |-
+          With validate_only, the indexes of the messages or users that the call would
+          add. Only their files need an upload.
+      newRoom:
+        type: boolean
+        description: With validate_only, whether the room is missing, and was not
+          deleted.
   ImportNote:
     type: object
     properties:
       index:
         type: integer
         format: int32
-        description: Index of the message in the request.
+        description: |-
+          Index of the message or the user in the request. The memberships count
+          after the messages.
       kind:
         $ref: '#/definitions/ImportNoteKind'
         description: Whether the message was imported.
@@ -3843,6 +4056,63 @@ definitions:
        - IMPORT_NOTE_KIND_CLEANED: The message is imported without a part, such as control characters.
        - IMPORT_NOTE_KIND_EMPTY: The message is skipped because it has no content.
        - IMPORT_NOTE_KIND_REJECTED: The message is skipped because of an error, so its content is missing.
+  ImportedMembership:
+    type: object
+    properties:
+      user:
+        type: string
+        description: The name of the user.
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          BANNED, or a role from INVITED to OWNER. In a direct room, it is MEMBER. It
+          is not set with thread_root, and may be omitted with hidden.
+      restrictedBy:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          For BANNED and READER, the lowest role that may lift the restriction:
+          MODERATOR or OWNER. NOBODY and UNSPECIFIED leave that to operators.
+      inviter:
+        type: string
+        description: |-
+          For INVITED, the member who has invited the user. Without one who may
+          invite, the invitation is skipped.
+      threadRoot:
+        type: string
+        description: The ID of the message whose thread the user follows.
+      firstVisible:
+        type: string
+        description: |-
+          The ID of the first message since the user has joined; see
+          raftchat.v1.Rules.hide_history. Empty means the first of the room. If the
+          room has no such message, the user joins after the last one.
+      firstVisibleTime:
+        type: string
+        format: date-time
+        description: The time of first_visible. It helps if that message expires meanwhile.
+      firstUnread:
+        type: string
+        description: |-
+          The ID of the first message of the room or thread that the user has not
+          read. If there is no such message, the user has read all.
+      notificationSettings:
+        $ref: '#/definitions/NotificationSettings'
+        description: Not set for the default settings.
+      archived:
+        type: boolean
+        description: Whether the user has archived the room.
+      hidden:
+        type: array
+        items:
+          type: string
+        description: |-
+          The IDs of up to 1,000 messages of the room or its threads that the user
+          has hidden.
+    description: |-
+      ImportedMembership is the role of a user in a room, or the state of a member
+      who follows one of its threads. It applies only once, and only until the room
+      has a message that was not imported. So a second import undoes no removal, no
+      new role and no read marker.
   ImportedMessage:
     type: object
     properties:
@@ -3853,7 +4123,7 @@ definitions:
           threads of this room. Required. The cluster stores only a hash.
       sender:
         type: string
-        description: The name of the sender.
+        description: The name of the sender. Empty only with system or deleted.
       createTime:
         type: string
         format: date-time
@@ -3873,7 +4143,7 @@ definitions:
         description: |-
           ID of the earlier message in whose thread this one is a reply. If there is
           no such message, this one is added to the room itself. Nobody follows an
-          imported thread.
+          imported thread, unless a membership says so.
       reactions:
         type: array
         items:
@@ -3885,7 +4155,7 @@ definitions:
         type: string
         description: |-
           The fields below have the limits of raftchat.v1.SendRequest. Mentions of
-          users who are not members are omitted.
+          users without an account are omitted.
       mentions:
         type: array
         items:
@@ -3895,7 +4165,7 @@ definitions:
         type: array
         items:
           $ref: '#/definitions/Attachment'
-        description: At most 10.
+        description: At most 10. Stored files come from ImportFile, and need a sender.
       data:
         type: string
         description: Custom data, at most 4,096 bytes.
@@ -3905,6 +4175,34 @@ definitions:
       pinned:
         type: boolean
         description: Pins the message, unless its room or thread has 100 pins.
+      system:
+        type: boolean
+        description: The message is from the application, as after Post without a
+          sender.
+      mentionsEveryone:
+        type: boolean
+        description: Whether the message mentions all members.
+      silent:
+        type: boolean
+        description: Whether the message does not count as unread.
+      choices:
+        type: array
+        items:
+          type: string
+        description: See raftchat.v1.Message.choices.
+      requester:
+        type: string
+        description: |-
+          The user on whose behalf a bot or the application has sent the message. The
+          message is erased with that user.
+      showsRequester:
+        type: boolean
+        description: Whether readers see the requester; see raftchat.v1.Message.requester.
+      deleted:
+        type: boolean
+        description: |-
+          The message was deleted or has expired, and only keeps the place of its
+          thread. It needs nothing but id and create_time.
     description: ImportedMessage is a message of another chat.
   ImportedReaction:
     type: object
@@ -3919,6 +4217,86 @@ definitions:
         description: The names of the users.
     description: ImportedReaction lists the users who have the same reaction to a
       message.
+  ImportedRoomDetails:
+    type: object
+    properties:
+      rules:
+        $ref: '#/definitions/Rules'
+        description: Not set for the default rules.
+      avatarUri:
+        type: string
+        description: An address, or a file from ImportFile.
+      avatarFromHost:
+        type: boolean
+        description: Whether the application supplies the avatar.
+      data:
+        type: string
+        description: At most 4,096 bytes.
+      createTime:
+        type: string
+        format: date-time
+        description: If it is not set, the room is as old as its first message.
+    description: ImportedRoomDetails has the fields of raftchat.v1.Room with the same
+      names.
+  ImportedUser:
+    type: object
+    properties:
+      name:
+        type: string
+        description: The name of the user.
+      sourceId:
+        type: string
+        description: As in ImportMessagesRequest.user_source_ids.
+      deleted:
+        type: boolean
+        description: |-
+          The account was deleted at the source, but its messages remain. The name
+          only stands for it in imports, and the other fields have no effect.
+      kind:
+        $ref: '#/definitions/AccountKind'
+        description: UNSPECIFIED means PERSON.
+      hostBot:
+        type: boolean
+        description: Whether a bot can send messages with a type; see AdminService.CreateAccount.
+      disabled:
+        type: boolean
+        description: See ManagedAccount.disabled.
+      displayName:
+        type: string
+        description: At most 256 bytes.
+      displayNameFromHost:
+        type: boolean
+        description: Whether the application supplies the display name.
+      avatarUri:
+        type: string
+        description: An address, or a file from ImportFile.
+      avatarFromHost:
+        type: boolean
+        description: Whether the application supplies the avatar.
+      data:
+        type: string
+        description: At most 4,096 bytes.
+      privacy:
+        $ref: '#/definitions/Privacy'
+        description: Not set for the default settings.
+      createTime:
+        type: string
+        format: date-time
+        description: If it is not set, the account is new.
+      loginTime:
+        type: string
+        format: date-time
+        description: Not set before the first login.
+      blocked:
+        type: array
+        items:
+          type: string
+        description: |-
+          The names of up to 1,000 users whom the user blocks. Users without an
+          account are skipped. The same list is applied only once.
+    description: |-
+      ImportedUser is an account of another cluster. Most fields are those of
+      raftchat.v1.Account.
   JoinRoomRequest:
     type: object
     properties:

@@ -303,7 +303,8 @@ func (Kind) EnumDescriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{0}
 }
 
-// ImportOutcome says what ImportMessages has done with a message.
+// ImportOutcome says what ImportMessages has done with a message. Some values
+// also apply to memberships and accounts.
 type ImportOutcome int32
 
 const (
@@ -325,20 +326,26 @@ const (
 	ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED ImportOutcome = 7
 	// It was added without its pin, because its conversation has too many.
 	ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN ImportOutcome = 8
+	// The account of an earlier import was deleted.
+	ImportOutcome_IMPORT_OUTCOME_USER_DELETED ImportOutcome = 9
+	// The user of a membership is none of the two users of the direct room.
+	ImportOutcome_IMPORT_OUTCOME_NOT_IN_ROOM ImportOutcome = 10
 )
 
 // Enum value maps for ImportOutcome.
 var (
 	ImportOutcome_name = map[int32]string{
-		0: "IMPORT_OUTCOME_UNSPECIFIED",
-		1: "IMPORT_OUTCOME_WITHOUT_REPLY",
-		2: "IMPORT_OUTCOME_WITHOUT_THREAD",
-		3: "IMPORT_OUTCOME_EXISTS",
-		4: "IMPORT_OUTCOME_OUT_OF_ORDER",
-		5: "IMPORT_OUTCOME_FROM_FUTURE",
-		6: "IMPORT_OUTCOME_LIVE",
-		7: "IMPORT_OUTCOME_ROOM_DELETED",
-		8: "IMPORT_OUTCOME_WITHOUT_PIN",
+		0:  "IMPORT_OUTCOME_UNSPECIFIED",
+		1:  "IMPORT_OUTCOME_WITHOUT_REPLY",
+		2:  "IMPORT_OUTCOME_WITHOUT_THREAD",
+		3:  "IMPORT_OUTCOME_EXISTS",
+		4:  "IMPORT_OUTCOME_OUT_OF_ORDER",
+		5:  "IMPORT_OUTCOME_FROM_FUTURE",
+		6:  "IMPORT_OUTCOME_LIVE",
+		7:  "IMPORT_OUTCOME_ROOM_DELETED",
+		8:  "IMPORT_OUTCOME_WITHOUT_PIN",
+		9:  "IMPORT_OUTCOME_USER_DELETED",
+		10: "IMPORT_OUTCOME_NOT_IN_ROOM",
 	}
 	ImportOutcome_value = map[string]int32{
 		"IMPORT_OUTCOME_UNSPECIFIED":    0,
@@ -350,6 +357,8 @@ var (
 		"IMPORT_OUTCOME_LIVE":           6,
 		"IMPORT_OUTCOME_ROOM_DELETED":   7,
 		"IMPORT_OUTCOME_WITHOUT_PIN":    8,
+		"IMPORT_OUTCOME_USER_DELETED":   9,
+		"IMPORT_OUTCOME_NOT_IN_ROOM":    10,
 	}
 )
 
@@ -1008,8 +1017,16 @@ type ImportMessages struct {
 	Users []*ImportMessages_User `protobuf:"bytes,10,rep,name=users,proto3" json:"users,omitempty"`
 	// Makes a new room with a name public.
 	Public bool `protobuf:"varint,11,opt,name=public,proto3" json:"public,omitempty"`
-	// If it is set, it identifies a room with a name in place of that name.
-	SourceId      string `protobuf:"bytes,12,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
+	// If it is set, it identifies a room with a name in place of that name, and a
+	// room with a key together with that key.
+	SourceId string `protobuf:"bytes,12,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
+	// The rest of a new room. If it is set, the room is created even without
+	// members and messages, and no sender becomes its owner.
+	Details *ImportMessages_Details `protobuf:"bytes,13,opt,name=details,proto3" json:"details,omitempty"`
+	// They are added after the messages.
+	Memberships []*ImportMessages_Membership `protobuf:"bytes,14,rep,name=memberships,proto3" json:"memberships,omitempty"`
+	// A command with accounts has no room.
+	Accounts      []*ImportMessages_Account `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1126,6 +1143,27 @@ func (x *ImportMessages) GetSourceId() string {
 		return x.SourceId
 	}
 	return ""
+}
+
+func (x *ImportMessages) GetDetails() *ImportMessages_Details {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+func (x *ImportMessages) GetMemberships() []*ImportMessages_Membership {
+	if x != nil {
+		return x.Memberships
+	}
+	return nil
+}
+
+func (x *ImportMessages) GetAccounts() []*ImportMessages_Account {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
 }
 
 // FormCluster sets the ID of a new cluster.
@@ -6604,7 +6642,7 @@ type Result struct {
 	// for the rate limits, and are never stored.
 	FreedSpace bool `protobuf:"varint,11,opt,name=freed_space,json=freedSpace,proto3" json:"freed_space,omitempty"`
 	OverQuota  bool `protobuf:"varint,12,opt,name=over_quota,json=overQuota,proto3" json:"over_quota,omitempty"`
-	// One outcome for each message of ImportMessages.
+	// One outcome for each message, membership and account of ImportMessages.
 	ImportOutcomes []ImportOutcome `protobuf:"varint,13,rep,packed,name=import_outcomes,json=importOutcomes,proto3,enum=raftchat.fsm.v1.ImportOutcome" json:"import_outcomes,omitempty"`
 	// Rule that has rejected the command, and the next step for its caller. It is
 	// never stored or hashed, so a better text needs no feature level.
@@ -6741,6 +6779,376 @@ func (x *Result) GetDetail() string {
 	return ""
 }
 
+// Details describes a room.
+type ImportMessages_Details struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Rules          *Rules                 `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
+	AvatarUri      string                 `protobuf:"bytes,2,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	AvatarFromHost bool                   `protobuf:"varint,3,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	Data           string                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	CreateTimeMs   int64                  `protobuf:"varint,5,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Details) Reset() {
+	*x = ImportMessages_Details{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Details) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Details) ProtoMessage() {}
+
+func (x *ImportMessages_Details) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Details.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Details) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *ImportMessages_Details) GetRules() *Rules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *ImportMessages_Details) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
+func (x *ImportMessages_Details) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
+}
+
+func (x *ImportMessages_Details) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportMessages_Details) GetCreateTimeMs() int64 {
+	if x != nil {
+		return x.CreateTimeMs
+	}
+	return 0
+}
+
+// Membership is the state of a user in the room or in one of its threads.
+type ImportMessages_Membership struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  uint32                 `protobuf:"varint,1,opt,name=user,proto3" json:"user,omitempty"`
+	// Unspecified for a thread, and if the membership only hides messages.
+	Role Role `protobuf:"varint,2,opt,name=role,proto3,enum=raftchat.fsm.v1.Role" json:"role,omitempty"`
+	// As in the record Member. Unspecified stands for an operator.
+	RestrictedBy Role `protobuf:"varint,3,opt,name=restricted_by,json=restrictedBy,proto3,enum=raftchat.fsm.v1.Role" json:"restricted_by,omitempty"`
+	// Canonical name of the account that has invited the user.
+	Inviter string `protobuf:"bytes,4,opt,name=inviter,proto3" json:"inviter,omitempty"`
+	// Keys of messages, or 0: the root of the thread that the user follows, the
+	// first message since the user has joined, and the first unread one.
+	ThreadRoot   uint64 `protobuf:"fixed64,5,opt,name=thread_root,json=threadRoot,proto3" json:"thread_root,omitempty"`
+	FirstVisible uint64 `protobuf:"fixed64,6,opt,name=first_visible,json=firstVisible,proto3" json:"first_visible,omitempty"`
+	FirstUnread  uint64 `protobuf:"fixed64,7,opt,name=first_unread,json=firstUnread,proto3" json:"first_unread,omitempty"`
+	// Time of first_visible, or 0.
+	VisibleTimeMs int64                 `protobuf:"varint,8,opt,name=visible_time_ms,json=visibleTimeMs,proto3" json:"visible_time_ms,omitempty"`
+	Settings      *NotificationSettings `protobuf:"bytes,9,opt,name=settings,proto3" json:"settings,omitempty"`
+	Archived      bool                  `protobuf:"varint,10,opt,name=archived,proto3" json:"archived,omitempty"`
+	// Keys of the messages that the user has hidden.
+	Hidden        []uint64 `protobuf:"fixed64,11,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Membership) Reset() {
+	*x = ImportMessages_Membership{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Membership) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Membership) ProtoMessage() {}
+
+func (x *ImportMessages_Membership) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Membership.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Membership) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
+}
+
+func (x *ImportMessages_Membership) GetUser() uint32 {
+	if x != nil {
+		return x.User
+	}
+	return 0
+}
+
+func (x *ImportMessages_Membership) GetRole() Role {
+	if x != nil {
+		return x.Role
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *ImportMessages_Membership) GetRestrictedBy() Role {
+	if x != nil {
+		return x.RestrictedBy
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *ImportMessages_Membership) GetInviter() string {
+	if x != nil {
+		return x.Inviter
+	}
+	return ""
+}
+
+func (x *ImportMessages_Membership) GetThreadRoot() uint64 {
+	if x != nil {
+		return x.ThreadRoot
+	}
+	return 0
+}
+
+func (x *ImportMessages_Membership) GetFirstVisible() uint64 {
+	if x != nil {
+		return x.FirstVisible
+	}
+	return 0
+}
+
+func (x *ImportMessages_Membership) GetFirstUnread() uint64 {
+	if x != nil {
+		return x.FirstUnread
+	}
+	return 0
+}
+
+func (x *ImportMessages_Membership) GetVisibleTimeMs() int64 {
+	if x != nil {
+		return x.VisibleTimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Membership) GetSettings() *NotificationSettings {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *ImportMessages_Membership) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+func (x *ImportMessages_Membership) GetHidden() []uint64 {
+	if x != nil {
+		return x.Hidden
+	}
+	return nil
+}
+
+// Account describes the account of a user, if the command creates it.
+type ImportMessages_Account struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	User  uint32                 `protobuf:"varint,1,opt,name=user,proto3" json:"user,omitempty"`
+	// Creates a deleted account, for which the name of the user stands in later
+	// imports.
+	Deleted             bool        `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Kind                AccountKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.fsm.v1.AccountKind" json:"kind,omitempty"`
+	HostBot             bool        `protobuf:"varint,4,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
+	Disabled            bool        `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	DisplayNameFromHost bool        `protobuf:"varint,6,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
+	AvatarUri           string      `protobuf:"bytes,7,opt,name=avatar_uri,json=avatarUri,proto3" json:"avatar_uri,omitempty"`
+	AvatarFromHost      bool        `protobuf:"varint,8,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
+	Data                string      `protobuf:"bytes,9,opt,name=data,proto3" json:"data,omitempty"`
+	HidePresence        bool        `protobuf:"varint,10,opt,name=hide_presence,json=hidePresence,proto3" json:"hide_presence,omitempty"`
+	HideReadMarkers     bool        `protobuf:"varint,11,opt,name=hide_read_markers,json=hideReadMarkers,proto3" json:"hide_read_markers,omitempty"`
+	RejectNewContacts   bool        `protobuf:"varint,12,opt,name=reject_new_contacts,json=rejectNewContacts,proto3" json:"reject_new_contacts,omitempty"`
+	CreateTimeMs        int64       `protobuf:"varint,13,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	LoginTimeMs         int64       `protobuf:"varint,14,opt,name=login_time_ms,json=loginTimeMs,proto3" json:"login_time_ms,omitempty"`
+	// Canonical names of the users whom the user blocks. They also apply to an
+	// existing account.
+	Blocked       []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Account) Reset() {
+	*x = ImportMessages_Account{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Account) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Account) ProtoMessage() {}
+
+func (x *ImportMessages_Account) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Account.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Account) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
+}
+
+func (x *ImportMessages_Account) GetUser() uint32 {
+	if x != nil {
+		return x.User
+	}
+	return 0
+}
+
+func (x *ImportMessages_Account) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetKind() AccountKind {
+	if x != nil {
+		return x.Kind
+	}
+	return AccountKind_ACCOUNT_KIND_UNSPECIFIED
+}
+
+func (x *ImportMessages_Account) GetHostBot() bool {
+	if x != nil {
+		return x.HostBot
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetDisplayNameFromHost() bool {
+	if x != nil {
+		return x.DisplayNameFromHost
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetAvatarUri() string {
+	if x != nil {
+		return x.AvatarUri
+	}
+	return ""
+}
+
+func (x *ImportMessages_Account) GetAvatarFromHost() bool {
+	if x != nil {
+		return x.AvatarFromHost
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportMessages_Account) GetHidePresence() bool {
+	if x != nil {
+		return x.HidePresence
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetHideReadMarkers() bool {
+	if x != nil {
+		return x.HideReadMarkers
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetRejectNewContacts() bool {
+	if x != nil {
+		return x.RejectNewContacts
+	}
+	return false
+}
+
+func (x *ImportMessages_Account) GetCreateTimeMs() int64 {
+	if x != nil {
+		return x.CreateTimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Account) GetLoginTimeMs() int64 {
+	if x != nil {
+		return x.LoginTimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Account) GetBlocked() []string {
+	if x != nil {
+		return x.Blocked
+	}
+	return nil
+}
+
 // User is an account, which is created if it is needed and missing.
 type ImportMessages_User struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -6759,7 +7167,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6771,7 +7179,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6784,7 +7192,7 @@ func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_User.ProtoReflect.Descriptor instead.
 func (*ImportMessages_User) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 3}
 }
 
 func (x *ImportMessages_User) GetName() string {
@@ -6843,13 +7251,23 @@ type ImportMessages_Message struct {
 	Data             string        `protobuf:"bytes,12,opt,name=data,proto3" json:"data,omitempty"`
 	Type             string        `protobuf:"bytes,13,opt,name=type,proto3" json:"type,omitempty"`
 	Pinned           bool          `protobuf:"varint,14,opt,name=pinned,proto3" json:"pinned,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	Silent           bool          `protobuf:"varint,15,opt,name=silent,proto3" json:"silent,omitempty"`
+	Choices          []string      `protobuf:"bytes,16,rep,name=choices,proto3" json:"choices,omitempty"`
+	// Canonical name of the account with which the message is erased, and
+	// whether readers may know it.
+	Requester      string `protobuf:"bytes,17,opt,name=requester,proto3" json:"requester,omitempty"`
+	ShowsRequester bool   `protobuf:"varint,18,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
+	// The message is only the place of a deleted one, and has no content.
+	Deleted bool `protobuf:"varint,19,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// The message has no sender, which also holds for a deleted one.
+	System        bool `protobuf:"varint,20,opt,name=system,proto3" json:"system,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6861,7 +7279,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6874,7 +7292,7 @@ func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Message.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Message) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 4}
 }
 
 func (x *ImportMessages_Message) GetKey() uint64 {
@@ -6975,6 +7393,48 @@ func (x *ImportMessages_Message) GetPinned() bool {
 	return false
 }
 
+func (x *ImportMessages_Message) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
+func (x *ImportMessages_Message) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+func (x *ImportMessages_Message) GetRequester() string {
+	if x != nil {
+		return x.Requester
+	}
+	return ""
+}
+
+func (x *ImportMessages_Message) GetShowsRequester() bool {
+	if x != nil {
+		return x.ShowsRequester
+	}
+	return false
+}
+
+func (x *ImportMessages_Message) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *ImportMessages_Message) GetSystem() bool {
+	if x != nil {
+		return x.System
+	}
+	return false
+}
+
 // Reaction lists the users who have the same reaction to a message.
 type ImportMessages_Reaction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6986,7 +7446,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6998,7 +7458,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7011,7 +7471,7 @@ func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Reaction.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Reaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 5}
 }
 
 func (x *ImportMessages_Reaction) GetKey() string {
@@ -7040,7 +7500,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7052,7 +7512,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7113,7 +7573,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xa9\b\n" +
+	"_requester\"\xad\x14\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7127,13 +7587,56 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05users\x18\n" +
 	" \x03(\v2$.raftchat.fsm.v1.ImportMessages.UserR\x05users\x12\x16\n" +
 	"\x06public\x18\v \x01(\bR\x06public\x12\x1b\n" +
-	"\tsource_id\x18\f \x01(\tR\bsourceId\x1a\x8d\x01\n" +
+	"\tsource_id\x18\f \x01(\tR\bsourceId\x12A\n" +
+	"\adetails\x18\r \x01(\v2'.raftchat.fsm.v1.ImportMessages.DetailsR\adetails\x12L\n" +
+	"\vmemberships\x18\x0e \x03(\v2*.raftchat.fsm.v1.ImportMessages.MembershipR\vmemberships\x12C\n" +
+	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x1a\xba\x01\n" +
+	"\aDetails\x12,\n" +
+	"\x05rules\x18\x01 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\x02 \x01(\tR\tavatarUri\x12(\n" +
+	"\x10avatar_from_host\x18\x03 \x01(\bR\x0eavatarFromHost\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\tR\x04data\x12$\n" +
+	"\x0ecreate_time_ms\x18\x05 \x01(\x03R\fcreateTimeMs\x1a\xa9\x03\n" +
+	"\n" +
+	"Membership\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\rR\x04user\x12)\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12:\n" +
+	"\rrestricted_by\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\frestrictedBy\x12\x18\n" +
+	"\ainviter\x18\x04 \x01(\tR\ainviter\x12\x1f\n" +
+	"\vthread_root\x18\x05 \x01(\x06R\n" +
+	"threadRoot\x12#\n" +
+	"\rfirst_visible\x18\x06 \x01(\x06R\ffirstVisible\x12!\n" +
+	"\ffirst_unread\x18\a \x01(\x06R\vfirstUnread\x12&\n" +
+	"\x0fvisible_time_ms\x18\b \x01(\x03R\rvisibleTimeMs\x12A\n" +
+	"\bsettings\x18\t \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\x12\x1a\n" +
+	"\barchived\x18\n" +
+	" \x01(\bR\barchived\x12\x16\n" +
+	"\x06hidden\x18\v \x03(\x06R\x06hidden\x1a\x97\x04\n" +
+	"\aAccount\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\rR\x04user\x12\x18\n" +
+	"\adeleted\x18\x02 \x01(\bR\adeleted\x120\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x1c.raftchat.fsm.v1.AccountKindR\x04kind\x12\x19\n" +
+	"\bhost_bot\x18\x04 \x01(\bR\ahostBot\x12\x1a\n" +
+	"\bdisabled\x18\x05 \x01(\bR\bdisabled\x123\n" +
+	"\x16display_name_from_host\x18\x06 \x01(\bR\x13displayNameFromHost\x12\x1d\n" +
+	"\n" +
+	"avatar_uri\x18\a \x01(\tR\tavatarUri\x12(\n" +
+	"\x10avatar_from_host\x18\b \x01(\bR\x0eavatarFromHost\x12\x12\n" +
+	"\x04data\x18\t \x01(\tR\x04data\x12#\n" +
+	"\rhide_presence\x18\n" +
+	" \x01(\bR\fhidePresence\x12*\n" +
+	"\x11hide_read_markers\x18\v \x01(\bR\x0fhideReadMarkers\x12.\n" +
+	"\x13reject_new_contacts\x18\f \x01(\bR\x11rejectNewContacts\x12$\n" +
+	"\x0ecreate_time_ms\x18\r \x01(\x03R\fcreateTimeMs\x12\"\n" +
+	"\rlogin_time_ms\x18\x0e \x01(\x03R\vloginTimeMs\x12\x18\n" +
+	"\ablocked\x18\x0f \x03(\tR\ablocked\x1a\x8d\x01\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x10\n" +
-	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\xd2\x03\n" +
+	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\xfd\x04\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
@@ -7150,7 +7653,13 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vattachments\x18\v \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
 	"\x04data\x18\f \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18\r \x01(\tR\x04type\x12\x16\n" +
-	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x1a2\n" +
+	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x12\x16\n" +
+	"\x06silent\x18\x0f \x01(\bR\x06silent\x12\x18\n" +
+	"\achoices\x18\x10 \x03(\tR\achoices\x12\x1c\n" +
+	"\trequester\x18\x11 \x01(\tR\trequester\x12'\n" +
+	"\x0fshows_requester\x18\x12 \x01(\bR\x0eshowsRequester\x12\x18\n" +
+	"\adeleted\x18\x13 \x01(\bR\adeleted\x12\x16\n" +
+	"\x06system\x18\x14 \x01(\bR\x06system\x1a2\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
@@ -7692,7 +8201,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
 	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
 	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M\x12\x1b\n" +
-	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\xaa\x02\n" +
+	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\xeb\x02\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -7702,7 +8211,10 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aIMPORT_OUTCOME_FROM_FUTURE\x10\x05\x12\x17\n" +
 	"\x13IMPORT_OUTCOME_LIVE\x10\x06\x12\x1f\n" +
 	"\x1bIMPORT_OUTCOME_ROOM_DELETED\x10\a\x12\x1e\n" +
-	"\x1aIMPORT_OUTCOME_WITHOUT_PIN\x10\b*\x91\x01\n" +
+	"\x1aIMPORT_OUTCOME_WITHOUT_PIN\x10\b\x12\x1f\n" +
+	"\x1bIMPORT_OUTCOME_USER_DELETED\x10\t\x12\x1e\n" +
+	"\x1aIMPORT_OUTCOME_NOT_IN_ROOM\x10\n" +
+	"*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -7785,7 +8297,7 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
@@ -7880,50 +8392,61 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*AppendPost)(nil),                 // 90: raftchat.fsm.v1.AppendPost
 	(*Settings)(nil),                   // 91: raftchat.fsm.v1.Settings
 	(*Result)(nil),                     // 92: raftchat.fsm.v1.Result
-	(*ImportMessages_User)(nil),        // 93: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 94: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 95: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 96: raftchat.fsm.v1.InterruptMessages.Message
+	(*ImportMessages_Details)(nil),     // 93: raftchat.fsm.v1.ImportMessages.Details
+	(*ImportMessages_Membership)(nil),  // 94: raftchat.fsm.v1.ImportMessages.Membership
+	(*ImportMessages_Account)(nil),     // 95: raftchat.fsm.v1.ImportMessages.Account
+	(*ImportMessages_User)(nil),        // 96: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 97: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Reaction)(nil),    // 98: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 99: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,  // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
 	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	94, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	93, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
-	5,  // 4: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
-	3,  // 5: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
-	38, // 6: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	38, // 7: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	4,  // 8: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
-	29, // 9: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	2,  // 10: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
-	4,  // 11: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
-	4,  // 12: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
-	4,  // 13: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
-	4,  // 14: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
-	4,  // 15: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
-	4,  // 16: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
-	4,  // 17: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
-	43, // 18: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	96, // 19: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
-	43, // 20: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	5,  // 21: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
-	4,  // 22: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	91, // 23: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
-	38, // 24: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	39, // 25: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
-	49, // 26: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
-	40, // 27: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	85, // 28: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
-	6,  // 29: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,  // 30: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	95, // 31: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	43, // 32: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	97, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	96, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	93, // 4: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
+	94, // 5: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
+	95, // 6: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
+	5,  // 7: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
+	3,  // 8: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	38, // 9: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	38, // 10: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	4,  // 11: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	29, // 12: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	2,  // 13: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	4,  // 14: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	4,  // 15: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	4,  // 16: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	4,  // 17: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	4,  // 18: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	4,  // 19: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	4,  // 20: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	43, // 21: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	99, // 22: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	43, // 23: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	5,  // 24: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,  // 25: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	91, // 26: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	38, // 27: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	39, // 28: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	49, // 29: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	40, // 30: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	85, // 31: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	6,  // 32: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,  // 33: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	38, // 34: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
+	4,  // 35: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
+	4,  // 36: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
+	29, // 37: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	5,  // 38: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	98, // 39: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	43, // 40: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }
@@ -7954,7 +8477,7 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   90,
+			NumMessages:   93,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1126,7 +1126,7 @@ type Room struct {
 	// do not block its sender.
 	Archived []uint64 `protobuf:"varint,19,rep,packed,name=archived,proto3" json:"archived,omitempty"`
 	// Number and time of the last imported message. All messages up to this
-	// number are imported. They count as read, and have no events.
+	// number are imported. They have no events, and usually count as read.
 	ImportedSeq    uint64 `protobuf:"varint,20,opt,name=imported_seq,json=importedSeq,proto3" json:"imported_seq,omitempty"`
 	ImportedTimeMs int64  `protobuf:"varint,21,opt,name=imported_time_ms,json=importedTimeMs,proto3" json:"imported_time_ms,omitempty"`
 	// Whether the room has ever had more than MaxVisibleMembers members.
@@ -1640,6 +1640,9 @@ type Member struct {
 	// mentioned in the room or its threads, or 0. While the room hides its
 	// history, it follows each such event. For a bot, it is the largest number.
 	AppearedIndex uint64 `protobuf:"varint,32,opt,name=appeared_index,json=appearedIndex,proto3" json:"appeared_index,omitempty"`
+	// Whether an import has brought read_seq. Otherwise all imported messages
+	// count as read.
+	ExactMarker   bool `protobuf:"varint,33,opt,name=exact_marker,json=exactMarker,proto3" json:"exact_marker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1896,6 +1899,13 @@ func (x *Member) GetAppearedIndex() uint64 {
 		return x.AppearedIndex
 	}
 	return 0
+}
+
+func (x *Member) GetExactMarker() bool {
+	if x != nil {
+		return x.ExactMarker
+	}
+	return false
 }
 
 // Message is a message in a room. Its key contains the room and the number of
@@ -2227,7 +2237,8 @@ func (x *Message) GetPaidAnswers() uint32 {
 type File struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Status FileStatus             `protobuf:"varint,1,opt,name=status,proto3,enum=raftchat.fsm.v1.FileStatus" json:"status,omitempty"`
-	// Account that has uploaded the file.
+	// Account that has uploaded the file. The largest number stands for the
+	// application, which has uploaded it for an import.
 	Account   uint64 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	Name      string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	SizeBytes uint64 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
@@ -4241,7 +4252,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\rimport_number\x18\r \x01(\rR\fimportNumber\x12(\n" +
 	"\x10avatar_from_host\x18\x0e \x01(\bR\x0eavatarFromHost\x12$\n" +
 	"\x0eensure_time_ms\x18\x0f \x01(\x03R\fensureTimeMs\x121\n" +
-	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\"\x88\t\n" +
+	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\"\xab\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4283,7 +4294,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x12invitation_time_ms\x18\x1e \x01(\x03R\x10invitationTimeMs\x12\x1f\n" +
 	"\vfirst_index\x18\x1f \x01(\x04R\n" +
 	"firstIndex\x12%\n" +
-	"\x0eappeared_index\x18  \x01(\x04R\rappearedIndex\"\x8d\t\n" +
+	"\x0eappeared_index\x18  \x01(\x04R\rappearedIndex\x12!\n" +
+	"\fexact_marker\x18! \x01(\bR\vexactMarker\"\x8d\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

@@ -590,6 +590,18 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ExactMarker {
+		i--
+		if m.ExactMarker {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.AppearedIndex != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AppearedIndex))
 		i--
@@ -1841,6 +1853,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.AppearedIndex != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.AppearedIndex))
+	}
+	if m.ExactMarker {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4305,6 +4320,26 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 33:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExactMarker", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ExactMarker = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -32,11 +32,19 @@ var unauditedMethods = []string{
 	adminpb.HostService_AppendPost_FullMethodName, // the Post has a line
 }
 
+// migrationMethods move data in bulk, so they have a line even if the application
+// calls them in the process of the node.
+var migrationMethods = []string{
+	adminpb.HostService_ImportMessages_FullMethodName,
+	adminpb.HostService_ExportRooms_FullMethodName,
+	adminpb.HostService_ExportUsers_FullMethodName,
+}
+
 // auditedStrings are the string fields that say what a call is about. Other
 // strings may be passwords or messages, which must stay out of the log.
 var auditedStrings = []protoreflect.Name{
-	"confirmed_users", "direct_users", "key", "label", "members", "name", "operation_id", "pattern", "report_id",
-	"room_id", "room_key", "room_name", "sender", "source_id", "user",
+	"confirmed_users", "direct_users", "key", "label", "members", "name", "names", "operation_id", "pattern",
+	"report_id", "room_id", "room_ids", "room_key", "room_name", "sender", "source_id", "user",
 }
 
 // These limits keep the line for an invalid request short.
@@ -70,7 +78,7 @@ func (s *Service) audit(ctx context.Context, method string, req any, err error) 
 // the process of the node. No operator is involved in that.
 func isApplicationTraffic(ctx context.Context, method string) bool {
 	isHostService := strings.HasPrefix(method, "/"+adminpb.HostService_ServiceDesc.ServiceName+"/")
-	return byApplication(ctx) && isHostService && method != adminpb.HostService_ImportMessages_FullMethodName
+	return byApplication(ctx) && isHostService && !slices.Contains(migrationMethods, method)
 }
 
 // withOperator marks a call as one for which an account uses its rights as an

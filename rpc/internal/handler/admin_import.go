@@ -16,15 +16,17 @@ import (
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/text"
 )
 
 const (
-	// maxImportMessages is the largest number of messages in a request.
+	// maxImportMessages is the largest number of messages in a request. The
+	// same holds for memberships and users, and for what an export asks for.
 	maxImportMessages = 1000
 	// maxImportReactors is the largest number of reactions of all users to one
 	// imported message. The message must fit into one command.
-	maxImportReactors = state.MaxImportCost / 2
+	maxImportReactors = state.MaxExportReactors
 	// maxImportBytes is the size of its messages at which a command ends.
 	maxImportBytes = 256 << 10
 	// maxNamedAccounts is the largest number of names in an error.
@@ -55,6 +57,9 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 		"import into a new room"},
 	state.ImportRoomDeleted: {noteRejected, "the room, or a user of the direct room, was deleted after an earlier import; " +
 		"to bring the messages back, choose another room name or key, or release the name of the user"},
+	state.ImportUserDeleted: {noteRejected, "the user was deleted after an earlier import; " +
+		"to bring the account back, release its name"},
+	state.ImportNotInRoom: {noteRejected, "the member is none of the two users of the direct room; correct the line"},
 }
 
 // importCall is the state of one call of ImportMessages. A request can need
@@ -70,22 +75,27 @@ type importCall struct {
 	// The fields below belong to the next command.
 	command     *state.ImportMessages
 	users       map[string]uint32 // index in command.Users, by the name in the request
-	sources     []importSource    // of command.Messages
+	sources     []importSource    // of the outcomes of the command
 	cost, bytes int
 }
 
-// importSource says where a message of a command comes from.
+// importSource says where a message, a membership or an account of a command
+// comes from.
 type importSource struct {
-	index   int      // in the request
-	changes []string // notes that count only if the message is added
+	index        int      // in the request
+	isMembership bool     // the response does not count it
+	changes      []string // notes that count only if the message is added
 }
 
 func (s hostService) ImportMessages(
 	ctx context.Context, r *adminpb.ImportMessagesRequest,
 ) (*adminpb.ImportMessagesResponse, error) {
-	if len(r.Messages) > maxImportMessages {
-		return nil, grpcerr.Invalid("messages",
-			"has %d messages, at most %d are allowed; make several calls", len(r.Messages), maxImportMessages)
+	if err := cmp.Or(
+		checkImportCount("messages", len(r.Messages)),
+		checkImportCount("memberships", len(r.Memberships)),
+		checkImportCount("users", len(r.Users)),
+	); err != nil {
+		return nil, err
 	}
 
 	c := &importCall{hostService: s, request: r, confirmed: map[string]bool{}}
@@ -101,12 +111,15 @@ func (s hostService) ImportMessages(
 		err = c.addMembers(ctx)
 	}
 	for i := 0; i < len(r.Messages) && err == nil; i++ {
-		if cost := importCost(r.Messages[i]); c.cost+cost > state.MaxImportCost || c.bytes > maxImportBytes {
-			if err = c.flushCommand(ctx); err != nil {
-				break
-			}
+		if err = c.makeSpace(ctx, importCost(r.Messages[i])); err == nil {
+			c.addMessage(i, r.Messages[i])
 		}
-		c.addMessage(i, r.Messages[i])
+	}
+	for i := 0; i < len(r.Memberships) && err == nil; i++ {
+		err = c.addMembership(ctx, len(r.Messages)+i, r.Memberships[i])
+	}
+	for i := 0; i < len(r.Users) && err == nil; i++ {
+		err = c.addAccount(ctx, i, r.Users[i])
 	}
 	if err == nil {
 		err = c.proposeImport(ctx)
@@ -114,6 +127,22 @@ func (s hostService) ImportMessages(
 
 	slices.SortStableFunc(c.response.Notes, func(a, b *adminpb.ImportNote) int { return int(a.Index - b.Index) })
 	return &c.response, err
+}
+
+func checkImportCount(field string, n int) error {
+	if n > maxImportMessages {
+		return grpcerr.Invalid(field, "has %d elements, at most %d are allowed; make several calls", n, maxImportMessages)
+	}
+	return nil
+}
+
+// makeSpace begins the next command, if something with this cost does not fit
+// into the present one.
+func (c *importCall) makeSpace(ctx context.Context, cost int) error {
+	if c.cost+cost > state.MaxImportCost || c.bytes > maxImportBytes {
+		return c.flushCommand(ctx)
+	}
+	return nil
 }
 
 // importCost is at least the [state.ImportCost] that a message has after its
@@ -144,21 +173,26 @@ func (c *importCall) beginCommand() (err error) {
 		Public:      r.Public,
 		DisplayName: r.DisplayName,
 		Topic:       r.Topic,
+		Details:     toImportedDetails(r.Details),
 	}
 	c.users = map[string]uint32{}
 	c.sources = nil
 	c.cost = 0
 	c.bytes = 0
 
-	targets := slices.DeleteFunc([]bool{r.RoomId != "", r.RoomKey != "", r.RoomName != "", len(r.DirectUsers) > 0},
-		func(isSet bool) bool { return !isSet })
+	hasUsers := len(r.Users) > 0
+	targets := []bool{r.RoomId != "", r.RoomKey != "", r.RoomName != "", len(r.DirectUsers) > 0, hasUsers}
+	targets = slices.DeleteFunc(targets, func(isSet bool) bool { return !isSet })
 	switch {
 	case len(targets) != 1:
-		err = grpcerr.Invalid("request", "needs exactly one of room_id, room_key, room_name and direct_users")
+		err = grpcerr.Invalid("request", "needs exactly one of room_id, room_key, room_name, direct_users and users")
+	case hasUsers && len(r.Messages)+len(r.Members)+len(r.Memberships) > 0:
+		err = grpcerr.Invalid("users", "is set together with the content of a room; make two calls")
+	case hasUsers:
 	case r.RoomName == "" && r.Public:
 		err = grpcerr.Invalid("public", "needs room_name; omit public, or use room_name")
-	case r.RoomName == "" && r.SourceId != "":
-		err = grpcerr.Invalid("source_id", "needs room_name; omit source_id, or use room_name")
+	case r.RoomName == "" && r.RoomKey == "" && r.SourceId != "":
+		err = grpcerr.Invalid("source_id", "needs room_name or room_key; omit source_id, or use one of them")
 	case r.RoomId != "":
 		c.command.Room, err = parseRoomID(r.RoomId)
 	case r.RoomKey != "":
@@ -172,8 +206,25 @@ func (c *importCall) beginCommand() (err error) {
 		c.command.Direct, err = c.addUsers("direct_users", r.DirectUsers)
 	}
 
-	return cmp.Or(err,
-		checkSize("source_id", r.SourceId, state.MaxRoomKey), checkRoomFields(nil, r.DisplayName, r.Topic, "", ""))
+	d := c.command.Details
+	return cmp.Or(
+		err,
+		checkSize("source_id", r.SourceId, state.MaxRoomKey),
+		checkRoomFields(d.GetRules(), r.DisplayName, r.Topic, d.GetAvatarUri(), d.GetData()),
+	)
+}
+
+func toImportedDetails(d *adminpb.ImportedRoomDetails) *state.ImportedDetails {
+	if d == nil {
+		return nil
+	}
+	return &state.ImportedDetails{
+		Rules:          toStateRules(d.Rules),
+		AvatarUri:      d.AvatarUri,
+		AvatarFromHost: d.AvatarFromHost,
+		Data:           d.Data,
+		CreateTimeMs:   d.CreateTime.AsTime().UnixMilli(),
+	}
 }
 
 func (c *importCall) addUsers(field string, users []string) (indexes []uint32, err error) {
@@ -189,12 +240,16 @@ func (c *importCall) addUser(field, user string) (uint32, error) {
 	if i, ok := c.users[user]; ok {
 		return i, nil
 	}
+	return c.appendUser(field, user, c.request.DisplayNames[user], c.request.UserSourceIds[user])
+}
 
+// appendUser adds a user to the command, and returns its index.
+func (c *importCall) appendUser(field, user, displayName, sourceID string) (uint32, error) {
 	name, err := c.accountName(field, user)
 	if err != nil {
 		return 0, err
 	}
-	displayName := c.request.DisplayNames[user]
+
 	cleanLabels(&displayName)
 	if len(displayName) > state.MaxDisplayName {
 		displayName = strings.ToValidUTF8(displayName[:state.MaxDisplayName], "")
@@ -206,7 +261,7 @@ func (c *importCall) addUser(field, user string) (uint32, error) {
 		Skeleton:    text.Skeleton(name),
 		DisplayName: displayName,
 		Unconfirmed: c.options.Authenticator == nil && !c.confirmed[name],
-		Key:         importKey(c.request.UserSourceIds[user]),
+		Key:         importKey(sourceID),
 	})
 	return c.users[user], nil
 }
@@ -216,24 +271,21 @@ func (c *importCall) addMessage(index int, m *adminpb.ImportedMessage) {
 	source := importSource{index: index}
 	before := m.Text
 	cleanContent(&m.Text, m.Attachments)
+	cleanChoices(m.Choices)
 	if m.Text != before {
 		source.changes = append(source.changes, "control characters are removed from the text")
 	}
-	if m.Text == "" && m.Data == "" && len(m.Attachments) == 0 {
+	if m.Text == "" && m.Data == "" && len(m.Attachments) == 0 && !m.Deleted {
 		c.addNote(index, noteEmpty, "the message has no content")
 		return
 	}
 
 	out, err := c.convertMessage(m)
 	if err != nil {
-		reason := strings.TrimPrefix(err.Error(), chaterr.ErrInvalid.Error()+": ")
-		if !strings.Contains(reason, ";") {
-			reason += "; correct the field"
-		}
-		c.addNote(index, noteRejected, reason)
+		c.reject(index, err)
 		return
 	}
-	if !c.addReactions(out, m.Reactions) {
+	if !m.Deleted && !c.addReactions(out, m.Reactions) {
 		source.changes = append(source.changes, "reactions above the limits, or with a bad key or user, are omitted")
 	}
 
@@ -246,15 +298,20 @@ func (c *importCall) addMessage(index int, m *adminpb.ImportedMessage) {
 // convertMessage validates a message, and converts all but its reactions.
 func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.ImportedMessage, err error) {
 	out = &state.ImportedMessage{
-		Key:          importKey(m.Id),
-		ReplyTo:      importKey(m.ReplyTo),
-		ThreadRoot:   importKey(m.ThreadRoot),
-		TimeMs:       m.CreateTime.AsTime().UnixMilli(),
-		UpdateTimeMs: m.UpdateTime.AsTime().UnixMilli(),
-		Text:         m.Text,
-		Type:         m.Type,
-		Data:         m.Data,
-		Pinned:       m.Pinned,
+		Key:              importKey(m.Id),
+		ReplyTo:          importKey(m.ReplyTo),
+		ThreadRoot:       importKey(m.ThreadRoot),
+		TimeMs:           m.CreateTime.AsTime().UnixMilli(),
+		UpdateTimeMs:     m.UpdateTime.AsTime().UnixMilli(),
+		Text:             m.Text,
+		Type:             m.Type,
+		Data:             m.Data,
+		Pinned:           m.Pinned,
+		System:           m.System,
+		Silent:           m.Silent,
+		Choices:          m.Choices,
+		MentionsEveryone: m.MentionsEveryone,
+		ShowsRequester:   m.ShowsRequester,
 	}
 
 	switch {
@@ -272,10 +329,38 @@ func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.Impo
 		return nil, grpcerr.Invalid("the time of the edit", "is in the future; correct it or its zone")
 	}
 
-	if out.Mentions, out.Attachments, err = c.convertContent(m); err == nil {
-		out.Sender, err = c.addUser("sender", m.Sender)
+	if m.Deleted {
+		return &state.ImportedMessage{Key: out.Key, ThreadRoot: out.ThreadRoot, TimeMs: out.TimeMs, Deleted: true}, nil
 	}
-	return out, cmp.Or(err, checkMessageType(m.Type, m.Text))
+
+	out.Mentions, out.Attachments, err = c.convertContent(m)
+	if err := cmp.Or(err, checkMessageType(m.Type, m.Text), checkChoices(m.Choices)); err != nil {
+		return nil, err
+	}
+	if m.Requester != "" {
+		if out.Requester, err = c.accountName("requester", m.Requester); err != nil {
+			return nil, err
+		}
+	}
+
+	out.Sender, err = c.addSender(m)
+	return out, err
+}
+
+// addSender returns the index of the sender of a message in the command, if it
+// has one.
+func (c *importCall) addSender(m *adminpb.ImportedMessage) (uint32, error) {
+	isStored := func(a *chatpb.Attachment) bool { return isFileURI(a.GetUri()) || isFileURI(a.GetThumbnailUri()) }
+	switch {
+	case !m.System:
+		return c.addUser("sender", m.Sender)
+	case m.Sender != "":
+		return 0, grpcerr.Invalid("sender", "is set together with system; omit one of them")
+	case slices.ContainsFunc(m.Attachments, isStored):
+		return 0, grpcerr.Invalid("attachments", "has a stored file, but the message has no sender; name one")
+	default:
+		return 0, nil
+	}
 }
 
 // importKey returns the hash of an ID, which is 0 only for an empty ID.
@@ -321,6 +406,10 @@ func (c *importCall) addReactions(m *state.ImportedMessage, reactions []*adminpb
 
 // proposeImport proposes the command, and adds its outcomes to the response.
 func (c *importCall) proposeImport(ctx context.Context) error {
+	if len(c.request.Users) > 0 && len(c.command.Accounts) == 0 { // all have notes
+		return nil
+	}
+
 	outcomes, err := c.runCommand(ctx)
 	if errors.Is(err, chaterr.ErrNameTaken) {
 		return c.explainTakenName(err)
@@ -335,10 +424,14 @@ func (c *importCall) proposeImport(ctx context.Context) error {
 			c.addNote(c.sources[i].index, note.kind, note.text)
 		}
 		switch {
+		case c.sources[i].isMembership:
 		case outcome == state.ImportExists:
 			c.response.Existing++
 		case note.kind != noteRejected:
 			c.response.Added++
+			if c.request.ValidateOnly {
+				c.response.NewIndexes = append(c.response.NewIndexes, int32(c.sources[i].index))
+			}
 			for _, change := range c.sources[i].changes {
 				c.addNote(c.sources[i].index, noteCleaned, change)
 			}
@@ -397,6 +490,15 @@ func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOut
 		c.response.RoomId = formatRoomID(result.Room)
 	}
 	return result.ImportOutcomes, nil
+}
+
+// reject adds the note for something that is skipped because of a bad field.
+func (c *importCall) reject(index int, invalid error) {
+	reason := strings.TrimPrefix(invalid.Error(), chaterr.ErrInvalid.Error()+": ")
+	if !strings.Contains(reason, ";") {
+		reason += "; correct the field"
+	}
+	c.addNote(index, noteRejected, reason)
 }
 
 func (c *importCall) addNote(index int, kind adminpb.ImportNoteKind, text string) {

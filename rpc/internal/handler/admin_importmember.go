@@ -1,13 +1,18 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 )
 
 // addMembers compares the members of the request with the readers of the room,
@@ -58,7 +63,9 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 	}
 
 	err = c.withCancelableView(ctx, func(v *state.View) (err error) {
-		room, err = v.ImportRoom(c.command)
+		var isNew bool
+		room, isNew, err = v.ImportRoom(c.command)
+		c.response.NewRoom = isNew && c.request.ValidateOnly && len(c.request.Users) == 0
 		if err != nil || len(c.request.Messages) == 0 {
 			return err
 		}
@@ -88,4 +95,62 @@ func (c *importCall) checkReaders(room state.Room, unlisted []string) error {
 	default:
 		return nil
 	}
+}
+
+// addMembership adds a membership to the command, or else a note.
+func (c *importCall) addMembership(ctx context.Context, index int, m *adminpb.ImportedMembership) error {
+	out, err := c.convertMembership(m)
+	if err != nil {
+		c.reject(index, err)
+		return nil
+	}
+
+	if err := c.makeSpace(ctx, state.MembershipCost(out)); err != nil {
+		return err
+	}
+	if out.User, err = c.addUser("member", m.User); err != nil {
+		c.reject(index, err)
+		return nil
+	}
+
+	c.command.Memberships = append(c.command.Memberships, out)
+	c.sources = append(c.sources, importSource{index: index, isMembership: true})
+	c.cost += state.MembershipCost(out)
+	c.bytes += proto.Size(out)
+	return nil
+}
+
+// convertMembership validates a membership, and converts all but its user.
+func (c *importCall) convertMembership(m *adminpb.ImportedMembership) (out *state.ImportedMembership, err error) {
+	out = &state.ImportedMembership{
+		Role:          state.Role(m.Role),
+		RestrictedBy:  state.Role(m.RestrictedBy),
+		ThreadRoot:    importKey(m.ThreadRoot),
+		FirstVisible:  importKey(m.FirstVisible),
+		FirstUnread:   importKey(m.FirstUnread),
+		VisibleTimeMs: m.FirstVisibleTime.AsTime().UnixMilli(),
+		Archived:      m.Archived,
+	}
+	for _, id := range m.Hidden {
+		out.Hidden = append(out.Hidden, importKey(id))
+	}
+
+	isRank := out.RestrictedBy >= state.RoleModerator && m.RestrictedBy <= chatpb.MemberRole_MEMBER_ROLE_NOBODY
+	switch {
+	case out.Role < 0, out.Role == state.RoleNone, out.Role > state.RoleOwner:
+		return nil, grpcerr.Invalid("role", "is not BANNED, INVITED, READER, MEMBER, MODERATOR or OWNER")
+	case out.Role == 0 && m.ThreadRoot == "" && len(m.Hidden) == 0:
+		return nil, grpcerr.Invalid("role", "is missing; add it")
+	case out.RestrictedBy != 0 && !isRank:
+		return nil, grpcerr.Invalid("restricted_by", "is not MODERATOR, OWNER or NOBODY")
+	}
+
+	var settingsErr, inviterErr error
+	if m.NotificationSettings != nil {
+		out.Settings, settingsErr = parseNotificationSettings(m.NotificationSettings)
+	}
+	if m.Inviter != "" {
+		out.Inviter, inviterErr = c.accountName("inviter", m.Inviter)
+	}
+	return out, cmp.Or(settingsErr, inviterErr, checkImportCount("hidden", len(m.Hidden)))
 }

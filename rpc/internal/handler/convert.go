@@ -190,6 +190,7 @@ func toMessage(m state.Message) *chatpb.Message {
 		OwnReactions:     m.OwnReactions,
 		StreamState:      chatpb.StreamState(m.StreamState),
 		Choices:          m.Choices,
+		Attachments:      toAttachments(m.Attachments),
 	}
 
 	if m.Thread != 0 {
@@ -198,8 +199,15 @@ func toMessage(m state.Message) *chatpb.Message {
 		out.ThreadReplyTime = toTimestamp(m.ThreadReplyTimeMS)
 	}
 
-	for _, a := range m.Attachments {
-		out.Attachments = append(out.Attachments, &chatpb.Attachment{
+	for _, r := range m.Reactions {
+		out.Reactions = append(out.Reactions, &chatpb.Reaction{Key: r.Key, Count: r.Count})
+	}
+	return out
+}
+
+func toAttachments(attachments []*state.Attachment) (out []*chatpb.Attachment) {
+	for _, a := range attachments {
+		out = append(out, &chatpb.Attachment{
 			Uri:          a.Uri,
 			Name:         a.Name,
 			MediaType:    a.MediaType,
@@ -210,9 +218,6 @@ func toMessage(m state.Message) *chatpb.Message {
 			Width:        a.Width,
 			Height:       a.Height,
 		})
-	}
-	for _, r := range m.Reactions {
-		out.Reactions = append(out.Reactions, &chatpb.Reaction{Key: r.Key, Count: r.Count})
 	}
 	return out
 }

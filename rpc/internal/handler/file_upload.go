@@ -292,7 +292,8 @@ func (u *upload) receiveFrame() (*chatpb.UploadFileRequest, error) {
 // otherwise keep its place for hours. The Authenticator is not asked, because
 // an upload may take longer than a token of the application lasts.
 func (u *upload) checkAgain() error {
-	if time.Since(u.lastCheck) < accessCheckInterval {
+	isImport := callerFromContext(u.ctx) == state.Actor{}
+	if isImport || time.Since(u.lastCheck) < accessCheckInterval {
 		return nil
 	}
 	u.lastCheck = time.Now()

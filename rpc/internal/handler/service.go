@@ -253,6 +253,8 @@ type Service struct {
 	// session. The key with the session 0 has the sum of an account.
 	subscribeStreams map[state.Actor]int
 	connectStreams   map[state.Actor]int
+
+	importUploads map[string]*importUpload // that wait for their next part, by ID
 }
 
 // New returns a Service that accepts calls. Its health servers report the chat
@@ -280,6 +282,7 @@ func New(o Options) *Service {
 		closes:           rate.NewLimiter(closesPerSecond, closeBurst),
 		subscribeStreams: map[state.Actor]int{},
 		connectStreams:   map[state.Actor]int{},
+		importUploads:    map[string]*importUpload{},
 		firstCalls:       limit.NewFairQueue[string](math.MaxInt, 1, math.MaxInt),
 		passwords:        newPasswords(o.Policy),
 		reads:            limit.NewFairQueue[uint64](2*runtime.GOMAXPROCS(0), maxAccountReads, maxWaitingReads),

@@ -6,9 +6,13 @@ import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobu
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+import type { Privacy } from "../../v1/account_pb.ts";
+import { file_raftchat_v1_account } from "../../v1/account_pb.ts";
 import type { AppendMessageRequest, Attachment, ListMessagesRequest, ListMessagesResponse, Receipt, SendRequest, UpdateMessageRequest } from "../../v1/message_pb.ts";
 import { file_raftchat_v1_message } from "../../v1/message_pb.ts";
-import type { Room, Rules } from "../../v1/room_pb.ts";
+import type { AccountKind } from "../../v1/profile_pb.ts";
+import { file_raftchat_v1_profile } from "../../v1/profile_pb.ts";
+import type { MemberRole, NotificationSettings, Room, Rules } from "../../v1/room_pb.ts";
 import { file_raftchat_v1_room } from "../../v1/room_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -16,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/host.proto.
  */
 export const file_raftchat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJ9ChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCRIRCgRkYXRhGAUgASgJSACIAQFCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlIp8CChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQFCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmkiNQoSRW5zdXJlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiMwoQRmluZFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJOChRSZW1vdmVNZW1iZXJzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdtZW1iZXJzGAMgAygJIhcKFVJlbW92ZU1lbWJlcnNSZXNwb25zZSJeCgtQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSKQoHbWVzc2FnZRgCIAEoCzIYLnJhZnRjaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgDIAEoCSI1CgxQb3N0UmVzcG9uc2USJQoHcmVjZWlwdBgBIAEoCzIULnJhZnRjaGF0LnYxLlJlY2VpcHQiXAoRQXBwZW5kUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBmFwcGVuZBgCIAEoCzIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJcChFVcGRhdGVQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGdXBkYXRlGAIgASgLMiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QiFAoSVXBkYXRlUG9zdFJlc3BvbnNlIkYKE1JlYWRNZXNzYWdlc1JlcXVlc3QSLwoFcXVlcnkYASABKAsyIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkcKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEi8KBHBhZ2UYASABKAsyIS5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXNwb25zZSIuCg9SZWFkRmlsZVJlcXVlc3QSCwoDdXJpGAEgASgJEg4KBm9mZnNldBgCIAEoBCJNChBSZWFkRmlsZVJlc3BvbnNlEisKCmF0dGFjaG1lbnQYASABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYAiABKAwitgQKFUltcG9ydE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhAKCHJvb21fa2V5GAogASgJEhEKCXJvb21fbmFtZRgCIAEoCRIRCglzb3VyY2VfaWQYDCABKAkSDgoGcHVibGljGA0gASgIEhQKDGRpcmVjdF91c2VycxgDIAMoCRIUCgxkaXNwbGF5X25hbWUYBCABKAkSDQoFdG9waWMYBSABKAkSDwoHbWVtYmVycxgGIAMoCRI0CghtZXNzYWdlcxgHIAMoCzIiLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZRJRCg1kaXNwbGF5X25hbWVzGAggAygLMjoucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgSFwoPY29uZmlybWVkX3VzZXJzGAsgAygJElQKD3VzZXJfc291cmNlX2lkcxgOIAMoCzI7LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5Vc2VyU291cmNlSWRzRW50cnkaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARo0ChJVc2VyU291cmNlSWRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLoAgoPSW1wb3J0ZWRNZXNzYWdlEgoKAmlkGAEgASgJEg4KBnNlbmRlchgCIAEoCRIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLdXBkYXRlX3RpbWUYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlcGx5X3RvGAUgASgJEhMKC3RocmVhZF9yb290GAYgASgJEjYKCXJlYWN0aW9ucxgHIAMoCzIjLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkUmVhY3Rpb24SDAoEdGV4dBgIIAEoCRIQCghtZW50aW9ucxgJIAMoCRIsCgthdHRhY2htZW50cxgKIAMoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgLIAEoCRIMCgR0eXBlGAwgASgJEg4KBnBpbm5lZBgNIAEoCCIuChBJbXBvcnRlZFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgV1c2VycxgCIAMoCSJ4ChZJbXBvcnRNZXNzYWdlc1Jlc3BvbnNlEg8KB3Jvb21faWQYASABKAkSDQoFYWRkZWQYAiABKAUSEAoIZXhpc3RpbmcYAyABKAUSLAoFbm90ZXMYBCADKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlIloKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSLwoEa2luZBgCIAEoDjIhLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGVLaW5kEgwKBHRleHQYAyABKAkqiwEKDkltcG9ydE5vdGVLaW5kEiAKHElNUE9SVF9OT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhJTVBPUlRfTk9URV9LSU5EX0NMRUFORUQQARIaChZJTVBPUlRfTk9URV9LSU5EX0VNUFRZEAISHQoZSU1QT1JUX05PVEVfS0lORF9SRUpFQ1RFRBADMpgHCgtIb3N0U2VydmljZRJZCgpFbnN1cmVVc2VyEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlVXNlclJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVzcG9uc2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_room]);
+  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJ9ChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCRIRCgRkYXRhGAUgASgJSACIAQFCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlIp8CChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQFCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmkiNQoSRW5zdXJlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiMwoQRmluZFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJOChRSZW1vdmVNZW1iZXJzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdtZW1iZXJzGAMgAygJIhcKFVJlbW92ZU1lbWJlcnNSZXNwb25zZSJeCgtQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSKQoHbWVzc2FnZRgCIAEoCzIYLnJhZnRjaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgDIAEoCSI1CgxQb3N0UmVzcG9uc2USJQoHcmVjZWlwdBgBIAEoCzIULnJhZnRjaGF0LnYxLlJlY2VpcHQiXAoRQXBwZW5kUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBmFwcGVuZBgCIAEoCzIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJcChFVcGRhdGVQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGdXBkYXRlGAIgASgLMiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QiFAoSVXBkYXRlUG9zdFJlc3BvbnNlIkYKE1JlYWRNZXNzYWdlc1JlcXVlc3QSLwoFcXVlcnkYASABKAsyIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkcKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEi8KBHBhZ2UYASABKAsyIS5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXNwb25zZSIuCg9SZWFkRmlsZVJlcXVlc3QSCwoDdXJpGAEgASgJEg4KBm9mZnNldBgCIAEoBCJNChBSZWFkRmlsZVJlc3BvbnNlEisKCmF0dGFjaG1lbnQYASABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYAiABKAwi2wUKFUltcG9ydE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhAKCHJvb21fa2V5GAogASgJEhEKCXJvb21fbmFtZRgCIAEoCRIRCglzb3VyY2VfaWQYDCABKAkSDgoGcHVibGljGA0gASgIEhQKDGRpcmVjdF91c2VycxgDIAMoCRIUCgxkaXNwbGF5X25hbWUYBCABKAkSDQoFdG9waWMYBSABKAkSDwoHbWVtYmVycxgGIAMoCRI0CghtZXNzYWdlcxgHIAMoCzIiLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZRJRCg1kaXNwbGF5X25hbWVzGAggAygLMjoucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgSFwoPY29uZmlybWVkX3VzZXJzGAsgAygJElQKD3VzZXJfc291cmNlX2lkcxgOIAMoCzI7LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5Vc2VyU291cmNlSWRzRW50cnkSNwoHZGV0YWlscxgPIAEoCzImLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkUm9vbURldGFpbHMSOgoLbWVtYmVyc2hpcHMYECADKAsyJS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lbWJlcnNoaXASLgoFdXNlcnMYESADKAsyHy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFVzZXIaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARo0ChJVc2VyU291cmNlSWRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKlAQoTSW1wb3J0ZWRSb29tRGV0YWlscxIhCgVydWxlcxgBIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEhIKCmF2YXRhcl91cmkYAiABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgDIAEoCBIMCgRkYXRhGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCLoAgoSSW1wb3J0ZWRNZW1iZXJzaGlwEgwKBHVzZXIYASABKAkSJQoEcm9sZRgCIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLgoNcmVzdHJpY3RlZF9ieRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHaW52aXRlchgEIAEoCRITCgt0aHJlYWRfcm9vdBgFIAEoCRIVCg1maXJzdF92aXNpYmxlGAYgASgJEjYKEmZpcnN0X3Zpc2libGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZmlyc3RfdW5yZWFkGAggASgJEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgJIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEhAKCGFyY2hpdmVkGAogASgIEg4KBmhpZGRlbhgLIAMoCSKXAwoMSW1wb3J0ZWRVc2VyEgwKBG5hbWUYASABKAkSEQoJc291cmNlX2lkGAIgASgJEg8KB2RlbGV0ZWQYAyABKAgSJgoEa2luZBgEIAEoDjIYLnJhZnRjaGF0LnYxLkFjY291bnRLaW5kEhAKCGhvc3RfYm90GAUgASgIEhAKCGRpc2FibGVkGAYgASgIEhQKDGRpc3BsYXlfbmFtZRgHIAEoCRIeChZkaXNwbGF5X25hbWVfZnJvbV9ob3N0GAggASgIEhIKCmF2YXRhcl91cmkYCSABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgKIAEoCBIMCgRkYXRhGAsgASgJEiUKB3ByaXZhY3kYDCABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5Ei8KC2NyZWF0ZV90aW1lGA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdibG9ja2VkGA8gAygJIvEDCg9JbXBvcnRlZE1lc3NhZ2USCgoCaWQYASABKAkSDgoGc2VuZGVyGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgt1cGRhdGVfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YBSABKAkSEwoLdGhyZWFkX3Jvb3QYBiABKAkSNgoJcmVhY3Rpb25zGAcgAygLMiMucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEiwKC2F0dGFjaG1lbnRzGAogAygLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAsgASgJEgwKBHR5cGUYDCABKAkSDgoGcGlubmVkGA0gASgIEg4KBnN5c3RlbRgOIAEoCBIZChFtZW50aW9uc19ldmVyeW9uZRgPIAEoCBIOCgZzaWxlbnQYECABKAgSDwoHY2hvaWNlcxgRIAMoCRIRCglyZXF1ZXN0ZXIYEiABKAkSFwoPc2hvd3NfcmVxdWVzdGVyGBMgASgIEg8KB2RlbGV0ZWQYFCABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkinwEKFkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USDwoHcm9vbV9pZBgBIAEoCRINCgVhZGRlZBgCIAEoBRIQCghleGlzdGluZxgDIAEoBRIsCgVub3RlcxgEIAMoCzIdLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGUSEwoLbmV3X2luZGV4ZXMYBSADKAUSEAoIbmV3X3Jvb20YBiABKAgiWgoKSW1wb3J0Tm90ZRINCgVpbmRleBgBIAEoBRIvCgRraW5kGAIgASgOMiEucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSJ6ChFJbXBvcnRGaWxlUmVxdWVzdBIRCgl1cGxvYWRfaWQYASABKAkSDgoGb2Zmc2V0GAIgASgEEgwKBGRhdGEYAyABKAwSDAoEbmFtZRgEIAEoCRISCgpzaXplX2J5dGVzGAUgASgEEhIKCm1lZGlhX3R5cGUYBiABKAkiVAoSSW1wb3J0RmlsZVJlc3BvbnNlEhEKCXVwbG9hZF9pZBgBIAEoCRIrCgphdHRhY2htZW50GAIgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudCI6ChJFeHBvcnRSb29tc1JlcXVlc3QSEAoIcm9vbV9pZHMYASADKAkSEgoKcGFnZV90b2tlbhgCIAEoCSJiChNFeHBvcnRSb29tc1Jlc3BvbnNlEjIKB3JlY29yZHMYASADKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRlZFJlY29yZBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkixgEKDkV4cG9ydGVkUmVjb3JkEjgKBHJvb20YASABKAsyKC5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3RIABI1CgdtZXNzYWdlGAIgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlSAASOwoKbWVtYmVyc2hpcBgDIAEoCzIlLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVtYmVyc2hpcEgAQgYKBGtpbmQiIwoSRXhwb3J0VXNlcnNSZXF1ZXN0Eg0KBW5hbWVzGAEgAygJIkUKE0V4cG9ydFVzZXJzUmVzcG9uc2USLgoFdXNlcnMYASADKAsyHy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFVzZXIqiwEKDkltcG9ydE5vdGVLaW5kEiAKHElNUE9SVF9OT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhJTVBPUlRfTk9URV9LSU5EX0NMRUFORUQQARIaChZJTVBPUlRfTk9URV9LSU5EX0VNUFRZEAISHQoZSU1QT1JUX05PVEVfS0lORF9SRUpFQ1RFRBADMq8JCgtIb3N0U2VydmljZRJZCgpFbnN1cmVVc2VyEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlVXNlclJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVzcG9uc2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USWQoKSW1wb3J0RmlsZRIkLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydEZpbGVSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0RmlsZVJlc3BvbnNlElwKC0V4cG9ydFJvb21zEiUucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0Um9vbXNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0Um9vbXNSZXNwb25zZRJcCgtFeHBvcnRVc2VycxIlLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFVzZXJzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFVzZXJzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_message, file_raftchat_v1_profile, file_raftchat_v1_room]);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureUserRequest
@@ -492,7 +496,7 @@ export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*
 
 /**
  * ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
- * needs exactly one of room_id, room_key, room_name and direct_users.
+ * needs exactly one of room_id, room_key, room_name, direct_users and users.
  *
  * @generated from message raftchat.admin.v1.ImportMessagesRequest
  */
@@ -521,9 +525,9 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
   roomName: string;
 
   /**
-   * The ID that the room with room_name has in its source, at most 255 bytes.
-   * If it is set, later imports find the room by this ID and not by the name.
-   * That keeps equal names of different sources apart.
+   * The ID that the room with room_name or room_key has in its source, at most
+   * 255 bytes. If it is set, later imports find the room by this ID, and not by
+   * the name or the key alone. That keeps different sources apart.
    *
    * @generated from field: string source_id = 12;
    */
@@ -539,14 +543,15 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
   public: boolean;
 
   /**
-   * The two users of a direct room, which is created if it is missing.
+   * The two users of a direct room, which is created if it is missing. The first
+   * of them counts as the one who has opened it.
    *
    * @generated from field: repeated string direct_users = 3;
    */
   directUsers: string[];
 
   /**
-   * Texts of a room that this call creates. Only room_name gets a topic.
+   * Texts of a room that this call creates.
    *
    * @generated from field: string display_name = 4;
    */
@@ -615,6 +620,31 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
    * @generated from field: map<string, string> user_source_ids = 14;
    */
   userSourceIds: { [key: string]: string };
+
+  /**
+   * The rest of a room that this call creates. With it, a room is created even
+   * without members and messages, and no sender becomes its owner.
+   *
+   * @generated from field: raftchat.admin.v1.ImportedRoomDetails details = 15;
+   */
+  details?: ImportedRoomDetails | undefined;
+
+  /**
+   * Up to 1,000 memberships, which are added after the messages of the request.
+   * Unlike members, they have roles and read markers. Import them after all
+   * messages of the room, in place of members.
+   *
+   * @generated from field: repeated raftchat.admin.v1.ImportedMembership memberships = 16;
+   */
+  memberships: ImportedMembership[];
+
+  /**
+   * Up to 1,000 users, in a request without a room. Their accounts are created
+   * unless they exist. An existing account only gets the blocks.
+   *
+   * @generated from field: repeated raftchat.admin.v1.ImportedUser users = 17;
+   */
+  users: ImportedUser[];
 };
 
 /**
@@ -623,6 +653,278 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
   messageDesc(file_raftchat_admin_v1_host, 18);
+
+/**
+ * ImportedRoomDetails has the fields of raftchat.v1.Room with the same names.
+ *
+ * @generated from message raftchat.admin.v1.ImportedRoomDetails
+ */
+export type ImportedRoomDetails = Message<"raftchat.admin.v1.ImportedRoomDetails"> & {
+  /**
+   * Not set for the default rules.
+   *
+   * @generated from field: raftchat.v1.Rules rules = 1;
+   */
+  rules?: Rules | undefined;
+
+  /**
+   * An address, or a file from ImportFile.
+   *
+   * @generated from field: string avatar_uri = 2;
+   */
+  avatarUri: string;
+
+  /**
+   * Whether the application supplies the avatar.
+   *
+   * @generated from field: bool avatar_from_host = 3;
+   */
+  avatarFromHost: boolean;
+
+  /**
+   * At most 4,096 bytes.
+   *
+   * @generated from field: string data = 4;
+   */
+  data: string;
+
+  /**
+   * If it is not set, the room is as old as its first message.
+   *
+   * @generated from field: google.protobuf.Timestamp create_time = 5;
+   */
+  createTime?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ImportedRoomDetails.
+ * Use `create(ImportedRoomDetailsSchema)` to create a new message.
+ */
+export const ImportedRoomDetailsSchema: GenMessage<ImportedRoomDetails> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 19);
+
+/**
+ * ImportedMembership is the role of a user in a room, or the state of a member
+ * who follows one of its threads. It applies only once, and only until the room
+ * has a message that was not imported. So a second import undoes no removal, no
+ * new role and no read marker.
+ *
+ * @generated from message raftchat.admin.v1.ImportedMembership
+ */
+export type ImportedMembership = Message<"raftchat.admin.v1.ImportedMembership"> & {
+  /**
+   * The name of the user.
+   *
+   * @generated from field: string user = 1;
+   */
+  user: string;
+
+  /**
+   * BANNED, or a role from INVITED to OWNER. In a direct room, it is MEMBER. It
+   * is not set with thread_root, and may be omitted with hidden.
+   *
+   * @generated from field: raftchat.v1.MemberRole role = 2;
+   */
+  role: MemberRole;
+
+  /**
+   * For BANNED and READER, the lowest role that may lift the restriction:
+   * MODERATOR or OWNER. NOBODY and UNSPECIFIED leave that to operators.
+   *
+   * @generated from field: raftchat.v1.MemberRole restricted_by = 3;
+   */
+  restrictedBy: MemberRole;
+
+  /**
+   * For INVITED, the member who has invited the user. Without one who may
+   * invite, the invitation is skipped.
+   *
+   * @generated from field: string inviter = 4;
+   */
+  inviter: string;
+
+  /**
+   * The ID of the message whose thread the user follows.
+   *
+   * @generated from field: string thread_root = 5;
+   */
+  threadRoot: string;
+
+  /**
+   * The ID of the first message since the user has joined; see
+   * raftchat.v1.Rules.hide_history. Empty means the first of the room. If the
+   * room has no such message, the user joins after the last one.
+   *
+   * @generated from field: string first_visible = 6;
+   */
+  firstVisible: string;
+
+  /**
+   * The time of first_visible. It helps if that message expires meanwhile.
+   *
+   * @generated from field: google.protobuf.Timestamp first_visible_time = 7;
+   */
+  firstVisibleTime?: Timestamp | undefined;
+
+  /**
+   * The ID of the first message of the room or thread that the user has not
+   * read. If there is no such message, the user has read all.
+   *
+   * @generated from field: string first_unread = 8;
+   */
+  firstUnread: string;
+
+  /**
+   * Not set for the default settings.
+   *
+   * @generated from field: raftchat.v1.NotificationSettings notification_settings = 9;
+   */
+  notificationSettings?: NotificationSettings | undefined;
+
+  /**
+   * Whether the user has archived the room.
+   *
+   * @generated from field: bool archived = 10;
+   */
+  archived: boolean;
+
+  /**
+   * The IDs of up to 1,000 messages of the room or its threads that the user
+   * has hidden.
+   *
+   * @generated from field: repeated string hidden = 11;
+   */
+  hidden: string[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ImportedMembership.
+ * Use `create(ImportedMembershipSchema)` to create a new message.
+ */
+export const ImportedMembershipSchema: GenMessage<ImportedMembership> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 20);
+
+/**
+ * ImportedUser is an account of another cluster. Most fields are those of
+ * raftchat.v1.Account.
+ *
+ * @generated from message raftchat.admin.v1.ImportedUser
+ */
+export type ImportedUser = Message<"raftchat.admin.v1.ImportedUser"> & {
+  /**
+   * The name of the user.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * As in ImportMessagesRequest.user_source_ids.
+   *
+   * @generated from field: string source_id = 2;
+   */
+  sourceId: string;
+
+  /**
+   * The account was deleted at the source, but its messages remain. The name
+   * only stands for it in imports, and the other fields have no effect.
+   *
+   * @generated from field: bool deleted = 3;
+   */
+  deleted: boolean;
+
+  /**
+   * UNSPECIFIED means PERSON.
+   *
+   * @generated from field: raftchat.v1.AccountKind kind = 4;
+   */
+  kind: AccountKind;
+
+  /**
+   * Whether a bot can send messages with a type; see AdminService.CreateAccount.
+   *
+   * @generated from field: bool host_bot = 5;
+   */
+  hostBot: boolean;
+
+  /**
+   * See ManagedAccount.disabled.
+   *
+   * @generated from field: bool disabled = 6;
+   */
+  disabled: boolean;
+
+  /**
+   * At most 256 bytes.
+   *
+   * @generated from field: string display_name = 7;
+   */
+  displayName: string;
+
+  /**
+   * Whether the application supplies the display name.
+   *
+   * @generated from field: bool display_name_from_host = 8;
+   */
+  displayNameFromHost: boolean;
+
+  /**
+   * An address, or a file from ImportFile.
+   *
+   * @generated from field: string avatar_uri = 9;
+   */
+  avatarUri: string;
+
+  /**
+   * Whether the application supplies the avatar.
+   *
+   * @generated from field: bool avatar_from_host = 10;
+   */
+  avatarFromHost: boolean;
+
+  /**
+   * At most 4,096 bytes.
+   *
+   * @generated from field: string data = 11;
+   */
+  data: string;
+
+  /**
+   * Not set for the default settings.
+   *
+   * @generated from field: raftchat.v1.Privacy privacy = 12;
+   */
+  privacy?: Privacy | undefined;
+
+  /**
+   * If it is not set, the account is new.
+   *
+   * @generated from field: google.protobuf.Timestamp create_time = 13;
+   */
+  createTime?: Timestamp | undefined;
+
+  /**
+   * Not set before the first login.
+   *
+   * @generated from field: google.protobuf.Timestamp login_time = 14;
+   */
+  loginTime?: Timestamp | undefined;
+
+  /**
+   * The names of up to 1,000 users whom the user blocks. Users without an
+   * account are skipped. The same list is applied only once.
+   *
+   * @generated from field: repeated string blocked = 15;
+   */
+  blocked: string[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ImportedUser.
+ * Use `create(ImportedUserSchema)` to create a new message.
+ */
+export const ImportedUserSchema: GenMessage<ImportedUser> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 21);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -639,7 +941,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
   id: string;
 
   /**
-   * The name of the sender.
+   * The name of the sender. Empty only with system or deleted.
    *
    * @generated from field: string sender = 2;
    */
@@ -670,7 +972,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
   /**
    * ID of the earlier message in whose thread this one is a reply. If there is
    * no such message, this one is added to the room itself. Nobody follows an
-   * imported thread.
+   * imported thread, unless a membership says so.
    *
    * @generated from field: string thread_root = 6;
    */
@@ -686,7 +988,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
 
   /**
    * The fields below have the limits of raftchat.v1.SendRequest. Mentions of
-   * users who are not members are omitted.
+   * users without an account are omitted.
    *
    * @generated from field: string text = 8;
    */
@@ -700,7 +1002,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
   mentions: string[];
 
   /**
-   * At most 10.
+   * At most 10. Stored files come from ImportFile, and need a sender.
    *
    * @generated from field: repeated raftchat.v1.Attachment attachments = 10;
    */
@@ -726,6 +1028,57 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
    * @generated from field: bool pinned = 13;
    */
   pinned: boolean;
+
+  /**
+   * The message is from the application, as after Post without a sender.
+   *
+   * @generated from field: bool system = 14;
+   */
+  system: boolean;
+
+  /**
+   * Whether the message mentions all members.
+   *
+   * @generated from field: bool mentions_everyone = 15;
+   */
+  mentionsEveryone: boolean;
+
+  /**
+   * Whether the message does not count as unread.
+   *
+   * @generated from field: bool silent = 16;
+   */
+  silent: boolean;
+
+  /**
+   * See raftchat.v1.Message.choices.
+   *
+   * @generated from field: repeated string choices = 17;
+   */
+  choices: string[];
+
+  /**
+   * The user on whose behalf a bot or the application has sent the message. The
+   * message is erased with that user.
+   *
+   * @generated from field: string requester = 18;
+   */
+  requester: string;
+
+  /**
+   * Whether readers see the requester; see raftchat.v1.Message.requester.
+   *
+   * @generated from field: bool shows_requester = 19;
+   */
+  showsRequester: boolean;
+
+  /**
+   * The message was deleted or has expired, and only keeps the place of its
+   * thread. It needs nothing but id and create_time.
+   *
+   * @generated from field: bool deleted = 20;
+   */
+  deleted: boolean;
 };
 
 /**
@@ -733,7 +1086,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 19);
+  messageDesc(file_raftchat_admin_v1_host, 22);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -761,7 +1114,7 @@ export type ImportedReaction = Message<"raftchat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 20);
+  messageDesc(file_raftchat_admin_v1_host, 23);
 
 /**
  * @generated from message raftchat.admin.v1.ImportMessagesResponse
@@ -775,26 +1128,41 @@ export type ImportMessagesResponse = Message<"raftchat.admin.v1.ImportMessagesRe
   roomId: string;
 
   /**
-   * Number of messages that the call has added, or would add.
+   * Number of messages or users that the call has added, or would add.
    *
    * @generated from field: int32 added = 2;
    */
   added: number;
 
   /**
-   * Number of messages whose IDs the room had already. After a retry, they
-   * include those that the first attempt has added.
+   * Number of messages whose IDs the room had already, or of users with an
+   * account. After a retry, they include those that the first attempt has added.
    *
    * @generated from field: int32 existing = 3;
    */
   existing: number;
 
   /**
-   * Notes about the messages that were changed or skipped, in their order.
+   * Notes about what was changed or skipped, in the order of the request.
    *
    * @generated from field: repeated raftchat.admin.v1.ImportNote notes = 4;
    */
   notes: ImportNote[];
+
+  /**
+   * With validate_only, the indexes of the messages or users that the call would
+   * add. Only their files need an upload.
+   *
+   * @generated from field: repeated int32 new_indexes = 5;
+   */
+  newIndexes: number[];
+
+  /**
+   * With validate_only, whether the room is missing, and was not deleted.
+   *
+   * @generated from field: bool new_room = 6;
+   */
+  newRoom: boolean;
 };
 
 /**
@@ -802,7 +1170,7 @@ export type ImportMessagesResponse = Message<"raftchat.admin.v1.ImportMessagesRe
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 21);
+  messageDesc(file_raftchat_admin_v1_host, 24);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -811,7 +1179,8 @@ export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = 
  */
 export type ImportNote = Message<"raftchat.admin.v1.ImportNote"> & {
   /**
-   * Index of the message in the request.
+   * Index of the message or the user in the request. The memberships count
+   * after the messages.
    *
    * @generated from field: int32 index = 1;
    */
@@ -837,7 +1206,225 @@ export type ImportNote = Message<"raftchat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 22);
+  messageDesc(file_raftchat_admin_v1_host, 25);
+
+/**
+ * @generated from message raftchat.admin.v1.ImportFileRequest
+ */
+export type ImportFileRequest = Message<"raftchat.admin.v1.ImportFileRequest"> & {
+  /**
+   * From the response to the previous part. Empty for the first part.
+   *
+   * @generated from field: string upload_id = 1;
+   */
+  uploadId: string;
+
+  /**
+   * The number of bytes in the earlier parts.
+   *
+   * @generated from field: uint64 offset = 2;
+   */
+  offset: bigint;
+
+  /**
+   * The next bytes, at most 256 KiB.
+   *
+   * @generated from field: bytes data = 3;
+   */
+  data: Uint8Array;
+
+  /**
+   * The first part describes the file, as in raftchat.v1.UploadFileRequest.
+   *
+   * @generated from field: string name = 4;
+   */
+  name: string;
+
+  /**
+   * The size of the whole file.
+   *
+   * @generated from field: uint64 size_bytes = 5;
+   */
+  sizeBytes: bigint;
+
+  /**
+   * The node verifies it.
+   *
+   * @generated from field: string media_type = 6;
+   */
+  mediaType: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ImportFileRequest.
+ * Use `create(ImportFileRequestSchema)` to create a new message.
+ */
+export const ImportFileRequestSchema: GenMessage<ImportFileRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 26);
+
+/**
+ * @generated from message raftchat.admin.v1.ImportFileResponse
+ */
+export type ImportFileResponse = Message<"raftchat.admin.v1.ImportFileResponse"> & {
+  /**
+   * For the next part. Empty after the last one.
+   *
+   * @generated from field: string upload_id = 1;
+   */
+  uploadId: string;
+
+  /**
+   * The stored file, after the last part.
+   *
+   * @generated from field: raftchat.v1.Attachment attachment = 2;
+   */
+  attachment?: Attachment | undefined;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ImportFileResponse.
+ * Use `create(ImportFileResponseSchema)` to create a new message.
+ */
+export const ImportFileResponseSchema: GenMessage<ImportFileResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 27);
+
+/**
+ * @generated from message raftchat.admin.v1.ExportRoomsRequest
+ */
+export type ExportRoomsRequest = Message<"raftchat.admin.v1.ExportRoomsRequest"> & {
+  /**
+   * Up to 1,000 rooms. Deleted and missing rooms are skipped.
+   *
+   * @generated from field: repeated string room_ids = 1;
+   */
+  roomIds: string[];
+
+  /**
+   * From the previous response for the same rooms. Empty for the first page.
+   *
+   * @generated from field: string page_token = 2;
+   */
+  pageToken: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ExportRoomsRequest.
+ * Use `create(ExportRoomsRequestSchema)` to create a new message.
+ */
+export const ExportRoomsRequestSchema: GenMessage<ExportRoomsRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 28);
+
+/**
+ * @generated from message raftchat.admin.v1.ExportRoomsResponse
+ */
+export type ExportRoomsResponse = Message<"raftchat.admin.v1.ExportRoomsResponse"> & {
+  /**
+   * For each room: the room, its messages with each thread after its root, and
+   * its memberships. A room can continue on the next page. A page has at most
+   * about 1 MiB, and may be empty although more pages follow.
+   *
+   * @generated from field: repeated raftchat.admin.v1.ExportedRecord records = 1;
+   */
+  records: ExportedRecord[];
+
+  /**
+   * Empty after the last page.
+   *
+   * @generated from field: string next_page_token = 2;
+   */
+  nextPageToken: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ExportRoomsResponse.
+ * Use `create(ExportRoomsResponseSchema)` to create a new message.
+ */
+export const ExportRoomsResponseSchema: GenMessage<ExportRoomsResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 29);
+
+/**
+ * ExportedRecord is a part of a room.
+ *
+ * @generated from message raftchat.admin.v1.ExportedRecord
+ */
+export type ExportedRecord = Message<"raftchat.admin.v1.ExportedRecord"> & {
+  /**
+   * @generated from oneof raftchat.admin.v1.ExportedRecord.kind
+   */
+  kind: {
+    /**
+     * Begins a room. It has the fields that select and describe the room, and
+     * no members, messages or memberships.
+     *
+     * @generated from field: raftchat.admin.v1.ImportMessagesRequest room = 1;
+     */
+    value: ImportMessagesRequest;
+    case: "room";
+  } | {
+    /**
+     * A message with more than 1,000 reactions keeps only those of the oldest
+     * accounts.
+     *
+     * @generated from field: raftchat.admin.v1.ImportedMessage message = 2;
+     */
+    value: ImportedMessage;
+    case: "message";
+  } | {
+    /**
+     * The role, the hidden messages or a followed thread of a user.
+     *
+     * @generated from field: raftchat.admin.v1.ImportedMembership membership = 3;
+     */
+    value: ImportedMembership;
+    case: "membership";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ExportedRecord.
+ * Use `create(ExportedRecordSchema)` to create a new message.
+ */
+export const ExportedRecordSchema: GenMessage<ExportedRecord> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 30);
+
+/**
+ * @generated from message raftchat.admin.v1.ExportUsersRequest
+ */
+export type ExportUsersRequest = Message<"raftchat.admin.v1.ExportUsersRequest"> & {
+  /**
+   * 1 to 1,000 names.
+   *
+   * @generated from field: repeated string names = 1;
+   */
+  names: string[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ExportUsersRequest.
+ * Use `create(ExportUsersRequestSchema)` to create a new message.
+ */
+export const ExportUsersRequestSchema: GenMessage<ExportUsersRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 31);
+
+/**
+ * @generated from message raftchat.admin.v1.ExportUsersResponse
+ */
+export type ExportUsersResponse = Message<"raftchat.admin.v1.ExportUsersResponse"> & {
+  /**
+   * One user for each of the first names, and at least one. Ask again for the
+   * others. A name without an account is a deleted user.
+   *
+   * @generated from field: repeated raftchat.admin.v1.ImportedUser users = 1;
+   */
+  users: ImportedUser[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ExportUsersResponse.
+ * Use `create(ExportUsersResponseSchema)` to create a new message.
+ */
+export const ExportUsersResponseSchema: GenMessage<ExportUsersResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 32);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -886,8 +1473,8 @@ export const ImportNoteKindSchema: GenEnum<ImportNoteKind> = /*@__PURE__*/
  * Callers: the application, also from another process with a host key as the
  * bearer token, and programs with the credentials of the nodes. These methods
  * read messages and send in the name of users, who cannot notice that. So they
- * are not for the accounts of operators. The audit log records imports, and all
- * calls from other processes except AppendPost.
+ * are not for the accounts of operators. The audit log records imports and
+ * exports, and all calls from other processes except AppendPost.
  *
  * Reasons: UNAUTHENTICATED without a host key, and TLS_REQUIRED wherever a
  * password would get it. A node without host keys does not have this service on
@@ -1061,10 +1648,11 @@ export const HostService: GenService<{
    * edits, reactions, replies and threads. A room takes imports until a user or
    * the application sends a message to it.
    *
-   * An import notifies nobody, reaches no sink, leaves nothing unread, and has
-   * no rate limit. Subscribers receive room_changed with imported in place of
-   * the messages. Missing senders, reactors and members become accounts without
-   * a password. An existing account with the same name counts as that user.
+   * An import notifies nobody, reaches no sink, and has no rate limit. It leaves
+   * nothing unread, unless memberships say so. Subscribers receive room_changed
+   * with imported in place of the messages. Missing senders, reactors and
+   * members become accounts without a password. An existing account with the
+   * same name counts as that user. A request without a room imports users.
    *
    * An import gives history only to those who could read it at its source. New
    * rooms are private unless the request says public. A room that no import has
@@ -1109,6 +1697,52 @@ export const HostService: GenService<{
     methodKind: "unary";
     input: typeof ImportMessagesRequestSchema;
     output: typeof ImportMessagesResponseSchema;
+  },
+  /**
+   * ImportFile uploads a file for ImportMessages, which gives it to the sender
+   * of its message, or makes it an avatar. The file gets the checks of
+   * raftchat.v1.FileService.UploadFile, but no quota applies. It expires after a
+   * day unless an import uses it.
+   *
+   * A file of more than 256 KiB needs one call for each part, at the same node,
+   * and at most 30 seconds apart. After any error, begin the file again.
+   *
+   * Reasons: those of UploadFile, and NO_SUCH_FILE (NOT_FOUND) if the node does
+   * not expect this part.
+   *
+   * @generated from rpc raftchat.admin.v1.HostService.ImportFile
+   */
+  importFile: {
+    methodKind: "unary";
+    input: typeof ImportFileRequestSchema;
+    output: typeof ImportFileResponseSchema;
+  },
+  /**
+   * ExportRooms returns some rooms page by page, in the form that ImportMessages
+   * takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
+   * users whom the records name, and ReadFile returns their files.
+   *
+   * An export has nothing that is deleted, erased or expired. It is no snapshot:
+   * each page has the state at its own time. A page token is valid on all nodes.
+   *
+   * @generated from rpc raftchat.admin.v1.HostService.ExportRooms
+   */
+  exportRooms: {
+    methodKind: "unary";
+    input: typeof ExportRoomsRequestSchema;
+    output: typeof ExportRoomsResponseSchema;
+  },
+  /**
+   * ExportUsers returns the accounts of some users, in the form that
+   * ImportMessages takes. It returns no passwords, sessions or rights of
+   * operators.
+   *
+   * @generated from rpc raftchat.admin.v1.HostService.ExportUsers
+   */
+  exportUsers: {
+    methodKind: "unary";
+    input: typeof ExportUsersRequestSchema;
+    output: typeof ExportUsersResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_raftchat_admin_v1_host, 0);

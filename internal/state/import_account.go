@@ -1,0 +1,143 @@
+package state
+
+import (
+	"cmp"
+	"strconv"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// checkImportedAccount returns a rejection if an account is malformed.
+func checkImportedAccount(c *ImportedAccount, isUnknown func(user uint32) bool) *Result {
+	switch kind := cmp.Or(c.Kind, Person); {
+	case isUnknown(c.User):
+		return malformed("an account is not among the users of the import")
+	case kind != Person && kind != Guest && kind != Bot:
+		return invalid("an account cannot have this kind; use PERSON, GUEST or BOT")
+	case len(c.Data) > MaxData:
+		return tooLong("data", MaxData)
+	case len(c.Blocked) > MaxBlocked:
+		return tooMany("blocked", MaxBlocked)
+	}
+	return checkProfile("", c.AvatarUri)
+}
+
+// importAccounts carries out an ImportMessages that has accounts in place of a
+// room.
+func (im *importer) importAccounts() *Result {
+	meta := im.batch.meta
+	if len(im.doubtfulUsers(meta, im.command)) > 0 {
+		return newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
+	}
+
+	r := &Result{}
+	for _, c := range im.command.Accounts {
+		outcome := im.accountOutcome(meta, im.command.Users[c.User])
+		r.ImportOutcomes = append(r.ImportOutcomes, outcome)
+		switch {
+		case outcome == ImportUserDeleted:
+		case c.Deleted && outcome == ImportAdded:
+			im.addDeletedAccount(im.command.Users[c.User])
+		case c.Deleted:
+		default:
+			account := im.rememberUser(c.User)
+			if outcome == ImportAdded {
+				im.describeAccount(account, c)
+			}
+			im.blockImported(account, c.Blocked)
+		}
+	}
+
+	im.hideEventsFromSinks()
+	return r
+}
+
+// accountOutcome returns what an import does with the account of a user.
+func (r *reader) accountOutcome(meta *fsmpb.Meta, u *ImportedUser) ImportOutcome {
+	switch {
+	case r.isDeletedUser(meta, u):
+		return ImportUserDeleted
+	case r.importedAccount(meta, u.Name) != 0:
+		return ImportExists
+	default:
+		return ImportAdded
+	}
+}
+
+// addDeletedAccount creates the record of an account that was deleted at the
+// source, so that its messages can refer to it. The name of the user stands for
+// it only in imports.
+func (im *importer) addDeletedAccount(u *ImportedUser) {
+	account := im.newID()
+	im.put(accountKey(account), &fsmpb.Account{CreateTimeMs: im.batch.meta.TimeMs, Deleted: true})
+	im.setID(deletedSourceKey(im.batch.meta, u.Name), account)
+}
+
+// describeAccount completes an account that the import has just created.
+func (im *importer) describeAccount(account uint64, c *ImportedAccount) {
+	a := im.activeAccount(account)
+	if a == nil {
+		return // im.err has the reason
+	}
+
+	now := im.batch.meta.TimeMs
+	a.Kind = c.Kind
+	a.HostBot = c.Kind == Bot && c.HostBot
+	a.Disabled = c.Disabled
+	a.HidePresence = c.HidePresence
+	a.HideReadMarkers = c.HideReadMarkers
+	a.RejectNewContacts = c.RejectNewContacts
+	a.CreateTimeMs = pastTime(c.CreateTimeMs, now)
+	if c.LoginTimeMs > 0 || c.Kind == Guest {
+		a.LoginTimeMs = pastTime(c.LoginTimeMs, now)
+	}
+	if c.Kind == Guest { // it expires as it would have at the source
+		im.set(guestKey(a.LoginTimeMs, account), nil)
+	}
+	im.put(accountKey(account), a)
+
+	profile := im.profile(account)
+	profile.DisplayNameFromHost = c.DisplayNameFromHost
+	profile.AvatarUri = c.AvatarUri
+	profile.AvatarFromHost = c.AvatarFromHost
+	profile.Data = c.Data
+	im.adoptFiles(account, appendFileID(nil, c.AvatarUri))
+	im.put(profileKey(account), profile)
+}
+
+// pastTime returns a time of the source, or now if it is missing or later.
+func pastTime(timeMS, nowMS int64) int64 {
+	if timeMS <= 0 {
+		return nowMS
+	}
+	return min(timeMS, nowMS)
+}
+
+// blockImported lets an account block some users. It does so once for each
+// list, so that a second import brings back no block that the user has ended.
+func (im *importer) blockImported(account uint64, names []string) {
+	meta := im.batch.meta
+	parts := append([]string{"blocks", strconv.FormatUint(account, 10)}, names...)
+	k := importSourceKey(sourceHash(meta, parts...))
+	if len(names) == 0 || im.has(k) {
+		return
+	}
+	im.setID(k, account)
+
+	im.account = account
+	for _, name := range names {
+		im.setBlock(im.importedAccount(meta, name), false) // it skips a missing user
+	}
+	im.account = 0
+}
+
+// adoptFiles makes an account the uploader of those files that the application
+// has uploaded for an import. It can then use them like its own uploads.
+func (im *importer) adoptFiles(account uint64, ids []string) {
+	for _, id := range ids {
+		if f := im.file(id); f.GetAccount() == Host && f.Status == fileUnused && account != 0 {
+			f.Account = account
+			im.putFile(id, f)
+		}
+	}
+}
