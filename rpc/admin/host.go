@@ -298,23 +298,3 @@ func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
 		return nil
 	}
 }
-
-// ImportMessages adds up to 1,000 old messages to a room, with their senders,
-// times, edits, reactions and threads. It creates a missing room and missing
-// accounts, notifies nobody, and leaves nothing unread. A room takes imports
-// until it receives a message in another way.
-//
-// The call is idempotent, and adds nothing twice. Retry it until it succeeds
-// before you import newer messages into the same room. A bad message is no
-// error of the call, so check the notes in the response.
-// [adminpb.HostServiceClient] describes all rules.
-//
-// Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a room that no
-// import has created and for accounts that the request does not confirm, and
-// [client.ErrInvalid] if the room has readers whom the request does not list.
-func (c *Client) ImportMessages(
-	ctx context.Context, r *adminpb.ImportMessagesRequest,
-) (*adminpb.ImportMessagesResponse, error) {
-	resp, err := c.host.ImportMessages(ctx, r)
-	return resp, describe("import messages", err)
-}

@@ -23,6 +23,7 @@ var publicPackages = []string{
 	module + "/fsm/offline",
 	module + "/membership/cluster",
 	module + "/rpc/admin",
+	module + "/rpc/admin/exporter",
 	module + "/rpc/admin/importer",
 	module + "/rpc/adminpb",
 	module + "/rpc/chatpb",

@@ -66,7 +66,7 @@ func (c *checker) check(in room, m *adminpb.ImportedMessage) (kind adminpb.Impor
 	}
 
 	switch {
-	case m.Text == "" && m.Data == "" && len(m.Attachments) == 0:
+	case m.Text == "" && m.Data == "" && len(m.Attachments) == 0 && !m.Deleted:
 		return empty, "the message has no content"
 	case c.has(in, m.Id):
 		return rejected, "an earlier message of the room has the same id; make the IDs unique, or remove the line"
@@ -108,6 +108,7 @@ func splitText(m *adminpb.ImportedMessage) (rest []*adminpb.ImportedMessage) {
 		rest = append(rest, &adminpb.ImportedMessage{
 			Id:         fmt.Sprint(m.Id, "\npart ", len(rest)+2),
 			Sender:     m.Sender,
+			System:     m.System,
 			CreateTime: m.CreateTime,
 			ThreadRoot: m.ThreadRoot,
 			Text:       last.Text[end:],

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -11,13 +10,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/adminpb"
-	"example.com/chat/rpc/client"
 )
 
 const (
@@ -33,10 +31,6 @@ const (
 	recordOverhead = 500
 	// workerCount is the number of rooms that receive messages concurrently.
 	workerCount = 8
-	// retryTime is how long a batch is retried. The client gives up after some
-	// seconds, which a busy cluster can exceed once in a long import.
-	retryTime    = 2 * time.Minute
-	retryBackoff = 200 * time.Millisecond
 )
 
 // Options configure [Import].
@@ -45,7 +39,8 @@ type Options struct {
 	// with the rooms and messages in the cluster.
 	DryRun bool
 	// Public makes the rooms with names public, which includes the public
-	// channels of Slack. Otherwise only their members can read them.
+	// channels of Slack. Otherwise only their members can read them. It does not
+	// apply to a room whose line has the field public, as in an export.
 	Public bool
 	// Users replaces the names of users in the file. Other names stay. Only a
 	// name that it returns may be that of an account with a password.
@@ -62,33 +57,57 @@ type importer struct {
 	cluster *admin.Client
 	checker *checker
 
+	dir          *os.Root // has the stored files; nil if there is none
+	dirName      string
+	maxFileBytes int64
+
 	displayNames map[string]string // of users
 	confirmed    map[string]bool   // the values of Users
 	sourceIDs    map[string]string // by the names of users in lower case
 	pending      map[room]*batch   // by room.folded
 	members      map[room][]string // all that the file has listed
+	public       map[room]bool     // as the file says
+	accounts     *batch            // the users who are not sent yet, or nil
 	pendingBytes int
 	// queues has a queue for each worker. A room always has the same worker, so
 	// that its batches stay in order.
 	queues [workerCount]chan *batch
+	// send sends a batch, and stops the import after an error.
+	send func(*batch)
 
 	mu      sync.Mutex // guards the fields below
 	summary Summary
 	rooms   map[uint64]bool // by checker.key
 }
 
-// batch is a request with the places of its messages in the file.
+// batch is a request with the places of its messages and memberships, or of its
+// users, in the file.
 type batch struct {
 	room    room
 	request *adminpb.ImportMessagesRequest
 	first   place
 	places  []place
+	files   []localFile
 	bytes   int
 }
+
+// add adds the place and the files of a record that the request has got.
+func (b *batch) add(r record) {
+	for _, f := range r.files {
+		f.index = len(b.places)
+		b.files = append(b.files, f)
+	}
+	b.places = append(b.places, r.place)
+}
+
+func (b *batch) isFull() bool { return len(b.places) == maxBatchMessages || b.bytes > maxBatchBytes }
 
 // Import imports the named file. It skips bad lines, which the summary lists.
 // After an error, the summary has the work so far, and the import can be
 // retried, because it is idempotent.
+//
+// Stored files come from the directory beside the file: "chat.files" for
+// "chat.jsonl". An export that was cut short is rejected as a whole.
 func Import(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -111,32 +130,51 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		confirmed:    map[string]bool{},
 		members:      map[room][]string{},
 		sourceIDs:    map[string]string{},
+		public:       map[room]bool{},
+		dirName:      migration.FileDir(name),
 	}
 	for _, user := range o.Users {
 		im.confirmed[user] = true
 	}
 
+	if im.dir, err = openFileDir(name); err != nil {
+		return Summary{}, err
+	}
+	if im.dir != nil {
+		defer func() { _ = im.dir.Close() }() // only read
+		if im.maxFileBytes, err = im.readMaxFileBytes(ctx); err != nil {
+			return Summary{}, err
+		}
+	}
+	return im.run(ctx, read, total)
+}
+
+// run sends the records of a file, whose reader ends at total.
+func (im *importer) run(ctx context.Context, read reader, total int64) (Summary, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var workers sync.WaitGroup
+	im.send = func(b *batch) {
+		if ctx.Err() != nil { // a later batch would leave a gap for good
+			return
+		}
+		if err := im.sendBatch(ctx, b); err != nil {
+			stop(err)
+		}
+	}
 	for i := range im.queues {
 		im.queues[i] = make(chan *batch, 1)
 		workers.Go(func() {
 			for b := range im.queues[i] {
-				if ctx.Err() != nil { // a later batch would leave a gap for good
-					continue
-				}
-				if err := im.send(ctx, b); err != nil {
-					stop(err)
-				}
+				im.send(b)
 			}
 		})
 	}
 
-	err = read(func(r record) error {
+	err := read(func(r record) error {
 		im.add(r)
-		if o.Progress != nil {
-			o.Progress(min(1, float64(r.done)/float64(total)))
+		if im.Progress != nil {
+			im.Progress(min(1, float64(r.done)/float64(total)))
 		}
 		return context.Cause(ctx)
 	})
@@ -160,7 +198,7 @@ func (im *importer) add(r record) {
 	if r.note != "" {
 		im.addNote(r.place, r.kind, r.note)
 	}
-	if r.user != "" {
+	if r.user != "" && r.account == nil {
 		im.displayNames[r.user] = r.displayName
 	}
 	if r.sourceID != "" {
@@ -171,6 +209,10 @@ func (im *importer) add(r record) {
 	switch {
 	case r.message != nil:
 		im.addMessage(r)
+	case r.membership != nil:
+		im.addMembership(r)
+	case r.account != nil:
+		im.addAccount(r)
 	case r.user == "" && !isSkipped:
 		im.describeRoom(r)
 	}
@@ -187,7 +229,7 @@ func (im *importer) renameUsers(r *record) {
 	}
 
 	rename := func(name string) string { return cmp.Or(im.Users[name], name) }
-	lists := [][]string{r.room.direct[:], r.members, r.message.GetMentions()}
+	lists := [][]string{r.room.direct[:], r.direct[:], r.members, r.message.GetMentions(), r.account.GetBlocked()}
 	for _, reaction := range r.message.GetReactions() {
 		lists = append(lists, reaction.Users)
 	}
@@ -198,15 +240,70 @@ func (im *importer) renameUsers(r *record) {
 	}
 
 	r.user = rename(r.user)
-	if r.message != nil {
+	switch {
+	case r.message != nil:
 		r.message.Sender = rename(r.message.Sender)
+		r.message.Requester = rename(r.message.Requester)
+	case r.membership != nil:
+		r.membership.User = rename(r.membership.User)
+		r.membership.Inviter = rename(r.membership.Inviter)
+	case r.account != nil:
+		r.account.Name = r.user
+	}
+}
+
+// addAccount adds a user to the batch of the users.
+func (im *importer) addAccount(r record) {
+	im.checkAvatar(&r)
+	if im.accounts == nil {
+		im.accounts = &batch{first: r.place, request: &adminpb.ImportMessagesRequest{ValidateOnly: im.DryRun}}
+	}
+
+	b := im.accounts
+	b.request.Users = append(b.request.Users, r.account)
+	if im.confirmed[r.user] {
+		b.request.ConfirmedUsers = append(b.request.ConfirmedUsers, r.user)
+	}
+	b.add(r)
+	b.bytes += proto.Size(r.account) + recordOverhead
+	if b.isFull() {
+		im.flushAccounts()
+	}
+}
+
+// checkAvatar takes the avatar from a record if it cannot be uploaded. Skipping
+// the whole line would lose the rules of a room, or enable a disabled account.
+func (im *importer) checkAvatar(r *record) {
+	if note := im.checkFiles(r.files); note != "" {
+		im.addNote(r.place, rejected, "the avatar is omitted, because "+note)
+		*r.files[0].uri = ""
+		r.files = nil
+	}
+}
+
+// flushAccounts sends the users, and waits for that. A room must not create an
+// account before its profile has arrived.
+func (im *importer) flushAccounts() {
+	if im.accounts != nil {
+		im.send(im.accounts)
+		im.accounts = nil
 	}
 }
 
 func (im *importer) describeRoom(r record) {
+	im.checkAvatar(&r)
+	if r.public != nil {
+		im.public[r.room] = *r.public
+	}
+
 	b := im.batchOf(r)
 	b.request.DisplayName = r.displayName
 	b.request.Topic = r.topic
+	b.request.Details = r.details
+	for _, f := range r.files {
+		f.index = roomAvatar
+		b.files = append(b.files, f)
+	}
 	im.members[r.room] = append(im.members[r.room], r.members...)
 
 	for _, member := range r.members {
@@ -217,17 +314,37 @@ func (im *importer) describeRoom(r record) {
 		b.request.Members = append(b.request.Members, member)
 		im.grow(b, len(member))
 	}
-	im.grow(b, len(r.displayName)+len(r.topic))
+	im.grow(b, len(r.displayName)+len(r.topic)+proto.Size(r.details))
+}
+
+// isPublic reports whether an import makes a room public.
+func (im *importer) isPublic(r room) bool {
+	public, isInFile := im.public[r]
+	return r.name != "" && (public || (!isInFile && im.Public))
+}
+
+func (im *importer) addMembership(r record) {
+	b := im.batchOf(r)
+	b.request.Memberships = append(b.request.Memberships, r.membership)
+	b.add(r)
+	im.grow(b, proto.Size(r.membership))
+	if b.isFull() {
+		im.flush(r.room)
+	}
 }
 
 func (im *importer) addMessage(r record) {
+	if note := im.checkFiles(r.files); note != "" {
+		im.addNote(r.place, rejected, note)
+		return
+	}
 	if kind, note := im.checker.check(r.room, r.message); note != "" {
 		im.addNote(r.place, kind, note)
 		return
 	}
 
 	_, hasMemberList := im.members[r.room]
-	needsMemberList := r.room.name != "" && !im.Public
+	needsMemberList := r.room.name != "" && !im.isPublic(r.room)
 	if needsMemberList && !hasMemberList {
 		im.members[r.room] = nil
 		im.addNote(r.place, cleaned, "no line lists the members of the room, so nobody can read it if it is new; "+
@@ -250,12 +367,16 @@ func (im *importer) addMessage(r record) {
 	if len(rest) > 0 {
 		im.addNote(r.place, cleaned, "a text of more than 16 KiB is split into several messages")
 	}
+	if len(im.batchOf(r).request.Memberships) > 0 { // they come last in a request
+		im.flush(r.room)
+	}
 	for _, m := range append([]*adminpb.ImportedMessage{r.message}, rest...) {
 		b := im.batchOf(r)
 		b.request.Messages = append(b.request.Messages, m)
-		b.places = append(b.places, r.place)
+		b.add(r)
+		r.files = nil // they belong to the first part
 		im.grow(b, proto.Size(m))
-		if len(b.places) == maxBatchMessages || b.bytes > maxBatchBytes {
+		if b.isFull() {
 			im.flush(r.room)
 		}
 	}
@@ -277,10 +398,10 @@ func (im *importer) batchOf(r record) *batch {
 			RoomKey:      r.room.key,
 			ValidateOnly: im.DryRun,
 			SourceId:     r.room.sourceID,
-			Public:       im.Public && r.room.name != "",
 		}
 		if r.room.direct != [2]string{} {
-			request.DirectUsers = slices.Clone(r.room.direct[:])
+			users := cmp.Or(r.direct, r.room.direct)
+			request.DirectUsers = users[:]
 		}
 		b = &batch{room: r.room, first: r.place, request: request}
 		im.pending[folded] = b
@@ -295,6 +416,7 @@ func (im *importer) grow(b *batch, bytes int) {
 }
 
 func (im *importer) flushAll() {
+	im.flushAccounts()
 	for _, r := range slices.Collect(maps.Keys(im.pending)) {
 		im.flush(r)
 	}
@@ -303,11 +425,14 @@ func (im *importer) flushAll() {
 // flush passes the batch of a room to its worker, together with the display
 // names, source IDs and confirmations of its users.
 func (im *importer) flush(r room) {
+	im.flushAccounts()
+
 	r = r.folded()
 	b := im.pending[r]
 	delete(im.pending, r)
 	im.pendingBytes -= b.bytes
 
+	b.request.Public = im.isPublic(b.room)
 	b.request.DisplayNames = map[string]string{}
 	b.request.UserSourceIds = map[string]string{}
 	confirmed := map[string]bool{}
@@ -335,6 +460,9 @@ func (im *importer) flush(r room) {
 			describe(reaction.Users...)
 		}
 	}
+	for _, m := range b.request.Memberships {
+		describe(m.User)
+	}
 	if len(b.request.Messages) > 0 { // the cluster checks that nobody else would read them
 		b.request.Members = im.members[b.room]
 		for _, user := range b.request.Members {
@@ -347,35 +475,48 @@ func (im *importer) flush(r room) {
 	im.queues[worker] <- b
 }
 
-// send sends a batch, and adds the response to the summary.
-func (im *importer) send(ctx context.Context, b *batch) error {
-	resp, err := im.cluster.ImportMessages(ctx, b.request)
-	deadline := time.Now().Add(retryTime)
-	for isTemporary(err) && ctx.Err() == nil && time.Now().Before(deadline) {
-		time.Sleep(retryBackoff)
-		resp, err = im.cluster.ImportMessages(ctx, b.request)
+// sendBatch sends a batch with its files, and adds the response to the summary.
+func (im *importer) sendBatch(ctx context.Context, b *batch) error {
+	var resp *adminpb.ImportMessagesResponse
+	files, err := im.uploadFiles(ctx, b)
+	if err == nil {
+		resp, err = im.call(ctx, b.request)
 	}
-	if err != nil {
+
+	hasUsers := len(b.request.Users) > 0
+	switch {
+	case err != nil && hasUsers:
+		return fmt.Errorf("the users from %v on: %w", b.first, err)
+	case err != nil:
 		return fmt.Errorf("the room of %v: %w", b.first, err)
 	}
 
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	// A name without members or messages creates no room.
-	if b.room.name == "" || len(b.request.Members) > 0 || resp.Added+resp.Existing > 0 {
-		im.rooms[im.checker.key(b.room, "")] = true
+	im.summary.Files += files
+	if !hasUsers {
+		im.countMessages(b, resp)
 	}
-	im.summary.Added += int(resp.Added)
-	im.summary.Existing += int(resp.Existing)
 	for _, n := range resp.Notes {
 		im.summary.addNote(b.places[n.Index], n.Kind, n.Text)
 	}
 	return nil
 }
 
-func isTemporary(err error) bool {
-	return errors.Is(err, client.ErrNoLeader) || errors.Is(err, client.ErrUnknownOutcome) ||
-		errors.Is(err, client.ErrOverloaded)
+// countMessages adds the response for a room to the summary. The caller holds
+// im.mu.
+func (im *importer) countMessages(b *batch, resp *adminpb.ImportMessagesResponse) {
+	// A name without members, details or messages creates no room.
+	isDescribed := len(b.request.Members)+len(b.request.Memberships) > 0 || b.request.Details != nil
+	if b.room.name == "" || isDescribed || resp.Added+resp.Existing > 0 {
+		im.rooms[im.checker.key(b.room, "")] = true
+	}
+	im.summary.Added += int(resp.Added)
+	im.summary.Existing += int(resp.Existing)
+}
+
+func (im *importer) call(ctx context.Context, r *adminpb.ImportMessagesRequest) (*adminpb.ImportMessagesResponse, error) {
+	return migration.Retry(ctx, func() (*adminpb.ImportMessagesResponse, error) { return im.cluster.ImportMessages(ctx, r) })
 }
 
 func (im *importer) addNote(at place, kind adminpb.ImportNoteKind, text string) {

@@ -3,54 +3,54 @@ package importer
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
-// line is a line of JSON. It describes a user, a room or a message.
-type line struct {
-	User        string `json:"user"`
-	SourceID    string `json:"source_id"`
-	DisplayName string `json:"display_name"`
+// requireComplete returns an error if a file has the first line of an export, but
+// not its last one. Its rooms could lack messages, members and bans.
+func requireComplete(f io.ReaderAt, size int64) error {
+	const maxMarkBytes = 256
+	head := make([]byte, min(size, maxMarkBytes))
+	tail := make([]byte, len(head))
+	_, headErr := f.ReadAt(head, 0)
+	_, tailErr := f.ReadAt(tail, size-int64(len(tail)))
+	if err := cmp.Or(headErr, tailErr); err != nil {
+		return err
+	}
 
-	Room    string   `json:"room"`
-	RoomKey string   `json:"room_key"`
-	RoomID  string   `json:"room_id"`
-	Direct  []string `json:"direct"`
-	Topic   string   `json:"topic"`
-	Members []string `json:"members"`
-
-	ID          string              `json:"id"`
-	Sender      string              `json:"sender"`
-	Time        string              `json:"time"`
-	EditTime    string              `json:"edit_time"`
-	Text        string              `json:"text"`
-	ReplyTo     string              `json:"reply_to"`
-	Thread      string              `json:"thread"`
-	Reactions   map[string][]string `json:"reactions"`
-	Pinned      bool                `json:"pinned"`
-	Mentions    []string            `json:"mentions"`
-	Type        string              `json:"type"`
-	Data        string              `json:"data"`
-	Attachments []struct {
-		URI       string `json:"uri"`
-		Name      string `json:"name"`
-		MediaType string `json:"media_type"`
-		SizeBytes uint64 `json:"size_bytes"`
-	} `json:"attachments"`
+	markOf := func(text []byte) string {
+		var l migration.Line
+		_ = json.Unmarshal(bytes.TrimPrefix(text, byteOrderMark), &l) // any other text is no mark
+		return l.Export
+	}
+	first, _, _ := bytes.Cut(head, []byte("\n"))
+	tail = bytes.TrimSpace(tail)
+	last := tail[bytes.LastIndexByte(tail, '\n')+1:]
+	if markOf(first) == migration.Begin && markOf(last) != migration.End {
+		return errors.New("the export is incomplete, because its last line is missing; copy it again, or export again")
+	}
+	return nil
 }
+
+var byteOrderMark = []byte("\ufeff")
 
 // readLines reads lines of JSON. A bad line becomes a record with a note.
 func readLines(r io.Reader, yield func(record) error) error {
@@ -61,12 +61,15 @@ func readLines(r io.Reader, yield func(record) error) error {
 	done := int64(0)
 	for ; lines.Scan(); number++ {
 		done += int64(len(lines.Bytes())) + 1
-		text := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))
+		text := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), byteOrderMark))
 		if len(text) == 0 {
 			continue
 		}
 
 		rec, err := parseLine(text)
+		if errors.Is(err, errIsMark) {
+			continue
+		}
 		if err != nil {
 			rec = record{note: err.Error(), kind: rejected}
 		}
@@ -83,8 +86,11 @@ func readLines(r io.Reader, yield func(record) error) error {
 	return lines.Err()
 }
 
+// errIsMark is the result of parseLine for the first or last line of an export.
+var errIsMark = errors.New("the line has no record")
+
 func parseLine(text []byte) (rec record, err error) {
-	var l line
+	var l migration.Line
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields() // a misspelled field would be lost
 	var wrongType *json.UnmarshalTypeError
@@ -92,7 +98,7 @@ func parseLine(text []byte) (rec record, err error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return rec, errors.New("the JSON is cut short; copy the file again, or write each object on one line")
 	case errors.As(err, &wrongType) && wrongType.Field != "":
-		return rec, fmt.Errorf("%s has a JSON %s; write a %s", wrongType.Field, wrongType.Value, jsonKind(wrongType))
+		return rec, fmt.Errorf("%s has a JSON %s; write a %s", fieldName(wrongType), wrongType.Value, jsonKind(wrongType))
 	case err != nil:
 		return rec, fmt.Errorf("%.100s; correct the line", strings.TrimPrefix(err.Error(), "json: "))
 	case d.InputOffset() < int64(len(text)):
@@ -100,36 +106,63 @@ func parseLine(text []byte) (rec record, err error) {
 	}
 
 	if !utf8.Valid(text) {
-		if strings.ContainsRune(l.Sender+l.ID, utf8.RuneError) { // different values would become equal
+		identifiers := *cmp.Or(l.Sender, new("")) + l.ID
+		if strings.ContainsRune(identifiers, utf8.RuneError) { // different values would become equal
 			return rec, errors.New("sender or id is not UTF-8; convert the file, for example with iconv")
 		}
 		rec.note = "bytes that are not UTF-8 are replaced; convert the file to keep them"
 		rec.kind = cleaned
 	}
 
-	rec.user = l.User
-	rec.displayName = l.DisplayName
-	rec.topic = l.Topic
-	rec.members = l.Members
-
-	isMessage := l.Sender != "" || l.Time != "" || l.Text != "" || l.ID != ""
-	isDescription := l.User != "" || l.DisplayName != "" || l.Topic != "" || l.Members != nil
-	switch {
-	case isMessage && isDescription:
-		return rec, errors.New("a message has user, display_name, topic or members; " +
-			"name its author in sender, and describe users and rooms on lines of their own")
-	case l.User != "":
-		rec.sourceID = l.SourceID
-		return rec, nil
-	case l.SourceID != "":
-		return rec, errors.New("source_id describes a user; add user, or remove it")
-	}
-
-	rec.room, err = l.parseRoom()
-	if err == nil && isMessage {
-		rec.message, err = l.parseMessage()
-	}
+	err = fillRecord(&rec, &l)
 	return rec, err
+}
+
+// fillRecord decides what a line describes. A field that does not belong to it
+// is an error, because it would be lost.
+func fillRecord(rec *record, l *migration.Line) (err error) {
+	hasMessage := l.ID != "" || !isZero(l.MessageFields)
+	hasMember := l.Member != "" || !isZero(l.MemberFields)
+	hasUser := l.User != "" || !isZero(l.UserFields)
+	hasRoom := !isZero(l.RoomFields)
+	hasProfile := l.Profile != migration.Profile{}
+
+	switch {
+	case l.Export != "":
+		return errIsMark
+	case hasMessage && (hasUser || hasRoom || hasProfile || hasMember):
+		return errors.New("a message has fields of a user, a room or a member, such as user, display_name, topic or " +
+			"members; name its author in sender, and describe users and rooms on lines of their own")
+	case hasMember && (hasUser || hasRoom || hasProfile):
+		return errors.New("a member has fields of a user or a room; describe these on lines of their own")
+	case hasUser && l.User == "":
+		return errors.New("source_id or another field describes a user; add user, or remove it")
+	case hasUser:
+		return fillUser(rec, l)
+	}
+
+	if rec.room, err = parseRoom(l.Selector); err != nil {
+		return err
+	}
+	rec.direct = rec.room.direct
+
+	switch {
+	case hasMessage:
+		return fillMessage(rec, l)
+	case hasMember:
+		return fillMember(rec, l)
+	default:
+		return fillRoom(rec, l)
+	}
+}
+
+func isZero(fields any) bool { return reflect.ValueOf(fields).IsZero() }
+
+// fieldName returns the path of a field in the line, without the Go structs that
+// group the fields.
+func fieldName(err *json.UnmarshalTypeError) string {
+	isStruct := func(name string) bool { return name != strings.ToLower(name) }
+	return strings.Join(slices.DeleteFunc(strings.Split(err.Field, "."), isStruct), ".")
 }
 
 // jsonKind returns the kind of JSON value that a field needs.
@@ -147,52 +180,205 @@ func jsonKind(err *json.UnmarshalTypeError) string {
 	return "whole number"
 }
 
-func (l *line) parseRoom() (room, error) {
+func parseRoom(l migration.Selector) (room, error) {
 	r := room{id: l.RoomID, name: l.Room, key: l.RoomKey}
 	if len(l.Direct) == 2 {
 		r.direct = [2]string(l.Direct)
 	}
+
 	only := []room{{id: r.id}, {name: r.name}, {key: r.key}, {direct: r.direct}}
-	if r == (room{}) || !slices.Contains(only, r) {
+	switch {
+	case r == (room{}) || !slices.Contains(only, r):
 		return r, errors.New("the room is unclear; write one of room, room_key, room_id, and direct with two users")
+	case l.RoomSourceID != "" && r.name+r.key == "":
+		return r, errors.New("room_source_id needs room or room_key; remove it")
 	}
+
+	r.sourceID = l.RoomSourceID
 	return r, nil
 }
 
-func (l *line) parseMessage() (m *adminpb.ImportedMessage, err error) {
-	m = &adminpb.ImportedMessage{
-		Id:         l.ID,
-		Sender:     l.Sender,
-		Text:       l.Text,
-		ReplyTo:    l.ReplyTo,
-		ThreadRoot: l.Thread,
-		Mentions:   l.Mentions,
-		Type:       l.Type,
-		Data:       l.Data,
-		Pinned:     l.Pinned,
+func fillUser(rec *record, l *migration.Line) error {
+	rec.user = l.User
+	rec.sourceID = l.SourceID
+	rec.displayName = l.DisplayName
+
+	// With only these fields, the account is created when a room needs it.
+	rest := *l
+	rest.User, rest.SourceID, rest.DisplayName = "", "", ""
+	if isZero(rest) {
+		return nil
 	}
 
-	m.CreateTime, err = parseTime("time", l.Time)
-	if err == nil && l.EditTime != "" {
-		m.UpdateTime, err = parseTime("edit_time", l.EditTime)
+	var p fieldParser
+	rec.account = &adminpb.ImportedUser{
+		Name:                l.User,
+		SourceId:            l.SourceID,
+		Deleted:             l.Deleted,
+		Kind:                parseWord(&p, "kind", l.Kind, migration.Kinds),
+		HostBot:             l.HostBot,
+		Disabled:            l.Disabled,
+		DisplayName:         l.DisplayName,
+		DisplayNameFromHost: l.DisplayNameFromHost,
+		AvatarUri:           l.AvatarURI,
+		AvatarFromHost:      l.AvatarFromHost,
+		Data:                l.Data,
+		CreateTime:          p.optionalTime("time", l.Time),
+		LoginTime:           p.optionalTime("login_time", l.LoginTime),
+		Blocked:             l.Blocks,
+		Privacy: &chatpb.Privacy{
+			HidePresence:      l.HidePresence,
+			HideReadMarkers:   l.HideReadMarkers,
+			RejectNewContacts: l.RejectNewContacts,
+		},
+	}
+	rec.addFile(localFile{path: l.AvatarFile, uri: &rec.account.AvatarUri})
+	return p.err
+}
+
+func fillRoom(rec *record, l *migration.Line) error {
+	rec.displayName = l.DisplayName
+	rec.topic = l.Topic
+	rec.members = l.Members
+	rec.public = l.Public
+	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil {
+		return nil
 	}
 
+	var p fieldParser
+	rec.details = &adminpb.ImportedRoomDetails{
+		AvatarUri:      l.AvatarURI,
+		AvatarFromHost: l.AvatarFromHost,
+		Data:           l.Data,
+		CreateTime:     p.optionalTime("time", l.Time),
+		Rules:          parseProto[chatpb.Rules](&p, "rules", l.Rules),
+	}
+	rec.addFile(localFile{path: l.AvatarFile, uri: &rec.details.AvatarUri})
+	return p.err
+}
+
+func fillMessage(rec *record, l *migration.Line) error {
+	var p fieldParser
+	m := &adminpb.ImportedMessage{
+		Id:               l.ID,
+		Deleted:          l.Deleted,
+		Sender:           *cmp.Or(l.Sender, new("")),
+		System:           l.Sender == nil,
+		CreateTime:       p.time("time", l.Time),
+		UpdateTime:       p.optionalTime("edit_time", l.EditTime),
+		Text:             l.Text,
+		ReplyTo:          l.ReplyTo,
+		ThreadRoot:       l.Thread,
+		Mentions:         l.Mentions,
+		MentionsEveryone: l.MentionsEveryone,
+		Silent:           l.Silent,
+		Type:             l.Type,
+		Data:             l.Data,
+		Choices:          l.Choices,
+		Pinned:           l.Pinned,
+		Requester:        l.Requester,
+		ShowsRequester:   l.ShowsRequester,
+	}
 	if len(l.Reactions) > 0 {
 		for _, key := range slices.Sorted(maps.Keys(l.Reactions)) {
 			m.Reactions = append(m.Reactions, &adminpb.ImportedReaction{Key: key, Users: l.Reactions[key]})
 		}
 	}
+
 	for _, a := range l.Attachments {
-		m.Attachments = append(m.Attachments,
-			&chatpb.Attachment{Uri: a.URI, Name: a.Name, MediaType: a.MediaType, SizeBytes: a.SizeBytes})
+		out := &chatpb.Attachment{
+			Uri:          a.URI,
+			Name:         a.Name,
+			MediaType:    a.MediaType,
+			SizeBytes:    a.SizeBytes,
+			Width:        a.Width,
+			Height:       a.Height,
+			ThumbnailUri: a.ThumbnailURI,
+			Data:         a.Data,
+		}
+		rec.addFile(localFile{path: a.File, name: a.Name, mediaType: a.MediaType, sha256: a.SHA256, uri: &out.Uri})
+		rec.addFile(localFile{path: a.ThumbnailFile, uri: &out.ThumbnailUri})
+		m.Attachments = append(m.Attachments, out)
 	}
-	return m, err
+
+	rec.message = m
+	return p.err
 }
 
-func parseTime(field, value string) (*timestamppb.Timestamp, error) {
+func fillMember(rec *record, l *migration.Line) error {
+	var p fieldParser
+	rec.membership = &adminpb.ImportedMembership{
+		User:                 l.Member,
+		Role:                 parseWord(&p, "role", l.Role, migration.Roles),
+		RestrictedBy:         parseWord(&p, "restricted_by", l.RestrictedBy, migration.Roles),
+		Inviter:              l.Inviter,
+		ThreadRoot:           l.Thread,
+		FirstVisible:         l.FirstVisible,
+		FirstVisibleTime:     p.optionalTime("first_visible_time", l.FirstVisibleTime),
+		FirstUnread:          l.FirstUnread,
+		NotificationSettings: parseProto[chatpb.NotificationSettings](&p, "notifications", l.Notifications),
+		Archived:             l.Archived,
+		Hidden:               l.Hidden,
+	}
+	return p.err
+}
+
+// addFile adds a file to the record, unless its path is empty.
+func (r *record) addFile(f localFile) {
+	if f.path != "" {
+		*f.uri = pendingURI
+		r.files = append(r.files, f)
+	}
+}
+
+// fieldParser converts the fields of a line, and keeps the first error.
+type fieldParser struct{ err error }
+
+func (p *fieldParser) fail(format string, args ...any) {
+	p.err = cmp.Or(p.err, fmt.Errorf(format, args...))
+}
+
+func (p *fieldParser) time(field, value string) *timestamppb.Timestamp {
 	t, err := time.Parse(time.RFC3339, value)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a time with a zone; write it like 2016-03-01T10:00:00Z", field)
+		p.fail("%s is not a time with a zone; write it like 2016-03-01T10:00:00Z", field)
 	}
-	return timestamppb.New(t), nil
+	return timestamppb.New(t)
+}
+
+// optionalTime returns nil for an empty value.
+func (p *fieldParser) optionalTime(field, value string) *timestamppb.Timestamp {
+	if value == "" {
+		return nil
+	}
+	return p.time(field, value)
+}
+
+// parseWord returns the value of an enum that has a word, or 0 for "".
+func parseWord[E ~int32](p *fieldParser, field, word string, words map[E]string) E {
+	for value, w := range words {
+		if w == word {
+			return value
+		}
+	}
+	if word != "" {
+		p.fail("%s is unknown; write one of %s", field, strings.Join(slices.Sorted(maps.Values(words)), ", "))
+	}
+	return 0
+}
+
+// parseProto returns nil for a missing field.
+func parseProto[M any, P interface {
+	*M
+	proto.Message
+}](p *fieldParser, field string, text json.RawMessage) P {
+	if text == nil {
+		return nil
+	}
+
+	m := P(new(M))
+	if err := protojson.Unmarshal(text, m); err != nil {
+		p.fail("%s is no %s; write it as for the HTTP API", field, proto.MessageName(m))
+	}
+	return m
 }

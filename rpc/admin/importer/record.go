@@ -1,5 +1,6 @@
 // Package importer imports the messages of another chat from a file. It reads
-// lines of JSON and the ZIP export of Slack; see examples/docs/howto/import.md.
+// lines of JSON, such as those of package exporter, and the ZIP export of Slack;
+// see examples/docs/howto/import.md.
 //
 // [Import] checks the messages and sends them in batches. The cluster
 // deduplicates them by their IDs, so an import can run again after a failure,
@@ -36,7 +37,7 @@ func (p place) String() string {
 type room struct {
 	id, name, key string
 	direct        [2]string
-	sourceID      string // of a room with a name; may be empty
+	sourceID      string // of a room with a name or a key; may be empty
 }
 
 // canonicalForm returns the same value for the usual spellings of a room. It
@@ -55,20 +56,28 @@ func (r room) folded() room {
 	return r
 }
 
-// record is a message, the description of a room, or the display name of a
-// user. It can also have nothing but a note.
+// record is a message, a member, or the description of a room or a user. It can
+// also have nothing but a note.
 type record struct {
 	place
 	done int64 // bytes of the input up to this record
 
-	room    room
-	message *adminpb.ImportedMessage
+	room       room
+	direct     [2]string // room.direct in the order of the file
+	message    *adminpb.ImportedMessage
+	membership *adminpb.ImportedMembership
+	files      []localFile // of the message, or an avatar
+
+	// The fields below describe a room.
 	members []string
 	topic   string
+	details *adminpb.ImportedRoomDetails // nil if the line has none
+	public  *bool                        // nil leaves it to Options.Public
 
 	user        string
-	sourceID    string // of the user; may be empty
-	displayName string // of the user if there is one, and otherwise of the room
+	account     *adminpb.ImportedUser // nil if the line has only the fields below
+	sourceID    string                // of the user; may be empty
+	displayName string                // of the user if there is one, and otherwise of the room
 
 	// note says why the record was changed or skipped.
 	note string
@@ -111,6 +120,9 @@ func newReader(f *os.File, findLabels labelFinder) (read reader, total int64, er
 			return nil, 0, err
 		}
 		return export.read, export.total, nil
+	}
+	if err := requireComplete(f, info.Size()); err != nil {
+		return nil, 0, err
 	}
 	return func(yield func(record) error) error { return readLines(f, yield) }, info.Size(), nil
 }

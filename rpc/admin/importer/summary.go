@@ -15,6 +15,8 @@ type Summary struct {
 	Added int `json:"added"`
 	// Existing counts the messages that the cluster had already.
 	Existing int `json:"existing"`
+	// Files counts the stored files of the new messages and avatars.
+	Files int `json:"files"`
 	// Cleaned counts the changes of messages that were added.
 	Cleaned int `json:"cleaned"`
 	// Empty counts the lines that were skipped because they have no content.

@@ -1,0 +1,317 @@
+// Package exporter writes the users, rooms, messages and files of a running
+// cluster to disk, in the format that package importer reads:
+//
+//	summary, err := exporter.Export(ctx, node.Admin(), "chat.jsonl", exporter.Options{})
+//
+// Use it to load the messages into a database, or to move a tenant to another
+// cluster; see examples/docs/howto/export.md. An export is no backup. It has no
+// passwords, and it is no snapshot: what users change meanwhile may be missing.
+package exporter
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/internal/migration"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
+)
+
+// pageSize is the largest page of the lists of accounts and rooms.
+const pageSize = 500
+
+// Options configure [Export]. The zero value exports the whole cluster.
+//
+// KeyPrefix and Users select a part, such as a tenant. Such an export also has
+// the profiles of all other users who occur in its rooms, but none of their other
+// rooms.
+type Options struct {
+	// KeyPrefix selects the rooms whose keys begin with it, such as "acme:".
+	KeyPrefix string
+
+	// Users selects these users, their direct rooms, and the private rooms
+	// without a key in which they are members. Users without an account are
+	// skipped. An empty list that is not nil selects no user.
+	Users []string
+
+	// Progress is called after each page and each file with the work so far. It
+	// may be nil.
+	Progress func(Summary)
+}
+
+// Summary counts what an export has.
+type Summary struct {
+	Users    int `json:"users"`
+	Rooms    int `json:"rooms"`
+	Messages int `json:"messages"`
+	Files    int `json:"files"`
+
+	// LostFiles has the URIs of the files whose content the bucket has lost or
+	// corrupted. The export has their messages without them.
+	LostFiles []string `json:"lost_files"`
+}
+
+// exporter is the state of one call of Export. Its memory grows with the users,
+// and with the rooms of Options.Users, but not with the messages.
+type exporter struct {
+	Options
+	cluster *admin.Client
+	out     *output
+	summary Summary
+
+	users  map[string]bool  // that have a line
+	blocks []migration.Line // wait for the end, when all users are known
+
+	// The fields below belong to the current room.
+	room                   migration.Selector
+	lastTime, lastInThread time.Time // see orderTime
+}
+
+// Export writes the named file with one JSON object in each line, and the stored
+// files to a directory beside it: "chat.files" for "chat.jsonl". Only their
+// owner can read them. It continues after a failover, and has nothing that was
+// deleted, erased or expired when it began.
+//
+// The file gets its name only when it is complete. After an error, Export
+// removes what it has written. It overwrites nothing, and fails with
+// [io/fs.ErrExist] if the file or the directory exists.
+//
+// cluster must be the client of the application, or have a host key or the
+// credentials of the nodes. The account of an operator is not enough. The nodes
+// record each page in their audit logs.
+func Export(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
+	out, err := createOutput(name)
+	if err != nil {
+		return Summary{}, err
+	}
+
+	e := &exporter{Options: o, cluster: cluster, out: out, users: map[string]bool{}}
+	if err = e.run(ctx); err == nil {
+		err = out.commit()
+	}
+	if err != nil {
+		return e.summary, errors.Join(err, out.discard())
+	}
+	return e.summary, nil
+}
+
+func (e *exporter) run(ctx context.Context) (err error) {
+	e.out.write(&migration.Line{Export: migration.Begin, Time: migration.FormatTime(time.Now())})
+	if e.KeyPrefix == "" && e.Users == nil {
+		err = e.exportCluster(ctx)
+	} else {
+		err = e.exportPart(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	// A block must not name a user of another tenant.
+	for _, l := range e.blocks {
+		l.Blocks = slices.DeleteFunc(l.Blocks, func(user string) bool { return !e.users[user] })
+		if len(l.Blocks) > 0 {
+			e.out.write(&l)
+		}
+	}
+
+	e.out.write(&migration.Line{Export: migration.End})
+	return nil
+}
+
+func (e *exporter) exportCluster(ctx context.Context) error {
+	request := &adminpb.ListAccountsRequest{PageSize: pageSize}
+	for more := true; more; more = request.PageToken != "" {
+		page, err := migration.Retry(ctx, func() (*adminpb.ListAccountsResponse, error) {
+			return e.cluster.ListAccounts(ctx, request)
+		})
+		if err != nil {
+			return err
+		}
+
+		var names []string
+		for _, a := range page.Accounts {
+			names = append(names, a.Account.Name)
+		}
+		if err := e.exportUsers(ctx, names, false); err != nil {
+			return err
+		}
+		request.PageToken = page.NextPageToken
+	}
+
+	return e.exportRoomsOf(ctx, "", func(*chatpb.Room) bool { return true })
+}
+
+// exportPart selects what deleteTenant of the guide for users deletes.
+func (e *exporter) exportPart(ctx context.Context) error {
+	if err := e.exportUsers(ctx, e.Users, false); err != nil {
+		return err
+	}
+
+	isExported := map[string]bool{} // several users can share a room
+	isNewAndPersonal := func(r *chatpb.Room) bool {
+		isMember := r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER // not just invited or banned
+		matches := isMember && r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC && !isExported[r.Id]
+		if matches {
+			isExported[r.Id] = true
+		}
+		return matches
+	}
+	for _, user := range e.Users {
+		if user == "" { // it would list the rooms of everybody
+			continue
+		}
+		if err := e.exportRoomsOf(ctx, user, isNewAndPersonal); err != nil && !errors.Is(err, client.ErrNoSuchUser) {
+			return err
+		}
+	}
+
+	if e.KeyPrefix == "" {
+		return nil
+	}
+	return e.exportRoomsOf(ctx, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, e.KeyPrefix) })
+}
+
+// exportRoomsOf exports the matching rooms of a user, or of the cluster for "".
+func (e *exporter) exportRoomsOf(ctx context.Context, user string, matches func(*chatpb.Room) bool) error {
+	request := &adminpb.ListRoomsRequest{User: user, PageSize: pageSize}
+	for more := true; more; more = request.PageToken != "" {
+		page, err := migration.Retry(ctx, func() (*adminpb.ListRoomsResponse, error) {
+			return e.cluster.ListRooms(ctx, request)
+		})
+		if err != nil {
+			return err
+		}
+
+		var ids []string
+		for _, room := range page.Rooms {
+			if matches(room) {
+				ids = append(ids, room.Id)
+			}
+		}
+		if err := e.exportRooms(ctx, ids); err != nil {
+			return err
+		}
+		request.PageToken = page.NextPageToken
+	}
+	return nil
+}
+
+func (e *exporter) exportRooms(ctx context.Context, ids []string) error {
+	request := &adminpb.ExportRoomsRequest{RoomIds: ids}
+	for more := len(ids) > 0; more; more = request.PageToken != "" {
+		page, err := migration.Retry(ctx, func() (*adminpb.ExportRoomsResponse, error) {
+			return e.cluster.ExportRooms(ctx, request)
+		})
+		if err != nil {
+			return err
+		}
+
+		// An import needs each user before the first line that names the user.
+		if err := e.exportUsers(ctx, e.findNewUsers(page.Records), true); err != nil {
+			return err
+		}
+		for _, record := range page.Records {
+			if err := e.writeRecord(ctx, record); err != nil {
+				return err
+			}
+		}
+
+		if err := e.endPage(); err != nil {
+			return err
+		}
+		request.PageToken = page.NextPageToken
+	}
+	return nil
+}
+
+// findNewUsers returns the users whom some records name, and who have no line.
+func (e *exporter) findNewUsers(records []*adminpb.ExportedRecord) (names []string) {
+	add := func(users ...string) {
+		for _, user := range users {
+			if user != "" && !e.users[user] {
+				names = append(names, user)
+			}
+		}
+	}
+
+	for _, r := range records {
+		m := r.GetMessage()
+		add(r.GetRoom().GetDirectUsers()...)
+		add(r.GetMembership().GetUser(), r.GetMembership().GetInviter(), m.GetSender(), m.GetRequester())
+		add(m.GetMentions()...)
+		for _, reaction := range m.GetReactions() {
+			add(reaction.Users...)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// exportUsers writes the lines of those users who have none yet. A user without
+// an account gets one only with keepDeleted, because a room names the user.
+func (e *exporter) exportUsers(ctx context.Context, names []string, keepDeleted bool) error {
+	for len(names) > 0 {
+		request := &adminpb.ExportUsersRequest{Names: names[:min(len(names), pageSize)]}
+		page, err := migration.Retry(ctx, func() (*adminpb.ExportUsersResponse, error) {
+			return e.cluster.ExportUsers(ctx, request)
+		})
+		if err != nil {
+			return err
+		}
+
+		for _, u := range page.Users {
+			if e.users[u.Name] || (u.Deleted && !keepDeleted) {
+				continue
+			}
+			if err := e.writeUser(ctx, u); err != nil {
+				return err
+			}
+		}
+
+		if err := e.endPage(); err != nil {
+			return err
+		}
+		names = names[len(page.Users):]
+	}
+	return nil
+}
+
+// endPage reports the progress, and returns the error of any write.
+func (e *exporter) endPage() error {
+	if e.Progress != nil {
+		e.Progress(e.summary)
+	}
+	return e.out.err
+}
+
+// saveFile copies a stored file to the directory, and returns its name there.
+// Any other URI stays as it is. Both results are empty for a file that is lost,
+// or that was deleted during the export.
+func (e *exporter) saveFile(ctx context.Context, uri string) (otherURI, file string, err error) {
+	file, isStored := strings.CutPrefix(uri, migration.FileScheme)
+	if !isStored {
+		return uri, "", nil
+	}
+
+	isNew, err := migration.Retry(ctx, func() (bool, error) {
+		return e.out.addFile(file, func(w io.Writer) error { return e.cluster.Download(ctx, uri, w) })
+	})
+	switch {
+	case errors.Is(err, client.ErrFileCorrupt):
+		e.summary.LostFiles = append(e.summary.LostFiles, uri)
+		return "", "", nil
+	case errors.Is(err, client.ErrNoSuchFile):
+		return "", "", nil
+	case isNew:
+		e.summary.Files++
+	}
+	return "", file, cmp.Or(err, e.endPage())
+}

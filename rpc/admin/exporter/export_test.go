@@ -1,0 +1,451 @@
+package exporter_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+	"google.golang.org/grpc"
+
+	"example.com/chat"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
+	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/exporter"
+	"example.com/chat/rpc/admin/importer"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+// shop is a cluster with the room "acme:order", whose members are Ann and Sam.
+type shop struct {
+	*chattest.Cluster
+	t    *testing.T
+	app  *admin.Client
+	room client.Room
+}
+
+func newShop(t *testing.T, c *chattest.Cluster) shop {
+	app := c.Nodes[0].Admin()
+	room := must.Get(app.EnsureRoom(t.Context(), admin.Room{Key: "acme:order", Members: []string{"ann", "sam"}}))
+	return shop{c, t, app, room}
+}
+
+func (s shop) post(sender string, to client.Target, text string) client.Receipt {
+	return must.Get(s.app.PostAs(s.t.Context(), sender, to, client.Draft{Text: text}))
+}
+
+// attach sends a message with a file of Ann.
+func (s shop) attach(content string) client.Receipt {
+	ann := s.Client("ann")
+	file := must.Get(ann.Upload(s.t.Context(), strings.NewReader(content), client.UploadOptions{Name: "notes.txt"}))
+	draft := client.Draft{Text: "a file", Attachments: []client.Attachment{file}}
+	return must.Get(ann.Send(s.t.Context(), client.ToRoom(s.room.ID), draft))
+}
+
+// export returns the name of a new export, and its lines together with the
+// content of its files.
+func (s shop) export(o exporter.Options) (name, content string) {
+	name = filepath.Join(s.t.TempDir(), "chat.jsonl")
+	must.Get(exporter.Export(s.t.Context(), s.app, name, o))
+
+	for _, file := range append([]string{name}, filesOf(name)...) {
+		content += string(must.Get(os.ReadFile(file)))
+	}
+	return name, content
+}
+
+func fileDir(name string) string   { return strings.TrimSuffix(name, ".jsonl") + ".files" }
+func filesOf(name string) []string { return must.Get(filepath.Glob(fileDir(name) + "/*")) }
+
+func texts(t *testing.T, user *client.Client, key string) (texts []string) {
+	for _, m := range collect(user.History(t.Context(), client.ToKey(key), client.Query{OldestFirst: true})) {
+		texts = append(texts, m.Text)
+	}
+	return texts
+}
+
+// TestExport_OmitsWhatIsGone exports before the cleanup has removed anything.
+func TestExport_OmitsWhatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		room := client.ToRoom(s.room.ID)
+		must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "acme:order", Rules: &client.Rules{Retention: time.Hour}}))
+		expired := s.post("sam", room, "gone: expired")
+		time.Sleep(time.Hour - time.Second)
+		s.post("sam", client.ToThread(s.room.ID, expired.Seq), "kept: reply")
+
+		kept := s.post("sam", room, "kept: message")
+		must.Get(s.Client("ann").React(ctx, s.room.ID, kept.Seq, "gone"))
+		question := s.attach("gone: file of the erased user")
+		must.Get(s.app.Post(ctx, room, client.Draft{Text: "gone: answer to her", ReplyTo: question.Seq}))
+		deleted := s.post("sam", room, "gone: deleted")
+		must.Do(s.Client("sam").Delete(ctx, s.room.ID, deleted.Seq))
+		other := must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "gone: room", Members: []string{"sam"}}))
+		s.post("sam", client.ToRoom(other.ID), "gone: in a deleted room")
+
+		time.Sleep(2 * time.Second)
+		must.Get(s.app.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: other.ID}))
+		must.Get(s.app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+		_, content := s.export(exporter.Options{})
+
+		assert.Contains(t, fmt.Sprint(collect(s.app.History(ctx, room, client.Query{}))), "gone: answer", "too late")
+		assert.NotContains(t, content, "gone")
+		assert.NotContains(t, content, `"ann"`)
+		assert.Equal(t, 2, strings.Count(content, "kept"))
+	})
+}
+
+// TestExport_Tenant selects what deleteTenant of the guide deletes.
+func TestExport_Tenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "globex:order", Members: []string{"globex-bob", "sam"}}))
+		s.post("sam", client.ToKey("acme:order"), "acme: order")
+		s.post("sam", client.ToKey("globex:order"), "globex: order")
+
+		ann, sam, bob := s.Client("ann"), s.Client("sam"), s.Client("globex-bob")
+		must.Get(ann.Send(ctx, client.ToUser("sam"), client.Draft{Text: "acme: direct"}))
+		must.Get(bob.Send(ctx, client.ToUser("sam"), client.Draft{Text: "globex: direct"}))
+		must.Get(ann.CreatePrivateRoom(ctx, "plans"))
+		must.Get(ann.CreateRoom(ctx, "globex-may-join"))
+		must.Get(bob.CreatePrivateRoom(ctx, "globex-invites", "ann"))
+		must.Do(sam.Block(ctx, "globex-bob"))
+
+		name, content := s.export(exporter.Options{KeyPrefix: "acme:", Users: []string{"ann", "nobody", "ann", ""}})
+		assert.NotContains(t, content, "globex")
+		assert.NotContains(t, content, "nobody")
+
+		target := newCluster(t, 1)
+		assert.Equal(t, importer.Summary{Rooms: 3, Added: 2}, importFile(t, target, name))
+		assert.Equal(t, []string{"acme: order"}, texts(t, target.Client("sam"), "acme:order"))
+
+		_, content = s.export(exporter.Options{Users: []string{}})
+		assert.Equal(t, 2, strings.Count(content, "\n"), "an empty list has selected %s", content)
+	})
+}
+
+// TestExport_Rights: the application and a host key export, an operator's account
+// does not, and the audit log has each export.
+func TestExport_Rights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		hostKey := strings.Repeat("key", 11)
+		core, logs := observer.New(zap.InfoLevel)
+		withAdmin := chattest.WithServer(func(n *chat.Node) *grpc.Server {
+			server := grpc.NewServer()
+			n.RegisterAdmin(server)
+			return server
+		})
+		s := newShop(t, chattest.New(t, 1, append(hostUsers(func(o *chat.Options) {
+			o.HostKeys = []string{hostKey}
+			o.Logger = zap.New(core)
+		}), withAdmin)...))
+		s.attach(strings.Repeat("large", 200_000))
+		must.Get(s.app.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "sam", Operator: new(true)}))
+
+		dir := t.TempDir()
+		for _, user := range []string{"ann", "sam"} {
+			_, err := exporter.Export(ctx, admin.New(s.Client(user)), filepath.Join(dir, "denied.jsonl"), exporter.Options{})
+			assert.True(t, errors.Is(err, client.ErrNotAllowed) || errors.Is(err, client.ErrUnauthenticated), "%v", err)
+		}
+		assert.Zero(t, must.Get(os.ReadDir(dir)))
+
+		for caller, cluster := range map[string]*admin.Client{"app": s.app, "key": admin.New(s.Client(hostKey))} {
+			logs.TakeAll()
+			name := filepath.Join(dir, caller+".jsonl")
+			summary := must.Get(exporter.Export(ctx, cluster, name, exporter.Options{}))
+			assert.Equal(t, exporter.Summary{Users: 2, Rooms: 1, Messages: 1, Files: 1}, summary)
+			assert.Equal(t, 1, logs.FilterMessage("an operator has called ExportRooms").Len(), caller)
+
+			for _, file := range append(filesOf(name), name, fileDir(name)) {
+				isPrivate := must.Get(os.Stat(file)).Mode().Perm()&0o077 == 0
+				assert.True(t, isPrivate || runtime.GOOS == "windows", "others can use %s", file)
+			}
+		}
+	})
+}
+
+// TestExport_Failover kills the leader after the first page of an export that
+// uses the credentials of the nodes, and again during the import.
+func TestExport_Failover(t *testing.T) {
+	state.SetTestExportCost(5)
+	defer state.SetTestExportCost(0)
+
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		dial := func(c *chattest.Cluster) *admin.Client {
+			leader := c.Leader().Options
+			o := admin.Options{Addresses: []string{leader.Advertise}, ClusterSecret: leader.ClusterSecret, Dial: c.Dialer("tool")}
+			tool := must.Get(admin.Dial(ctx, o))
+			t.Cleanup(func() { _ = tool.Close() })
+			return tool
+		}
+
+		s := newShop(t, newCluster(t, 3))
+		var want []string
+		for i := range 30 {
+			want = append(want, fmt.Sprint("message ", i))
+			s.post("sam", client.ToRoom(s.room.ID), want[i])
+		}
+		s.attach(strings.Repeat("large", 200_000))
+		want = append(want, "a file")
+
+		name := filepath.Join(t.TempDir(), "chat.jsonl")
+		kill := sync.OnceFunc(s.Leader().Kill)
+		must.Get(exporter.Export(ctx, dial(s.Cluster), name, exporter.Options{Progress: func(now exporter.Summary) {
+			if now.Messages > 0 {
+				kill()
+			}
+		}}))
+
+		target := newCluster(t, 3)
+		tool := dial(target)
+		leader := target.Leader()
+		go func() { // after the first part of the file
+			target.Until("the upload has begun", func() bool {
+				page, _ := leader.Admin().ListAccounts(ctx, &adminpb.ListAccountsRequest{})
+				return len(page.GetAccounts()) > 0
+			})
+			leader.Kill()
+		}()
+		assert.Zero(t, must.Get(importer.Import(ctx, tool, name, importer.Options{})).Notes)
+		time.Sleep(time.Minute)
+		assert.Equal(t, want, texts(t, target.Client("ann"), "acme:order"))
+	})
+}
+
+// TestExport_Incomplete: nothing that is incomplete has the name of an export or
+// can be imported, and nothing is overwritten.
+func TestExport_Incomplete(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, newCluster(t, 1))
+		s.attach("content")
+
+		dir := t.TempDir()
+		name := filepath.Join(dir, "chat.jsonl")
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		_, err := exporter.Export(ctx, s.app, name, exporter.Options{Progress: func(exporter.Summary) {
+			_, err := os.Stat(name)
+			assert.IsError(t, err, fs.ErrNotExist)
+			cancel()
+		}})
+		assert.Error(t, err)
+		assert.Zero(t, must.Get(os.ReadDir(dir)))
+
+		for _, taken := range []string{name, name + ".partial", fileDir(name)} {
+			must.Do(os.WriteFile(taken, []byte("mine"), 0o600))
+			_, err := exporter.Export(t.Context(), s.app, name, exporter.Options{})
+			assert.IsError(t, err, fs.ErrExist)
+			assert.Equal(t, "mine", string(must.Get(os.ReadFile(taken))))
+			must.Do(os.Remove(taken))
+		}
+
+		takeName := func(exporter.Summary) { must.Do(os.WriteFile(name, []byte("mine"), 0o600)) }
+		_, err = exporter.Export(t.Context(), s.app, name, exporter.Options{Progress: takeName})
+		assert.IsError(t, err, fs.ErrExist)
+		assert.Equal(t, "mine", string(must.Get(os.ReadFile(name))))
+
+		name, _ = s.export(exporter.Options{})
+		whole := bytes.TrimSpace(must.Get(os.ReadFile(name)))
+		for _, size := range []int{bytes.LastIndexByte(whole, '\n'), len(whole) / 2, len(whole) - 1} {
+			must.Do(os.WriteFile(name, whole[:size], 0o600))
+			_, err := importer.Import(t.Context(), s.app, name, importer.Options{})
+			assert.Contains(t, fmt.Sprint(err), "the export is incomplete")
+		}
+	})
+}
+
+// TestExport_LostFile: a file that the bucket has lost does not keep the rest of
+// the data in the cluster.
+func TestExport_LostFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, newCluster(t, 1))
+		s.attach("content")
+		uri := collect(s.app.History(t.Context(), client.ToRoom(s.room.ID), client.Query{}))[0].Attachments[0].URI
+		must.Do(s.Bucket.Delete(t.Context(), strings.Replace(uri, "chat-file:", "files/", 1)))
+
+		name := filepath.Join(t.TempDir(), "chat.jsonl")
+		summary := must.Get(exporter.Export(t.Context(), s.app, name, exporter.Options{}))
+		assert.Equal(t, exporter.Summary{Users: 2, Rooms: 1, Messages: 1, LostFiles: []string{uri}}, summary)
+		assert.Equal(t, 1, importFile(t, newCluster(t, 1), name).Added)
+	})
+}
+
+// TestImport_Repeated: a second import undoes nothing, and the rules for quotas
+// and erasure apply to what the first one has added.
+func TestImport_Repeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "acme:order", Members: []string{"tom", "zoe"}}))
+		must.Do(s.Client("tom").Block(ctx, "ann"))
+		question := s.attach("content")
+		s.attach("second")
+		must.Get(s.app.Post(ctx, client.ToRoom(s.room.ID), client.Draft{Text: "answer", ReplyTo: question.Seq}))
+		name, _ := s.export(exporter.Options{})
+
+		target := newCluster(t, 1)
+		app := target.Nodes[0].Admin()
+		assert.Equal(t, 2, importFile(t, target, name).Files)
+		account := must.Get(app.ListAccounts(ctx, &adminpb.ListAccountsRequest{Pattern: "ann"})).Accounts[0]
+		assert.Equal(t, int64(len("content")+len("second")), account.FileBytes)
+
+		room := must.Get(app.RoomByKey(ctx, "acme:order"))
+		must.Do(app.RemoveMembers(ctx, room.ID, "sam"))
+		must.Do(target.Client("zoe").MarkRead(ctx, room.ID, room.LastSeq))
+		must.Do(target.Client("tom").Unblock(ctx, "ann"))
+		must.Do(target.Client("ann").Delete(ctx, room.ID, 2))
+		must.Do(app.EnsureUser(ctx, admin.User{ID: "ann", DisplayName: "New name"}))
+		before := describeView(t, target, "zoe") + describeView(t, target, "tom")
+
+		assert.Equal(t, importer.Summary{Rooms: 1, Existing: 3}, importFile(t, target, name))
+		assert.Equal(t, before, describeView(t, target, "zoe")+describeView(t, target, "tom"))
+
+		must.Get(app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+		time.Sleep(10 * time.Minute)
+		summary := must.Get(importer.Import(ctx, app, name, importer.Options{}))
+		assert.Contains(t, summary.Notes[0].Text, "the user was deleted after an earlier import")
+		assert.Equal(t, []string{"", "", ""}, texts(t, target.Client("zoe"), "acme:order"))
+		assert.Zero(t, must.Get(target.Client("zoe").Accounts(ctx, "ann")))
+	})
+}
+
+// TestImport_Interrupted: at no point of an import does a user read what the
+// source has hidden.
+func TestImport_Interrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		s.post("sam", client.ToRoom(s.room.ID), "secret")
+		hideHistory := admin.Room{Key: "acme:order", Members: []string{"tom", "eve"}, Rules: &client.Rules{HideHistory: true}}
+		must.Get(s.app.EnsureRoom(ctx, hideHistory))
+		s.post("eve", client.ToRoom(s.room.ID), "open")
+		ban := &adminpb.SetRoleRequest{RoomId: s.room.ID, User: "eve", Role: chatpb.MemberRole_MEMBER_ROLE_BANNED}
+		must.Get(s.app.SetRole(ctx, ban))
+		name, content := s.export(exporter.Options{})
+
+		target := newCluster(t, 1)
+		lines := slices.Collect(strings.Lines(content))[1:] // without the mark, any part can be imported
+		var seen []string
+		for n := range lines {
+			must.Do(os.WriteFile(name, []byte(strings.Join(lines[:n+1], "")), 0o600))
+			must.Get(importer.Import(ctx, target.Nodes[0].Admin(), name, importer.Options{}))
+
+			seen = nil
+			for _, user := range []string{"tom", "eve"} {
+				for m, err := range target.Client(user).History(ctx, client.ToKey("acme:order"), client.Query{}) {
+					if err == nil {
+						seen = append(seen, user+" reads "+m.Text)
+					}
+				}
+			}
+			assert.NotContains(t, fmt.Sprint(seen), "secret")
+		}
+		assert.Equal(t, []string{"tom reads open"}, seen)
+	})
+}
+
+// TestImport_Passwords moves a cluster without an Authenticator. Its users need
+// new passwords, and its operators new rights.
+func TestImport_Passwords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		source := chattest.New(t, 1)
+		ann, sam := source.Client("ann"), source.Client("sam")
+		s := newShop(t, source)
+		must.Get(s.app.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "robin", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		must.Get(s.app.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "ann", Operator: new(true)}))
+		s.post("robin", client.ToRoom(s.room.ID), "from a bot")
+		must.Get(ann.CreatePrivateRoom(ctx, "private"))
+		must.Get(sam.Send(ctx, client.ToUser("ann"), client.Draft{Text: "from a deleted user"}))
+		must.Get(s.app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "sam"}))
+		name, content := s.export(exporter.Options{})
+		assert.NotContains(t, content, "argon")
+		assert.NotContains(t, content, `"sam"`)
+
+		taken := chattest.New(t, 1)
+		taken.Client("ann")
+		_, err := importer.Import(ctx, taken.Nodes[0].Admin(), name, importer.Options{})
+		assert.IsError(t, err, client.ErrNameTaken)
+
+		app := chattest.New(t, 1).Nodes[0].Admin()
+		for _, added := range []int{2, 0} {
+			summary := must.Get(importer.Import(ctx, app, name, importer.Options{Public: true}))
+			assert.Equal(t, importer.Summary{Rooms: 3, Added: added, Existing: 2 - added}, summary)
+		}
+
+		accounts := must.Get(app.ListAccounts(ctx, &adminpb.ListAccountsRequest{})).Accounts
+		assert.Equal(t, 2, len(accounts))
+		assert.False(t, accounts[0].Account.Operator)
+		for _, room := range must.Get(app.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms {
+			assert.NotEqual(t, chatpb.RoomKind_ROOM_KIND_PUBLIC, room.Kind)
+		}
+	})
+}
+
+// TestImport_BadFiles: no name leads out of the directory, and a file gets the
+// checks of an upload.
+func TestImport_BadFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		app := newCluster(t, 1).Nodes[0].Admin()
+		must.Get(app.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{MaxFileBytes: new(int64(100))}))
+
+		name := filepath.Join(t.TempDir(), "chat.jsonl")
+		secret := filepath.Join(filepath.Dir(name), "secret")
+		must.Do(os.WriteFile(secret, []byte("secret"), 0o600))
+		must.Do(os.MkdirAll(fileDir(name)+"/dir", 0o700))
+		must.Do(os.WriteFile(fileDir(name)+"/large", make([]byte, 101), 0o600))
+		must.Do(os.WriteFile(fileDir(name)+"/page", []byte("<script>"), 0o600))
+		hasLinks := os.Symlink(secret, fileDir(name)+"/link") == nil
+
+		run := func(fields string) (importer.Summary, error) {
+			line := `{"room_key":"k","id":"1","time":"1999-01-01T00:00:00Z",` + fields + `}`
+			must.Do(os.WriteFile(name, []byte(line), 0o600))
+			return importer.Import(ctx, app, name, importer.Options{})
+		}
+		for _, file := range []string{"../secret", secret, "link", "dir", "missing", "large"} {
+			for _, field := range []string{`"file":%q`, `"file":"page","thumbnail_file":%q`} {
+				summary := must.Get(run(fmt.Sprintf(`"sender":"ann","attachments":[{`+field+`}]`, file)))
+				assert.Equal(t, [2]int{1, 0}, [2]int{summary.Errors, summary.Added + summary.Files}, file)
+			}
+		}
+		assert.Contains(t, must.Get(run(`"attachments":[{"file":"page"}]`)).Notes[0].Text, "has no sender")
+
+		_, err := run(`"sender":"ann","attachments":[{"file":"page","sha256":"00"}]`)
+		assert.Contains(t, fmt.Sprint(err), "sha256")
+		_, err = run(`"sender":"ann","attachments":[{"file":"page","thumbnail_file":"page"}]`)
+		assert.IsError(t, err, client.ErrInvalid)
+
+		must.Get(run(`"sender":"ann","attachments":[{"file":"page","name":"../../a.png","media_type":"image/png"}]`))
+		file := collect(app.History(ctx, client.ToKey("k"), client.Query{}))[0].Attachments[0]
+		assert.Equal(t, "a.png application/octet-stream", file.Name+" "+file.MediaType)
+
+		if hasLinks {
+			must.Do(os.RemoveAll(fileDir(name)))
+			must.Do(os.Symlink(filepath.Dir(name), fileDir(name)))
+			_, err = run(`"sender":"ann","attachments":[{"file":"secret"}]`)
+			assert.Contains(t, fmt.Sprint(err), "symbolic link")
+		}
+	})
+}
