@@ -63,7 +63,7 @@ func runFiles(ctx context.Context, c *harness.Cluster) error {
 	}
 
 	c.ShowProgress("sending without uploads")
-	quiet, quietMiB, err := measureDuring(ctx, c, send, func() error { return harness.Sleep(ctx, c.For) })
+	quiet, quietPeaks, err := measureDuring(ctx, c, send, func() error { return harness.Sleep(ctx, c.For) })
 	if err != nil {
 		return err
 	}
@@ -80,9 +80,9 @@ func runFiles(ctx context.Context, c *harness.Cluster) error {
 	}
 
 	var busy []time.Duration
-	var busyMiB float64
+	var busyPeaks []memory
 	growth, err := c.MeasureGrowth(0, func() (err error) {
-		busy, busyMiB, err = measureDuring(ctx, c, send, uploadAll)
+		busy, busyPeaks, err = measureDuring(ctx, c, send, uploadAll)
 		return err
 	})
 	if err != nil {
@@ -91,7 +91,7 @@ func runFiles(ctx context.Context, c *harness.Cluster) error {
 
 	c.AddFigure("uploads, MiB per second", float64(size)*float64(c.N)/(1<<20)/growth.Elapsed.Seconds())
 	c.AddFigure("elections", float64(growth.Elections))
-	c.AddFigure("added memory, MiB", busyMiB-quietMiB)
+	c.AddFigure("added memory, MiB", busyPeaks[0].residentMiB-quietPeaks[0].residentMiB)
 	c.AddPercentiles("quiet send", quiet)
 	c.AddPercentiles("send during the uploads", busy)
 	c.AddFigure("send during the uploads, longest ms", harness.Milliseconds(slices.Max(busy)))
@@ -100,14 +100,24 @@ func runFiles(ctx context.Context, c *harness.Cluster) error {
 	return nil
 }
 
+// memory is the most memory that a process has had. [harness.Usage] explains the
+// fields.
+type memory struct{ residentMiB, goMiB float64 }
+
+func (m *memory) observe(u harness.Usage) {
+	m.residentMiB = max(m.residentMiB, u.ResidentMiB)
+	m.goMiB = max(m.goMiB, u.GoMiB)
+}
+
 // measureDuring lets the senders send until work returns. It returns the time
-// of each send, and the most resident memory that the first node has had.
+// of each send, and the most memory that each node has had.
 func measureDuring(
 	ctx context.Context, c *harness.Cluster, send func(user int) error, work func() error,
-) (sends []time.Duration, peakMiB float64, err error) {
+) (sends []time.Duration, peaks []memory, err error) {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 
+	peaks = make([]memory, len(c.Addrs))
 	var times [fileSenders][]time.Duration
 	const worker, sampler = fileSenders, fileSenders + 1
 	err = harness.ForEach(ctx, sampler+1, sampler+1, func(i int) error {
@@ -124,7 +134,9 @@ func measureDuring(
 				if err != nil {
 					return err
 				}
-				peakMiB = max(peakMiB, sample.Nodes[0].ResidentMiB)
+				for node, usage := range sample.Nodes {
+					peaks[node].observe(usage)
+				}
 				pause = 200 * time.Millisecond
 			} else {
 				if err := send(i); err != nil {
@@ -138,7 +150,7 @@ func measureDuring(
 			}
 		}
 	})
-	return slices.Concat(times[:]...), peakMiB, err
+	return slices.Concat(times[:]...), peaks, err
 }
 
 // randomContent is an endless reader that repeats a random block, so that the

@@ -32,11 +32,7 @@ func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 	}
 	defer func() { err = errors.Join(err, cluster.Close()) }()
 
-	g, err := c.MeasureGrowth(0, func() error {
-		return harness.ForEach(ctx, importRooms, importRooms, func(room int) error {
-			return importMessages(ctx, c, cluster, room)
-		})
-	})
+	g, err := measureImport(ctx, c, cluster)
 	if err != nil {
 		return err
 	}
@@ -44,6 +40,15 @@ func runImport(ctx context.Context, c *harness.Cluster) (err error) {
 	c.AddFigure("message, per second", float64(c.N)/g.Elapsed.Seconds())
 	c.AddCost("message", g, c.N)
 	return nil
+}
+
+// measureImport imports c.N messages.
+func measureImport(ctx context.Context, c *harness.Cluster, cluster *admin.Client) (harness.Growth, error) {
+	return c.MeasureGrowth(0, func() error {
+		return harness.ForEach(ctx, importRooms, importRooms, func(room int) error {
+			return importMessages(ctx, c, cluster, room)
+		})
+	})
 }
 
 // importMessages imports the share of one room. Each call has to wait for the

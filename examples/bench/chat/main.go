@@ -36,6 +36,7 @@ func main() {
 			"storm":  runStorm,
 			"lines":  runLines,
 			"import": runImport,
+			"export": runExport,
 			"large":  runLarge,
 			"files":  runFiles,
 		},

@@ -252,7 +252,7 @@ func serveUsage(d Driver, config NodeConfig, requests <-chan int) error {
 
 	out := json.NewEncoder(os.Stdout)
 	for {
-		usage := readOwnUsage(<-requests)
+		usage := ReadOwnUsage(<-requests)
 		if describe != nil {
 			describe(&usage)
 		}

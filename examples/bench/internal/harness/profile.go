@@ -287,6 +287,16 @@ var Profiles = []Profile{
 		Repetitions: 3,
 	},
 	{
+		Name: "export",
+		Help: `The n messages of import are imported, and then exported to a file. Four
+			users send with pauses of 10 ms: for -for before the import, for -for
+			after it, and during the export.`,
+		Systems:     []System{host("chat", GRPC, 3)},
+		N:           []int{100_000, 1_000_000},
+		For:         2 * time.Second,
+		Repetitions: 3,
+	},
+	{
 		Name: "files",
 		Help: `n users upload 100 MiB each through one node, concurrently, into a
 			directory beside the logs or into -s3. Four other users of that node send

@@ -42,9 +42,9 @@ type Usage struct {
 	LogEntries, Term uint64
 }
 
-// readOwnUsage returns the usage of this process after a number of garbage
+// ReadOwnUsage returns the usage of this process after a number of garbage
 // collections.
-func readOwnUsage(collections int) (u Usage) {
+func ReadOwnUsage(collections int) (u Usage) {
 	for range collections {
 		debug.FreeOSMemory()
 	}
