@@ -572,7 +572,14 @@ func (v *View) exportName(account uint64) string {
 	if name := v.accountName(account); name != "" {
 		return name
 	}
-	return "deleted-" + v.exportID(account)
+
+	// Any user can compute the name. Whoever has registered it must not get the
+	// direct rooms of the deleted account.
+	name := "deleted-" + v.exportID(account)
+	for n := 2; v.accountID(name) != 0; n++ {
+		name = "deleted-" + v.exportID(account) + "-" + strconv.Itoa(n)
+	}
+	return name
 }
 
 // exportID returns what identifies an account or a room among those of all

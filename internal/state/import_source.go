@@ -132,6 +132,13 @@ func (r *reader) doubtfulUsers(meta *fsmpb.Meta, c *ImportMessages) (names []str
 			names = append(names, u.Name)
 		}
 	}
+
+	// No existing account belongs to a user who was deleted at the source.
+	for _, a := range c.Accounts {
+		if name := c.Users[a.User].Name; a.Deleted && r.accountID(name) != 0 {
+			names = append(names, name)
+		}
+	}
 	return names
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -447,5 +448,29 @@ func TestImport_BadFiles(t *testing.T) {
 			_, err = run(`"sender":"ann","attachments":[{"file":"secret"}]`)
 			assert.Contains(t, fmt.Sprint(err), "symbolic link")
 		}
+	})
+}
+
+// TestExport_NameOfDeletedUser: whoever takes the name that a deleted account has
+// in an export, in either cluster, does not get its direct rooms.
+func TestExport_NameOfDeletedUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		must.Get(s.Client("sam").Send(ctx, client.ToUser("ann"), client.Draft{Text: "secret"}))
+		must.Get(s.app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "sam"}))
+		name, content := s.export(exporter.Options{})
+		thief := regexp.MustCompile(`deleted-\w+`).FindString(content)
+
+		target := newCluster(t, 1)
+		must.Do(target.Leader().Admin().EnsureUser(ctx, admin.User{ID: thief}))
+		_, err := importer.Import(ctx, target.Leader().Admin(), name, importer.Options{})
+		assert.IsError(t, err, client.ErrNameTaken)
+
+		must.Do(s.app.EnsureUser(ctx, admin.User{ID: thief}))
+		name, _ = s.export(exporter.Options{})
+		target = newCluster(t, 1)
+		importFile(t, target, name)
+		assert.Zero(t, collect(target.Client(thief).Rooms(ctx)))
 	})
 }
