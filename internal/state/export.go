@@ -450,7 +450,11 @@ func (e *roomExport) isPartOfRoom(room uint64) bool {
 func (e *roomExport) addRoles(prefix []byte) (isDone bool) {
 	return e.scanAccounts(prefix, &e.at.First, func(account uint64) bool {
 		m := e.member(account, e.id)
-		out := ExportedMembership{User: e.name(account), Role: roleOf(e.rec, account, m), RestrictedBy: m.GetRestrictedBy()}
+		out := ExportedMembership{User: e.name(account), Role: roleOf(e.rec, account, m)}
+		if isRestriction(out.Role) { // users can restrict themselves, and a moderator can end that
+			out.RestrictedBy = max(m.RestrictedBy, RoleModerator)
+		}
+
 		switch out.Role {
 		case RoleNone: // a void invitation
 			return true

@@ -474,3 +474,16 @@ func TestExport_NameOfDeletedUser(t *testing.T) {
 		assert.Zero(t, collect(target.Client(thief).Rooms(ctx)))
 	})
 }
+
+// TestExport_OwnRestriction moves a member who has become a reader by choice.
+func TestExport_OwnRestriction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, newCluster(t, 1))
+		must.Do(s.Client("sam").SetRole(t.Context(), s.room.ID, "sam", client.RoleReader))
+		name, _ := s.export(exporter.Options{})
+
+		target := newCluster(t, 1)
+		importFile(t, target, name)
+		assert.Equal(t, client.RoleReader, collect(target.Client("sam").Rooms(t.Context()))[0].Role)
+	})
+}
