@@ -91,9 +91,7 @@ func (im *importer) describeAccount(account uint64, c *ImportedAccount) {
 	if c.LoginTimeMs > 0 || c.Kind == Guest {
 		a.LoginTimeMs = pastTime(c.LoginTimeMs, now)
 	}
-	if c.Kind == Guest { // it expires as it would have at the source
-		im.set(guestKey(a.LoginTimeMs, account), nil)
-	}
+	im.listGuest(account, a) // a guest expires as it would have at the source
 	im.put(accountKey(account), a)
 
 	profile := im.profile(account)

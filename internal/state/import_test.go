@@ -304,3 +304,18 @@ func TestView_CheckImport(t *testing.T) {
 		t.Errorf("got %v, want ErrNameTaken", err)
 	}
 }
+
+// TestImportMessages_DisabledGuest: only a guest that can expire is listed for
+// the expiry. The leader would find any other one again and again.
+func TestImportMessages_DisabledGuest(t *testing.T) {
+	h := newHarness(t)
+	h.mustApply(Actor{}, &ImportMessages{
+		Users:    []*ImportedUser{{Name: "disabled"}, {Name: "idle"}},
+		Accounts: []*ImportedAccount{{User: 0, Kind: Guest, Disabled: true}, {User: 1, Kind: Guest}},
+	})
+
+	v := h.newView()
+	expired, err := v.ExpiredGuests(h.nowMS+2*GuestLifetime.Milliseconds(), 10)
+	assert.NoError(t, err)
+	assert.Equal(t, []uint64{v.accountID("idle")}, expired)
+}
