@@ -609,6 +609,10 @@ func (v *View) ExportAccountByName(name string) (a ExportedAccount, ok bool, err
 		return a, false, v.err
 	}
 
+	if rec := v.account(a.ID); mayBeGuest(rec) { // 0 if its first call may still make it a guest
+		a.Kind = rec.Kind
+	}
+
 	profile := v.profile(a.ID)
 	a.DisplayName = profile.DisplayName
 	a.AvatarURI = profile.AvatarUri

@@ -319,3 +319,18 @@ func TestImportMessages_DisabledGuest(t *testing.T) {
 	assert.NoError(t, err)
 	assert.Equal(t, []uint64{v.accountID("idle")}, expired)
 }
+
+// TestExportAccount_Undecided: an account that the application has created for a
+// visitor can still become that of a guest after a move.
+func TestExportAccount_Undecided(t *testing.T) {
+	h := newHarness(t)
+	h.mustApply(Actor{}, &RegisterAccount{Name: "visitor", PasswordHash: noPassword})
+	exported, _, err := h.newView().ExportAccountByName("visitor")
+	assert.NoError(t, err)
+
+	h.mustApply(Actor{}, &ImportMessages{
+		Users:    []*ImportedUser{{Name: "moved"}},
+		Accounts: []*ImportedAccount{{Kind: exported.Kind}},
+	})
+	h.mustApply(Actor{}, &SetHostProfile{Account: h.newView().accountID("moved"), Kind: Guest})
+}
