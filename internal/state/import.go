@@ -355,10 +355,20 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 		return outcome
 	case max(m.TimeMs, m.UpdateTimeMs) > im.nowMS:
 		return ImportFromFuture
-	case m.ThreadRoot != 0 && to == im.room:
+	case m.ThreadRoot == 0 || to != im.room:
+	case m.ThreadRoot != m.Key && im.mayHaveExpired(to.rec.ImportedTimeMs):
+		// The retention has removed the root during the import. In the room, the
+		// reply would put all older messages that follow it out of order.
+		im.appendMessage(to, &ImportedMessage{Key: m.ThreadRoot, TimeMs: to.rec.ImportedTimeMs, Deleted: true})
+		to = im.openThread(im.places[m.ThreadRoot])
+	default:
 		outcome = ImportWithoutThread
 	}
+	return cmp.Or(outcome, im.appendMessage(to, m))
+}
 
+// appendMessage adds a message that fits to the end of a room or a thread.
+func (im *importer) appendMessage(to *conversation, m *ImportedMessage) (outcome ImportOutcome) {
 	msg := &fsmpb.Message{
 		Index:        im.position.Index,
 		Number:       im.position.Number,
@@ -377,7 +387,7 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	if quoted := im.places[m.ReplyTo]; quoted != nil && quoted.Thread == thread {
 		msg.ReplyTo = quoted.Seq
 	} else if m.ReplyTo != 0 && (thread == 0 || m.ReplyTo != m.ThreadRoot) { // a thread shows its root anyway
-		outcome = cmp.Or(outcome, ImportWithoutReply)
+		outcome = ImportWithoutReply
 	}
 	if m.Pinned && !m.Deleted {
 		if fits := im.countPin(to); fits {

@@ -45,7 +45,7 @@ func newImportTarget(r *reader, nowMS int64, room uint64, rec *fsmpb.Room) impor
 // checkMessage returns the room or thread of a message and ImportAdded, or else
 // the reason why the message does not fit to the earlier ones.
 func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outcome ImportOutcome) {
-	if im.places[m.Key] != nil || im.mayHaveExpired(m) {
+	if im.places[m.Key] != nil || im.mayHaveExpired(m.TimeMs) {
 		return nil, ImportExists
 	}
 
@@ -126,16 +126,16 @@ func (im *importTarget) openThread(of *fsmpb.Imported) *conversation {
 	return c
 }
 
-// mayHaveExpired reports whether the retention may have removed a message of an
-// earlier import. Its key is gone then, so a second import would bring it back,
-// even if it was deleted or erased.
-func (im *importTarget) mayHaveExpired(m *ImportedMessage) bool {
+// mayHaveExpired reports whether the retention may have removed an imported
+// message with this time. Its key is gone then, so a second import would bring
+// it back, even if it was deleted or erased.
+func (im *importTarget) mayHaveExpired(timeMS int64) bool {
 	rec := im.room.rec
 	if rec.ImportedSeq == 0 || firstSeq(rec) == 1 {
 		return false
 	}
 	retention := retentionMS(rec.Rules, im.source.settings())
-	return retention != 0 && im.nowMS-m.TimeMs > retention
+	return retention != 0 && im.nowMS-timeMS > retention
 }
 
 // CheckImport returns the outcomes that the messages or the accounts of a valid

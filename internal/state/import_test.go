@@ -334,3 +334,28 @@ func TestExportAccount_Undecided(t *testing.T) {
 	})
 	h.mustApply(Actor{}, &SetHostProfile{Account: h.newView().accountID("moved"), Kind: Guest})
 }
+
+// TestImportMessages_RootExpires: the replies to a root that expires during the
+// import stay in a thread, and do not displace the later messages of the room.
+func TestImportMessages_RootExpires(t *testing.T) {
+	h := newHarness(t)
+	retention := MinRetention.Milliseconds()
+	c := &ImportMessages{
+		RoomKey:  "key",
+		Details:  &ImportedDetails{Rules: &Rules{RetentionMs: &retention}},
+		Messages: []*ImportedMessage{{Key: 1, System: true, TimeMs: h.nowMS - 3*retention, Text: "expired"}},
+	}
+	room := h.mustApply(Actor{}, c).Room
+	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: 2})
+
+	c.Messages = []*ImportedMessage{
+		{Key: 2, System: true, TimeMs: h.nowMS - 2*retention, Text: "expired root"},
+		{Key: 3, System: true, TimeMs: h.nowMS, Text: "reply", ThreadRoot: 2},
+		{Key: 4, System: true, TimeMs: h.nowMS - 1, Text: "next message"},
+	}
+	assert.Equal(t, []ImportOutcome{ImportExists, ImportAdded, ImportAdded}, h.mustApply(Actor{}, c).ImportOutcomes)
+	assert.Equal(t, slices.Repeat([]ImportOutcome{ImportExists}, 3), h.mustApply(Actor{}, c).ImportOutcomes)
+
+	v := h.newView()
+	assert.Equal(t, "reply", v.message(v.message(room, 2).Thread, 1).Text)
+}
