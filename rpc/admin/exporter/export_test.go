@@ -487,3 +487,23 @@ func TestExport_OwnRestriction(t *testing.T) {
 		assert.Equal(t, client.RoleReader, collect(target.Client("sam").Rooms(t.Context()))[0].Role)
 	})
 }
+
+// TestImport_SkippedRoot: a message whose file is too large for the target takes
+// no other message with it.
+func TestImport_SkippedRoot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		root := s.attach("content")
+		s.post("sam", client.ToRoom(s.room.ID), "next message")
+		time.Sleep(time.Second)
+		s.post("sam", client.ToThread(s.room.ID, root.Seq), "reply")
+		name, _ := s.export(exporter.Options{})
+
+		target := newCluster(t, 1)
+		app := target.Leader().Admin()
+		must.Get(app.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{MaxFileBytes: new(int64(1))}))
+		assert.Equal(t, 1, must.Get(importer.Import(ctx, app, name, importer.Options{})).Errors)
+		assert.Equal(t, []string{"", "next message"}, texts(t, target.Client("sam"), "acme:order"))
+	})
+}

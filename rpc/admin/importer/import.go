@@ -10,8 +10,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/internal/migration"
@@ -67,6 +69,7 @@ type importer struct {
 	pending      map[room]*batch   // by room.folded
 	members      map[room][]string // all that the file has listed
 	public       map[room]bool     // as the file says
+	skipped      map[uint64]int64  // times of the messages with bad files, by checker.key
 	accounts     *batch            // the users who are not sent yet, or nil
 	pendingBytes int
 	// queues has a queue for each worker. A room always has the same worker, so
@@ -131,6 +134,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		members:      map[room][]string{},
 		sourceIDs:    map[string]string{},
 		public:       map[room]bool{},
+		skipped:      map[uint64]int64{},
 		dirName:      migration.FileDir(name),
 	}
 	for _, user := range o.Users {
@@ -336,8 +340,13 @@ func (im *importer) addMembership(r record) {
 func (im *importer) addMessage(r record) {
 	if note := im.checkFiles(r.files); note != "" {
 		im.addNote(r.place, rejected, note)
+		if r.message.ThreadRoot == "" {
+			im.skipped[im.checker.key(r.room, r.message.Id)] = r.message.CreateTime.AsTime().UnixMilli()
+		}
 		return
 	}
+
+	im.replaceSkippedRoot(r)
 	if kind, note := im.checker.check(r.room, r.message); note != "" {
 		im.addNote(r.place, kind, note)
 		return
@@ -380,6 +389,21 @@ func (im *importer) addMessage(r record) {
 			im.flush(r.room)
 		}
 	}
+}
+
+// replaceSkippedRoot adds a root without content for a reply whose root was
+// skipped. An export has the replies right after their root. In the room itself,
+// they would put the older messages that follow them out of order.
+func (im *importer) replaceSkippedRoot(reply record) {
+	id := reply.message.ThreadRoot
+	timeMS, isSkipped := im.skipped[im.checker.key(reply.room, id)]
+	if id == "" || !isSkipped || im.checker.has(reply.room, id) {
+		return
+	}
+
+	timeMS = max(timeMS, im.checker.lastMS[im.checker.key(reply.room, "")])
+	root := &adminpb.ImportedMessage{Id: id, Deleted: true, CreateTime: timestamppb.New(time.UnixMilli(timeMS))}
+	im.addMessage(record{place: reply.place, room: reply.room, direct: reply.direct, message: root})
 }
 
 // batchOf returns the pending batch for the room of a record.
