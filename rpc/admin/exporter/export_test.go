@@ -3,6 +3,7 @@ package exporter_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -505,5 +506,35 @@ func TestImport_SkippedRoot(t *testing.T) {
 		must.Get(app.UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{MaxFileBytes: new(int64(1))}))
 		assert.Equal(t, 1, must.Get(importer.Import(ctx, app, name, importer.Options{})).Errors)
 		assert.Equal(t, []string{"", "next message"}, texts(t, target.Client("sam"), "acme:order"))
+	})
+}
+
+// TestImport_ManyReactors: with the longest IDs and the most reactions, each
+// request stays below the limit of a host key.
+func TestImport_ManyReactors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var users, messages bytes.Buffer
+		for id := range 3 {
+			var reactors []string
+			for i := range state.MaxExportReactors {
+				reactors = append(reactors, fmt.Sprintf("%d-%0253d", id, i))
+				fmt.Fprintf(&users, `{"user":%q,"source_id":"%016d"}`+"\n", reactors[i], i)
+			}
+			fmt.Fprintf(&messages, `{"room_key":"k","id":"%d","time":"1999-01-01T00:00:00Z","text":"a",`, id)
+			fmt.Fprintf(&messages, `"reactions":{"ok":%s}}`+"\n", must.Get(json.Marshal(reactors)))
+		}
+		name := filepath.Join(t.TempDir(), "chat.jsonl")
+		must.Do(os.WriteFile(name, append(users.Bytes(), messages.Bytes()...), 0o600))
+
+		hostKey := strings.Repeat("key", 11)
+		withAdmin := chattest.WithServer(func(n *chat.Node) *grpc.Server {
+			server := grpc.NewServer(grpc.MaxRecvMsgSize(1 << 20))
+			n.RegisterAdmin(server)
+			return server
+		})
+		c := chattest.New(t, 1, append(hostUsers(func(o *chat.Options) { o.HostKeys = []string{hostKey} }), withAdmin)...)
+		summary, err := importer.Import(t.Context(), admin.New(c.Client(hostKey)), name, importer.Options{})
+		assert.NoError(t, err)
+		assert.Equal(t, 3, summary.Added)
 	})
 }

@@ -380,15 +380,32 @@ func (im *importer) addMessage(r record) {
 		im.flush(r.room)
 	}
 	for _, m := range append([]*adminpb.ImportedMessage{r.message}, rest...) {
+		size := im.sizeOf(m)
+		if b := im.batchOf(r); len(b.places) > 0 && b.bytes+size > maxBatchBytes {
+			im.flush(r.room)
+		}
+
 		b := im.batchOf(r)
 		b.request.Messages = append(b.request.Messages, m)
 		b.add(r)
 		r.files = nil // they belong to the first part
-		im.grow(b, proto.Size(m))
+		im.grow(b, size)
 		if b.isFull() {
 			im.flush(r.room)
 		}
 	}
+}
+
+// sizeOf returns the bytes that a message adds to a request. They include what
+// flush adds for each user who has reacted.
+func (im *importer) sizeOf(m *adminpb.ImportedMessage) int {
+	size := proto.Size(m)
+	for _, reaction := range m.Reactions {
+		for _, user := range reaction.Users {
+			size += len(user) + len(im.sourceIDs[strings.ToLower(user)]) + len(im.displayNames[user])
+		}
+	}
+	return size
 }
 
 // replaceSkippedRoot adds a root without content for a reply whose root was
