@@ -538,3 +538,27 @@ func TestImport_ManyReactors(t *testing.T) {
 		assert.Equal(t, 3, summary.Added)
 	})
 }
+
+// TestImport_HiddenAudience: a large room does not show a late member who has
+// written in its hidden history.
+func TestImport_HiddenAudience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		noDirectory := hostUsers(func(o *chat.Options) { o.PublicDirectory = false })
+		s := newShop(t, chattest.New(t, 1, noDirectory...))
+		s.post("sam", client.ToRoom(s.room.ID), "secret")
+		room := admin.Room{Key: "acme:order", Rules: &client.Rules{HideHistory: true}}
+		for i := range state.MaxVisibleMembers {
+			room.Members = append(room.Members, fmt.Sprintf("late%02d", i))
+		}
+		must.Get(s.app.EnsureRoom(ctx, room))
+		name, _ := s.export(exporter.Options{})
+
+		target := chattest.New(t, 1, noDirectory...)
+		importFile(t, target, name)
+		for _, c := range []*chattest.Cluster{s.Cluster, target} {
+			id := must.Get(c.Leader().Admin().RoomByKey(ctx, room.Key)).ID
+			assert.NotContains(t, fmt.Sprint(collect(c.Client("late00").Members(ctx, id))), "sam")
+		}
+	})
+}

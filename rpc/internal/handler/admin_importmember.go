@@ -105,7 +105,15 @@ func (c *importCall) addMembership(ctx context.Context, index int, m *adminpb.Im
 		return nil
 	}
 
-	if err := c.makeSpace(ctx, state.MembershipCost(out)); err != nil {
+	// A large room with a hidden history shows a member the users who have
+	// appeared in the member's own command or later. The authors of the messages
+	// before FirstVisible must not be among them.
+	if out.FirstVisible != 0 && len(c.command.Messages) > 0 {
+		err = c.flushCommand(ctx)
+	} else {
+		err = c.makeSpace(ctx, state.MembershipCost(out))
+	}
+	if err != nil {
 		return err
 	}
 	if out.User, err = c.addUser("member", m.User); err != nil {
