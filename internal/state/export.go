@@ -95,10 +95,10 @@ type RoomExportCursor struct {
 // Each returns false if the page has become full before its end.
 var roomExportPhases = []func(*roomExport) (isDone bool){
 	(*roomExport).addRoom,
+	func(e *roomExport) bool { return e.addRoles(rolePrefix(e.id, RoleBanned)) },
 	(*roomExport).addMessages,
 	(*roomExport).addHidden,
 	func(e *roomExport) bool { return e.addRoles(rosterPrefix(e.id)) },
-	func(e *roomExport) bool { return e.addRoles(rolePrefix(e.id, RoleBanned)) },
 	func(e *roomExport) bool { return e.addRoles(rolePrefix(e.id, RoleInvited)) },
 	(*roomExport).addFollowers,
 }
@@ -121,10 +121,10 @@ type roomExport struct {
 }
 
 // ExportRooms returns a page of the records of some rooms. Each room has an
-// [ExportedRoom], then each [ExportedMessage] with the replies after their root,
-// and then each [ExportedMembership]. next is the zero value after the last
-// page. It skips deleted rooms, and all that is deleted, erased or expired at
-// nowMS, even if the cleanup has not reached it.
+// [ExportedRoom], its bans, each [ExportedMessage] with the replies after their
+// root, and then each other [ExportedMembership]. next is the zero value after
+// the last page. It skips deleted rooms, and all that is deleted, erased or
+// expired at nowMS, even if the cleanup has not reached it.
 func (v *View) ExportRooms(
 	rooms []uint64, from RoomExportCursor, nowMS int64,
 ) (records []any, next RoomExportCursor, err error) {

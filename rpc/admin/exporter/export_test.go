@@ -562,3 +562,25 @@ func TestImport_HiddenAudience(t *testing.T) {
 		}
 	})
 }
+
+// TestImport_BansFirst: a banned user cannot join a public room whose import has
+// stopped among its messages.
+func TestImport_BansFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		room := must.Get(s.Client("ann").CreateRoom(ctx, "lobby"))
+		must.Do(s.Client("ann").Ban(ctx, room.ID, "sam"))
+		s.post("ann", client.ToRoom(room.ID), "not for Sam")
+		name, content := s.export(exporter.Options{})
+
+		lines := slices.Collect(strings.Lines(content))
+		last := slices.IndexFunc(lines, func(l string) bool { return strings.Contains(l, "not for Sam") })
+		must.Do(os.WriteFile(name, []byte(strings.Join(lines[1:last+1], "")), 0o600))
+		target := newCluster(t, 1)
+		importFile(t, target, name)
+
+		_, err := target.Client("sam").JoinRoom(ctx, "lobby")
+		assert.IsError(t, err, client.ErrNotAllowed)
+	})
+}
