@@ -258,7 +258,8 @@ func (g *generator) send(name string) {
 		picture.ThumbnailURI = g.upload(user, true).URI
 		draft.Attachments = []client.Attachment{picture, g.upload(user, false)}
 	case 2:
-		draft.Attachments = []client.Attachment{{URI: "https://example.com/a", Name: "a", Data: "custom"}}
+		hash := sha256.Sum256([]byte(draft.Text))
+		draft.Attachments = []client.Attachment{{URI: "https://example.com/a", Name: "a", Data: "custom", SHA256: hash[:]}}
 	}
 
 	if receipt, err := send(ctx, to, draft); err == nil {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -286,11 +287,17 @@ func fillMessage(rec *record, l *migration.Line) error {
 	}
 
 	for _, a := range l.Attachments {
+		hash, err := hex.DecodeString(a.SHA256)
+		if err != nil {
+			p.fail("sha256 is not hexadecimal; correct it or remove it")
+		}
+
 		out := &chatpb.Attachment{
 			Uri:          a.URI,
 			Name:         a.Name,
 			MediaType:    a.MediaType,
 			SizeBytes:    a.SizeBytes,
+			Sha256:       hash,
 			Width:        a.Width,
 			Height:       a.Height,
 			ThumbnailUri: a.ThumbnailURI,
