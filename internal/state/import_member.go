@@ -113,7 +113,7 @@ func (im *importer) joinedSeq(c *ImportedMembership) uint64 {
 	switch {
 	case c.FirstVisible == 0:
 		return 0
-	case hasExpired:
+	case hasExpired && im.places[c.FirstVisible] == nil:
 		return first - 1
 	default:
 		return im.seqBefore(im.room, c.FirstVisible)

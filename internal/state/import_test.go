@@ -359,3 +359,27 @@ func TestImportMessages_RootExpires(t *testing.T) {
 	v := h.newView()
 	assert.Equal(t, "reply", v.message(v.message(room, 2).Thread, 1).Text)
 }
+
+// TestImportMessages_FirstVisible: the time of a member's first message counts
+// only if that message is gone. After a reset of the clock, it can be earlier
+// than that of hidden messages.
+func TestImportMessages_FirstVisible(t *testing.T) {
+	h := newHarness(t)
+	c := &ImportMessages{RoomKey: "key", Users: []*ImportedUser{{Name: "exists"}, {Name: "expired"}}}
+	for key := range uint64(4) {
+		c.Messages = append(c.Messages, &ImportedMessage{Key: key + 1, System: true, TimeMs: 10 + int64(key), Text: "x"})
+	}
+	room := h.mustApply(Actor{}, c).Room
+	h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: 2})
+
+	c.Messages = nil
+	c.Memberships = []*ImportedMembership{
+		{User: 0, Role: RoleMember, FirstVisible: 4, VisibleTimeMs: 5},
+		{User: 1, Role: RoleMember, FirstVisible: 1, VisibleTimeMs: 10},
+	}
+	h.mustApply(Actor{}, c)
+
+	v := h.newView()
+	assert.Equal(t, 3, v.member(v.accountID("exists"), room).JoinedSeq)
+	assert.Equal(t, 1, v.member(v.accountID("expired"), room).JoinedSeq)
+}
