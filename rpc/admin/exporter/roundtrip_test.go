@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"image"
@@ -11,7 +12,9 @@ import (
 	"io"
 	"iter"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +31,7 @@ import (
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/exporter"
 	"example.com/chat/rpc/admin/importer"
+	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -59,6 +63,11 @@ func TestRoundTrip(t *testing.T) {
 				first := importFile(t, target, name)
 				second := importFile(t, target, name)
 				assert.Equal(t, importer.Summary{Rooms: first.Rooms, Existing: first.Added}, second)
+
+				// No view has all fields, such as who has imposed a ban.
+				again := filepath.Join(t.TempDir(), "again.jsonl")
+				must.Get(exporter.Export(t.Context(), target.Nodes[0].Admin(), again, exporter.Options{}))
+				assert.Equal(t, readUsersAndMembers(name), readUsersAndMembers(again))
 
 				// The cleanup ends, and no further message expires.
 				time.Sleep(retention / 4)
@@ -98,6 +107,23 @@ func importFile(t *testing.T, c *chattest.Cluster, name string) (summary importe
 		assert.Zero(t, summary.Notes)
 	}
 	return summary
+}
+
+// readUsersAndMembers returns these lines of an export, without the IDs that an
+// import assigns anew.
+func readUsersAndMembers(name string) (lines []string) {
+	deletedUser := regexp.MustCompile(`deleted-\w+`)
+	for line := range bytes.Lines(must.Get(os.ReadFile(name))) {
+		var l migration.Line
+		must.Do(json.Unmarshal(deletedUser.ReplaceAll(line, []byte("deleted")), &l))
+		if l.User != "" || l.Role != "" {
+			l.SourceID, l.RoomSourceID, l.AvatarFile, l.Blocks = "", "", "", nil
+			l.FirstVisible, l.FirstVisibleTime, l.FirstUnread = "", "", ""
+			lines = append(lines, string(must.Get(json.Marshal(l))))
+		}
+	}
+	slices.Sort(lines)
+	return lines
 }
 
 const retention = 20 * time.Minute
@@ -289,9 +315,13 @@ func (g *generator) changeMessage(user *client.Client, m client.Receipt) {
 
 func (g *generator) changeRoom(user *client.Client, room string) {
 	ctx := g.t.Context()
-	switch g.IntN(12) {
+	switch g.IntN(14) {
 	case 0:
 		g.addRoom()
+	case 7:
+		_ = user.SetRole(ctx, room, pick(g, g.users), client.RoleReader)
+	case 8:
+		_ = user.LeaveRoom(ctx, room)
 	case 1:
 		_ = user.Invite(ctx, room, pick(g, g.users))
 	case 2:
@@ -317,7 +347,11 @@ func (g *generator) changeAccount(name string) {
 	case 1:
 		_, _ = user.UpdateAccount(ctx, client.AccountUpdate{AvatarURI: new(g.upload(user, true).URI)})
 	case 2:
-		_, _ = user.UpdateAccount(ctx, client.AccountUpdate{HideReadMarkers: new(g.oneIn(2)), HidePresence: new(true)})
+		_, _ = user.UpdateAccount(ctx, client.AccountUpdate{
+			HideReadMarkers:   new(g.oneIn(2)),
+			HidePresence:      new(g.oneIn(2)),
+			RejectNewContacts: new(g.oneIn(2)),
+		})
 	case 3:
 		_, _ = user.UpdateAccount(ctx, client.AccountUpdate{DisplayName: new("Name of " + name), Data: new(g.text())})
 	case 4:
