@@ -256,7 +256,7 @@ func (e *roomExport) scanRoots(first uint64, f func(seq uint64, m *fsmpb.Message
 			return f(seq, nil, true)
 		}
 		// The time of an expired root is no longer known, or must not be.
-		return f(seq, &fsmpb.Message{TimeMs: max(timeMS, e.cutoffMS), Thread: thread}, true)
+		return f(seq, &fsmpb.Message{TimeMs: min(max(timeMS, e.cutoffMS), e.nowMS), Thread: thread}, true)
 	}
 
 	isDone = true
@@ -327,6 +327,8 @@ func (e *roomExport) hasReplies(thread uint64) bool {
 func (e *roomExport) addMessage(room uint64, m *fsmpb.Message, place MessagePlace) {
 	seq := cmp.Or(place.Reply, place.Seq)
 	out := ExportedMessage{Message: newMessage(room, seq, m, e.name), Place: place, ShowsRequester: m.ShowsRequester}
+	out.TimeMS = min(out.TimeMS, e.nowMS) // a restore may have set the clock back
+	out.UpdateTimeMS = min(out.UpdateTimeMS, e.nowMS)
 	out.Requester = e.name(m.Requester)
 	if e.activeAccount(m.Requester) == nil { // nobody can erase it any more
 		out.Requester = ""
@@ -386,6 +388,8 @@ func (e *roomExport) addHidden() (isDone bool) {
 	}
 
 	resumed := e.at
+	e.at.Second, e.at.Third = 0, 0 // the account First may have left, and they are not those of the next one
+
 	return e.scanAccounts(rosterPrefix(e.id), &e.at.First, func(account uint64) bool {
 		room, seq := e.id, uint64(0)
 		if account == resumed.First {

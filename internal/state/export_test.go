@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state/statetest"
@@ -143,4 +144,20 @@ func exportAll(t *testing.T, v *View, rooms []uint64, from RoomExportCursor, cos
 	}
 	t.Fatalf("the export does not end at %v", from)
 	return nil
+}
+
+// TestExport_FutureTime: after a restore that has set the clock back, an import
+// would reject the messages from the future, and all that follow them.
+func TestExport_FutureTime(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
+	h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"})
+
+	v := h.newView()
+	v.meta = proto.CloneOf(v.meta)
+	v.meta.TimeMs -= 1000
+	records, _, err := v.ExportRooms([]uint64{room}, RoomExportCursor{}, 0)
+	assert.NoError(t, err)
+	assert.Equal(t, v.meta.TimeMs, records[1].(ExportedMessage).TimeMS)
 }
