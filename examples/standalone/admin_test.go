@@ -34,7 +34,7 @@ func (t *adminTest) want(line, pattern string) string {
 	t.Helper()
 	var out strings.Builder
 	args := append(strings.Fields("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, config.SecretName))
-	if args[1] == "import" { // a tool of its own
+	if args[1] == "import" || args[1] == "export" { // tools of their own
 		args = args[1:]
 	}
 
@@ -247,10 +247,10 @@ func (t *adminTest) checkImport() {
 	file := filepath.Join(t.dir, "old.jsonl")
 	t.must(nil, os.WriteFile(file, []byte(`{"room_key":"old","sender":"ada","time":"2016-03-01T10:00:00Z","text":"first"}
 {"room_key":"old","sender":"ada","time":"2016-03-01T09:00:00Z","text":"too early"}`), 0o600))
-	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 to import.*\nerror: nothing was imported.*--skip-errors")
+	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 messages to import.*\nerror: nothing was imported.*--skip-errors")
 	t.want("import "+file+" --skip-errors --dry-run --json", `"lines":\["line 2"\].*"dry_run":true`)
 	t.want("read-messages key=old", "error: .*no such room")
-	t.want("import "+file+" --skip-errors", "1 imported, 0 already there.* 1 with errors; .*\n$")
-	t.want("import "+file+" --skip-errors", "0 imported, 1 already there")
+	t.want("import "+file+" --skip-errors", "1 messages imported, 0 already there.* 1 with errors; .*\n$")
+	t.want("import "+file+" --skip-errors", "0 messages imported, 1 already there")
 	t.want("read-messages key=old", "ada .*first\n$")
 }

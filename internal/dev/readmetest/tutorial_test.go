@@ -27,7 +27,7 @@ type program map[string]string
 // tutorial.
 var snippetPages = []string{
 	"howto/embed", "howto/go-client", "howto/events", "howto/backend", "howto/tokens",
-	"howto/oneprocess", "reference/hooks",
+	"howto/oneprocess", "howto/export", "reference/hooks",
 }
 
 // readSnippets returns the blocks of Go in the snippetPages.

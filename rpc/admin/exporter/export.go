@@ -102,6 +102,10 @@ func Export(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	return e.summary, nil
 }
 
+// FileDir returns the directory in which [Export] puts the stored files of the
+// named file. Copy it together with that file.
+func FileDir(name string) string { return migration.FileDir(name) }
+
 func (e *exporter) run(ctx context.Context) (err error) {
 	e.out.write(&migration.Line{Export: migration.Begin, Time: migration.FormatTime(time.Now())})
 	if e.KeyPrefix == "" && e.Users == nil {

@@ -58,7 +58,9 @@ var onlineTools = []tool{
 	{"backup", "--to FILE", "Write a backup", writeBackup},
 	{"take-bucket", "--bucket URL [--config-file] [--yes]", "Make this cluster the owner of a bucket", takeBucket},
 	{"import", "FILE [--dry-run] [--skip-errors] [--users] [--public]",
-		"Import messages from JSON Lines or from a Slack export", importHistory},
+		"Import an export, other JSON Lines, or a ZIP archive of Slack", importHistory},
+	{"export", "FILE [--key-prefix] [--user-list]",
+		"Write users, rooms and messages as JSON Lines, with their files", exportData},
 }
 
 // offlineTools work on files, buckets and the data of stopped nodes.

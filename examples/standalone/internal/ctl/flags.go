@@ -42,6 +42,9 @@ type flags struct {
 	users                      string // name of a file
 	dryRun, skipErrors, public bool
 
+	keyPrefix string
+	userList  string // name of a file
+
 	adminFlags
 }
 
@@ -72,10 +75,14 @@ func (c *call) defineFlags() (all, connection *pflag.FlagSet) {
 	all.BoolVar(&c.skipErrors, "skip-errors", false,
 		"import a file although some lines have errors; their messages cannot be added later")
 	all.BoolVar(&c.public, "public", false, "make rooms with names and public channels of Slack readable for "+
-		"everybody who has or registers an account")
+		"everybody who has or registers an account; it does not change the rooms of an export")
 	all.StringVar(&c.users, "users", "",
 		"a JSON `file` that maps user names to those of the cluster, such as "+`{"ada": "auth0|4711"}`+
 			"; only the names to which it maps may be accounts with a password")
+	all.StringVar(&c.keyPrefix, "key-prefix", "",
+		"export only the rooms whose keys begin with this `text`, such as acme:, and what --user-list selects")
+	all.StringVar(&c.userList, "user-list", "", "a text `file` with one user in each line; export only these users, "+
+		"their direct rooms, their private rooms without a key, and what --key-prefix selects")
 	c.adminFlags.addTo(all)
 
 	connection = pflag.NewFlagSet("", pflag.ContinueOnError)

@@ -97,19 +97,19 @@ func (c *call) printSummary(s importer.Summary, dryRun bool, start time.Time) er
 	case c.public:
 		text.WriteString("warning: everybody who has or registers an account can read the public rooms\n")
 	case !dryRun:
-		text.WriteString("New rooms are private: only their members can read them.\n" +
+		text.WriteString("Only its members can read a new room, unless the file makes the room public.\n" +
 			"New accounts have no password; admin update-account NAME --password sets one.\n")
 	}
 
 	if dryRun {
-		fmt.Fprintf(&text, "dry run: %d to import, %d already there", s.Added, s.Existing)
+		fmt.Fprintf(&text, "dry run: %d messages to import, %d already there", s.Added, s.Existing)
 	} else {
-		fmt.Fprintf(&text, "%d imported, %d already there", s.Added, s.Existing)
+		fmt.Fprintf(&text, "%d messages imported, %d already there", s.Added, s.Existing)
 	}
 	object := struct {
 		importer.Summary
 		DryRun bool `json:"dry_run"`
 	}{s, dryRun}
-	return c.print(object, "%s, %d cleaned, %d empty, %d with errors; rooms: %d, time: %v",
-		&text, s.Cleaned, s.Empty, s.Errors, s.Rooms, time.Since(start).Round(100*time.Millisecond))
+	return c.print(object, "%s, %d cleaned, %d empty, %d with errors; rooms: %d, files: %d, time: %v",
+		&text, s.Cleaned, s.Empty, s.Errors, s.Rooms, s.Files, time.Since(start).Round(100*time.Millisecond))
 }

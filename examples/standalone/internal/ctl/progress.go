@@ -68,6 +68,9 @@ func (p *progress) startBar(now offline.Progress) {
 	p.bar = progressbar.NewOptions64(cmp.Or(now.Total, -1), options...)
 }
 
+// describe replaces the text before the bar, until the next step.
+func (p *progress) describe(text string) { p.bar.Describe(text) }
+
 // clear removes the bar from the terminal, so that a result can take its line.
 func (p *progress) clear() {
 	if p.bar != nil {

@@ -20,6 +20,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/exporter"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
