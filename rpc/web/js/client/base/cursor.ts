@@ -5,6 +5,16 @@ const parse = (cursor: string) => cursor.split(".").slice(-2).map(Number);
 /** clusterOf returns the ID of the cluster of a cursor. It may contain dots. */
 export const clusterOf = (cursor: string): string => cursor.split(".").slice(0, -2).join(".");
 
+/**
+ * isSameLineage reports whether two IDs name the same cluster, or clusters that
+ * restores have made of one. In any other cluster, such as the one to which a
+ * tenant has moved, the same room ID names another room.
+ */
+export const isSameLineage = (a: string, b: string): boolean => lineageOf(a) === lineageOf(b);
+
+// The Go package nodeinfo defines this part of an ID.
+const lineageOf = (cluster: string) => /^(?:refounded-)?([^-]{0,16})/.exec(cluster)![1];
+
 /** isSameCluster reports whether two cursors are comparable. The empty one is. */
 export const isSameCluster = (a: string, b: string): boolean => !a || !b || clusterOf(a) === clusterOf(b);
 

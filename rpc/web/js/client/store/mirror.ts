@@ -8,7 +8,7 @@ import { anySignal } from "../base/abort.ts";
 import { clusterOf } from "../base/cursor.ts";
 import { reason } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
-import { CheckpointTracker, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
+import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 import { Badge } from "./badge.ts";
 import { listThreads } from "./calls.ts";
@@ -95,7 +95,9 @@ export interface MirrorOptions {
  * deleted account remains in the copy until {@link profile} notices the deletion.
  *
  * After a restore of the cluster, the mirror reads everything again and keeps
- * its unsent messages; see {@link checkpoint} and {@link rollbacks}.
+ * its unsent messages; see {@link checkpoint} and {@link rollbacks}. After a move
+ * to an unrelated cluster, all rooms have other keys, and the unsent messages are
+ * in {@link listStranded}.
  */
 export class Mirror {
   /** The name of the user; see {@link MirrorOptions.user}. */
@@ -123,9 +125,9 @@ export class Mirror {
   blocked: readonly string[] = [];
 
   /**
-   * The number of restores that have lost messages of this copy. When it grows,
-   * discard the messages that the program has taken from the mirror, because
-   * other messages may have their sequence numbers.
+   * The number of restores that have lost messages of this copy, and of moves.
+   * When it grows, discard the messages that the program has taken from the
+   * mirror, because other messages may have their sequence numbers.
    */
   rollbacks = 0;
 
@@ -291,6 +293,8 @@ export class Mirror {
    * message. It makes a call, and waits while the cluster cannot be reached.
    */
   hasSurvived(checkpoint: Checkpoint, key: string, seq: bigint): Promise<boolean> {
+    if (hasMoved(checkpoint, this.checkpoint)) return Promise.resolve(false);
+
     const named = { target: create(TargetSchema, toTarget(key)), replyTo: seq };
     return this.#tasks.retry(() => hasSurvived(this.#transport, checkpoint, named));
   }
@@ -536,11 +540,12 @@ export class Mirror {
    * If a restore loses the quoted message, the message is sent without a quote.
    * If it loses the root of the thread, the message is rejected with
    * OTHER_CLUSTER, and moves to the room. Pass a checkpoint if the draft is older
-   * than the current one.
+   * than the current one. A draft from before a move goes to {@link listStranded}.
    */
   send(key: string, draft: Draft, mentions?: Promise<DraftMentions>, checkpoint = this.checkpoint) {
     this.#typing.cancelSignal();
-    this.#outbox.send(this.#store.require(key).key, draft, mentions, checkpoint);
+    if (!hasMoved(checkpoint, this.checkpoint)) key = this.#store.require(key).key;
+    this.#outbox.send(key, draft, mentions, checkpoint);
   }
 
   /** resend sends a rejected message again, with a new operation ID. */
@@ -695,6 +700,7 @@ export class Mirror {
   /** A restore that has kept the newest message of the copy has kept them all. */
   async #isRolledBack(page: FirstPage): Promise<boolean> {
     const { checkpoint, newest } = this.#tracker ?? {};
+    if (hasMoved(checkpoint, { cluster: clusterOf(page.cursor) })) return true;
     if (!newest || !this.#isOtherCluster(page)) return false;
     return !(await this.hasSurvived(checkpoint!, newest.roomId, newest.seq));
   }
@@ -707,6 +713,7 @@ export class Mirror {
     this.#tracker.add(this.#store.listMessages());
     if (!this.#closed.signal.aborted) trackers.add(this.#tracker);
     this.#badge.expire();
+    this.#outbox.enterCluster(cluster);
   }
 
   #setError(err: unknown) {

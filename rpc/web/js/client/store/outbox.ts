@@ -13,7 +13,7 @@ import {
 } from "../../gen/raftchat/v1/message_pb.ts";
 import { parseThreadKey, targetKey, toTarget, type OutgoingFile, type OutgoingMessage } from "./mirroredroom.ts";
 import { uploadFiles, type Uploaded, type UploadFunction } from "./outboxfiles.ts";
-import { atCheckpoint, type Checkpoint } from "../transport/checkpoint.ts";
+import { atCheckpoint, hasMoved, movedError, type Checkpoint } from "../transport/checkpoint.ts";
 import { retry } from "../base/retry.ts";
 import type { Visibility } from "../base/visibility.ts";
 
@@ -37,6 +37,9 @@ export type DraftMentions = Pick<SendRequest, "mentions" | "mentionsEveryone"> &
 
 /** The cluster rejects an operation ID after this many milliseconds. */
 const operationWindow = 24 * 3_600_000;
+
+/** The key of the messages from before a move. No room has this ID. */
+const movedKey = "moved";
 
 interface OutboxOptions {
   user: string;
@@ -73,6 +76,7 @@ export class Outbox {
   #stored = new Set<string>();
   #isSaved = true; // whether the storage has accepted the last change
   #hasRestored = false;
+  #current?: { cluster: string }; // see enterCluster
 
   constructor(client: Client, o: OutboxOptions) {
     this.#client = client;
@@ -174,6 +178,23 @@ export class Outbox {
   }
 
   /**
+   * enterCluster tells the outbox to which cluster the keys of the mirror belong.
+   * A message for an unrelated cluster leaves its key, which now names another
+   * room, and is rejected.
+   */
+  enterCluster(cluster: string) {
+    this.#current = { cluster };
+    for (const m of [...this.#messages.values()].flat()) {
+      if (!hasMoved(m.checkpoint, this.#current)) continue;
+
+      const key = targetKey(m.request.target!);
+      this.#stop(key, m.request);
+      this.#messages.set(key, this.#getOthers(key, m.request));
+      this.#add(m);
+    }
+  }
+
+  /**
    * #followOtherTabs removes the messages that another tab has settled, and
    * takes over those of a tab that has closed.
    */
@@ -194,6 +215,11 @@ export class Outbox {
   }
 
   #add(m: Entry) {
+    if (hasMoved(m.checkpoint, this.#current)) {
+      const request = { ...m.request, target: create(TargetSchema, toTarget(movedKey)) };
+      m = { ...m, request, error: movedError() };
+    }
+
     const key = targetKey(m.request.target!);
     this.#set(key, [...this.get(key), withUpload(m)]);
     void this.#sendAll(key);

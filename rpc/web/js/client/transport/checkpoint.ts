@@ -5,12 +5,16 @@
  * the number still names the same message if that message is not newer than the
  * checkpoint.
  *
+ * After a move to an unrelated cluster, neither a number nor the ID of a room
+ * means what it did.
+ *
  * @module
  */
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { createClient, createContextKey, createContextValues } from "@connectrpc/connect";
 import type { CallOptions, Transport } from "@connectrpc/connect";
-import { retryable } from "../base/errors.ts";
+import { isSameLineage } from "../base/cursor.ts";
+import { ChatError, retryable } from "../base/errors.ts";
 import { toRoom } from "../base/target.ts";
 import { MessageService, Order, type Message, type Target } from "../../gen/raftchat/v1/message_pb.ts";
 
@@ -36,6 +40,20 @@ export const checkpointKey = createContextKey<Checkpoint | undefined>(undefined)
 export const atCheckpoint = (checkpoint?: Checkpoint): CallOptions => ({
   contextValues: createContextValues().set(checkpointKey, checkpoint),
 });
+
+/**
+ * hasMoved reports whether the user has moved to an unrelated cluster between
+ * two checkpoints. The room IDs of the first then name other rooms. It is false
+ * if a checkpoint is missing.
+ */
+export const hasMoved = (from?: Pick<Checkpoint, "cluster">, to?: Pick<Checkpoint, "cluster">): boolean =>
+  !!from && !!to && !isSameLineage(from.cluster, to.cluster);
+
+/** movedError is the rejection of a change that was meant for another lineage. */
+export const movedError = () =>
+  new ChatError("OTHER_CLUSTER", "the chat has moved to another cluster; find the room again", undefined, {
+    moved: "true",
+  });
 
 /** CheckpointTracker has the checkpoint of a Mirror in one cluster. */
 export class CheckpointTracker {

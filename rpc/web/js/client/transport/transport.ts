@@ -3,7 +3,14 @@ import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } fro
 import type { ContextValues, StreamResponse, Transport, UnaryResponse } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
 import { anySignal, throwIfAborted, timeoutSignal } from "../base/abort.ts";
-import { checkpointKey, hasSurvived, type Checkpoint, type CheckpointTracker } from "./checkpoint.ts";
+import {
+  checkpointKey,
+  hasMoved,
+  hasSurvived,
+  movedError,
+  type Checkpoint,
+  type CheckpointTracker,
+} from "./checkpoint.ts";
 import type { Endpoint, EndpointList } from "./endpoints.ts";
 import {
   ChatError,
@@ -181,6 +188,8 @@ export class FailoverTransport implements Transport {
 
       if (this.session.cluster) this.session.cluster = cluster;
       for (const t of this.trackers) if (t.checkpoint.cluster !== cluster) t.replaced.abort();
+      if (changesState && hasMoved(checkpoint, { cluster })) throw movedError();
+
       const isSafe = !changesState || (await hasSurvived(this, checkpoint, request as object, { signal, timeoutMs }));
       if (!isSafe) throw new ChatError("OTHER_CLUSTER", "the message was lost in a restore of the cluster");
     }

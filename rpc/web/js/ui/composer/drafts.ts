@@ -1,4 +1,4 @@
-import type { Checkpoint, Mirror } from "chat-client";
+import { hasMoved, type Checkpoint, type Mirror } from "chat-client";
 import { session } from "../core/session.ts";
 import type { Store } from "../core/storage.ts";
 import { createUpload, loadPreview, type Upload } from "../media/uploads.ts";
@@ -163,8 +163,24 @@ export class Draft implements Content {
     const now = this.mirror.checkpoint;
     if (!now || this.#isChecking) return;
 
-    if (old && old.cluster !== now.cluster) void this.#forgetLost(old, now);
+    if (hasMoved(old, now)) this.#strand(old!, now);
+    else if (old && old.cluster !== now.cluster) void this.#forgetLost(old, now);
     else this.checkpoint = now;
+  }
+
+  /**
+   * After a move, the key of the draft names another room. So its content becomes
+   * a rejected message, which the user can copy; see showStranded.
+   */
+  #strand(old: Checkpoint, now: Checkpoint) {
+    this.checkpoint = now;
+    this.load(); // Another tab may have been faster.
+    const { typed, uploads: files, edit } = this;
+    const text = [edit?.text, typed.text].filter(Boolean).join("\n");
+
+    this.change({ edit: undefined });
+    this.take();
+    if (text || files.length) this.mirror.send(this.key, { text, files }, undefined, old);
   }
 
   /** The text of a lost edit or thread remains as that of a new message. */
@@ -284,13 +300,17 @@ export function findDraft(key: string): Draft | undefined {
   return session.storage.getItem(prefix + key) ? draftOf(key) : drafts.get(key);
 }
 
-function watchSession() {
+/** watchSession loads the drafts of a new session, and follows its cluster. */
+export function watchSession() {
   if (watched === session.mirror) return;
   watched = session.mirror;
   drafts.clear();
   watchPage();
   watched.subscribe(followCluster);
   removeOldest(session.storage);
+
+  // No element asks for the draft of a room that has another ID since a move.
+  for (const key of session.storage.keys()) if (key.startsWith(prefix)) draftOf(key.slice(prefix.length));
 }
 
 /** watchPage is idempotent, because a listener is added only once. */

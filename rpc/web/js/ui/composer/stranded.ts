@@ -1,5 +1,6 @@
 import type { OutgoingMessage } from "chat-client";
 import { ask } from "../widgets/dialog.ts";
+import { watchSession } from "./drafts.ts";
 import type { PublicElement } from "../core/element.ts";
 import { attachmentName } from "../media/file.ts";
 import { explain } from "../core/errors.ts";
@@ -19,6 +20,8 @@ let dialog: HTMLDialogElement | undefined;
  */
 export function showStranded(element: PublicElement) {
   if (!element.hasUser || dialog?.isConnected) return;
+  watchSession(); // After a move, the drafts become such messages.
+
   const { mirror } = session;
   const messages = mirror.listStranded().filter((m) => !seen.has(m));
   // A dialog in a hidden element would block the page, and could not be closed.

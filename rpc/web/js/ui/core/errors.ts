@@ -6,6 +6,7 @@ import { en } from "./strings/en.ts";
 export function explain(err: unknown): string {
   const message = err instanceof Error ? err.message : String(err);
   if (errorMetadata(err).source === "application" && reason(err) === "NOT_ALLOWED") return toSentence(message);
+  if (errorMetadata(err).moved) return t("moved");
 
   // A node names the rule and the next step, but only in English. So its text
   // replaces only our general English text.

@@ -1,4 +1,11 @@
-import { MemberRole, type Event as ChatEvent, type Message, type MirroredRoom } from "chat-client";
+import {
+  hasMoved,
+  type Checkpoint,
+  MemberRole,
+  type Event as ChatEvent,
+  type Message,
+  type MirroredRoom,
+} from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { announce } from "../message/announcer.ts";
 import { roomOf, type Conversation } from "../conversation/conversation.ts";
@@ -90,6 +97,7 @@ export class ChatApp extends ConversationElement {
   #seq?: bigint;
   #placed?: string; // the value of room to which #seq belongs
   #user = ""; // who has opened room
+  #checkpoint?: Checkpoint; // of the cluster in which room is an ID
   #hasStarted = false; // whether the rooms of this user have been loaded
   #isNarrow = false;
   #isFinding = false; // whether Ctrl+K has put the list above the conversation
@@ -193,7 +201,9 @@ export class ChatApp extends ConversationElement {
     // After an expired session, the same user continues in the same room.
     const hasLoggedOut = state === "loggedOut" && !error;
     const isOtherUser = state === "open" && user !== this.#user;
-    if (this.#user && (hasLoggedOut || isOtherUser)) {
+    const hasOtherRooms = isOtherUser || hasMoved(this.#checkpoint, mirror?.checkpoint);
+    this.#checkpoint = mirror?.checkpoint ?? this.#checkpoint;
+    if (this.#user && (hasLoggedOut || hasOtherRooms)) {
       this.#user = "";
       this.#hasStarted = false;
       this.#open({ key: "" }, true);

@@ -1,4 +1,4 @@
-import { reason, type Mirror } from "chat-client";
+import { hasMoved, reason, type Checkpoint, type Mirror } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { roomOf } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
@@ -69,6 +69,7 @@ export class ChatRoom extends ConversationElement {
   /** The place to which the user has gone from the room. */
   #place?: Place;
   #mirror?: Mirror;
+  #checkpoint?: Checkpoint; // of the mirror, at the last update
 
   /** show sets room, and jumps to the message seq if that is set. */
   async show(room: string, seq?: bigint) {
@@ -85,11 +86,13 @@ export class ChatRoom extends ConversationElement {
 
   protected willUpdate(changed: PropertyValues) {
     const mirror = this.hasUser ? session.mirror : undefined;
-    if (changed.has("roomKey") || changed.has("room") || mirror !== this.#mirror) {
+    const hasOtherRooms = mirror !== this.#mirror || hasMoved(this.#checkpoint, mirror?.checkpoint);
+    if (changed.has("roomKey") || changed.has("room") || hasOtherRooms) {
       this.#lookup = undefined;
       this.#place = undefined;
     }
     this.#mirror = mirror;
+    this.#checkpoint = mirror?.checkpoint;
     if (!this.showsRoom) this.#lookup = undefined; // the room may be deleted meanwhile
     if (!mirror || !this.showsRoom || !this.roomKey || this.room) return;
 

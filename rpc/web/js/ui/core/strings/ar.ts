@@ -100,6 +100,7 @@ export default {
     many: "{number} ردًا جديدًا",
     other: "{number} رد جديد",
   },
+  moved: "نُقلت الدردشة. حاول مرة أخرى في المحادثة.",
   noMessages: "لا توجد رسائل بعد.",
   noThreadRoot: "الرسالة التي بدأت هذه السلسلة غير متاحة.",
   notifications: "الإشعارات",

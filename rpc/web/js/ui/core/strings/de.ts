@@ -79,6 +79,7 @@ export default {
   newestMessages: "Zur neuesten Nachricht",
   newMessages: "Neue Nachrichten",
   newReplies: { one: "{number} neue", other: "{number} neue" },
+  moved: "Der Chat ist umgezogen. Bitte in der Unterhaltung erneut versuchen.",
   noMessages: "Noch keine Nachrichten.",
   noThreadRoot: "Die erste Nachricht dieses Threads ist nicht verfügbar.",
   notifications: "Benachrichtigungen",

@@ -80,6 +80,7 @@ export const en = {
   newestMessages: "Jump to latest",
   newMessages: "New messages",
   newReplies: { one: "{number} new", other: "{number} new" },
+  moved: "The chat has moved. Please try again in the conversation.",
   noMessages: "No messages yet.",
   noThreadRoot: "The original message is not available.",
   notifications: "Notifications",

@@ -79,6 +79,7 @@ export default {
   newestMessages: "Ir a lo más reciente",
   newMessages: "Mensajes nuevos",
   newReplies: { one: "{number} nueva", many: "{number} nuevas", other: "{number} nuevas" },
+  moved: "El chat se ha trasladado. Vuelve a intentarlo en la conversación.",
   noMessages: "Aún no hay mensajes.",
   noThreadRoot: "El mensaje que inició este hilo no está disponible.",
   notifications: "Notificaciones",

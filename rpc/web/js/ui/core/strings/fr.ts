@@ -79,6 +79,7 @@ export default {
   newestMessages: "Aller au plus récent",
   newMessages: "Nouveaux messages",
   newReplies: { one: "{number} nouvelle", many: "{number} nouvelles", other: "{number} nouvelles" },
+  moved: "Le chat a été déplacé. Réessayez dans la conversation.",
   noMessages: "Il n’y a pas encore de messages.",
   noThreadRoot: "Le message à l’origine de ce fil n’est pas disponible.",
   notifications: "Notifications",

@@ -76,6 +76,7 @@ export default {
   messageDeleted: "このメッセージは削除されました",
   messages: "メッセージ",
   more: "その他",
+  moved: "チャットが移行されました。会話でもう一度お試しください。",
   newestMessages: "最新のメッセージへ",
   newMessages: "新着メッセージ",
   newReplies: "新着{number}件",

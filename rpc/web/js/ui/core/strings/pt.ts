@@ -79,6 +79,7 @@ export default {
   newestMessages: "Ir para a mais recente",
   newMessages: "Novas mensagens",
   newReplies: { one: "{number} nova", many: "{number} novas", other: "{number} novas" },
+  moved: "O chat foi transferido. Tente novamente na conversa.",
   noMessages: "Ainda não há mensagens.",
   noThreadRoot: "A mensagem que iniciou este tópico não está disponível.",
   notifications: "Notificações",

@@ -76,6 +76,7 @@ export default {
   messageDeleted: "此消息已删除",
   messages: "消息",
   more: "更多",
+  moved: "聊天已迁移。请在对话中重试。",
   newestMessages: "跳至最新消息",
   newMessages: "新消息",
   newReplies: "{number}条新回复",
