@@ -1113,8 +1113,8 @@ type ImportMessagesRequest struct {
 	// without members and messages, and no sender becomes its owner.
 	Details *ImportedRoomDetails `protobuf:"bytes,15,opt,name=details,proto3" json:"details,omitempty"`
 	// Up to 1,000 memberships, which are added after the messages of the request.
-	// Unlike members, they have roles and read markers. Import them after all
-	// messages of the room, in place of members.
+	// Unlike members, they have roles and read markers. Import bans before the
+	// messages of the room, and the others after them, in place of members.
 	Memberships []*ImportedMembership `protobuf:"bytes,16,rep,name=memberships,proto3" json:"memberships,omitempty"`
 	// Up to 1,000 users, in a request without a room. Their accounts are created
 	// unless they exist. An existing account only gets the blocks.

@@ -3979,8 +3979,8 @@ definitions:
           $ref: '#/definitions/ImportedMembership'
         description: |-
           Up to 1,000 memberships, which are added after the messages of the request.
-          Unlike members, they have roles and read markers. Import them after all
-          messages of the room, in place of members.
+          Unlike members, they have roles and read markers. Import bans before the
+          messages of the room, and the others after them, in place of members.
       users:
         type: array
         items:

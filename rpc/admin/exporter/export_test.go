@@ -367,6 +367,39 @@ func TestImport_Interrupted(t *testing.T) {
 	})
 }
 
+// TestImport_Rights: what no user sees at first is kept too. That is who may end
+// a ban, which bot sends cards, and that a user has logged in, without which a
+// visitor's cookie could take the account.
+func TestImport_Rights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		must.Get(s.app.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "robin", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "acme:order", Members: []string{"eve", "mal", "robin"}}))
+		for user, role := range map[string]chatpb.MemberRole{
+			"sam": chatpb.MemberRole_MEMBER_ROLE_MODERATOR,
+			"mal": chatpb.MemberRole_MEMBER_ROLE_BANNED,
+		} {
+			must.Get(s.app.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: s.room.ID, User: user, Role: role}))
+		}
+		must.Do(s.Client("sam").Ban(ctx, s.room.ID, "eve"))
+		loginTime := must.Get(s.Client("zoe").OwnAccount(ctx)).LoginTime
+		name, _ := s.export(exporter.Options{})
+
+		target := newCluster(t, 1)
+		importFile(t, target, name)
+		app := target.Nodes[0].Admin()
+		room := must.Get(app.RoomByKey(ctx, "acme:order"))
+		assert.NoError(t, target.Client("sam").Unban(ctx, room.ID, "eve"))
+		assert.IsError(t, target.Client("sam").Unban(ctx, room.ID, "mal"), client.ErrNotAllowed)
+
+		users := must.Get(app.ExportUsers(ctx, &adminpb.ExportUsersRequest{Names: []string{"zoe", "robin"}})).Users
+		assert.NotZero(t, loginTime)
+		assert.Equal(t, loginTime.UnixMilli(), users[0].LoginTime.AsTime().UnixMilli())
+		assert.True(t, users[1].HostBot)
+	})
+}
+
 // TestImport_Passwords moves a cluster without an Authenticator. Its users need
 // new passwords, and its operators new rights.
 func TestImport_Passwords(t *testing.T) {
