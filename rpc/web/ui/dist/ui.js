@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-YCVWLS4O.js";
-export * from "./ui/index-XSSNW5NM.js";
+import "./ui/chunk-CLTC6OD3.js";
+export * from "./ui/index-H5HSOTHQ.js";
