@@ -1,13 +1,18 @@
 name: ci
 on:
   push:
+    branches: [main] # other branches run once, as pull requests
   pull_request:
 permissions:
   contents: read
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [check, test, heavy, race, hosts, browser] # all stages of .ci/run except setup
     runs-on: ubuntu-latest
-    timeout-minutes: 45 # .ci/run takes 25 at most, and an empty build cache adds some
+    timeout-minutes: 45 # a stage may begin with an empty build cache
     steps:
       - uses: actions/checkout@v4
         with:
@@ -15,8 +20,15 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
+          cache: false # all stages would get the cache of the stage that ends first
+      - uses: actions/cache@v4
+        with:
+          key: go-${{ matrix.stage }}-${{ hashFiles('**/go.mod', 'Makefile') }}
+          path: |
+            ~/.cache/go-build
+            ~/go/pkg/mod
       - uses: mamba-org/setup-micromamba@v2 # for the S3 servers and Node.js
-      - run: .ci/run
+      - run: .ci/run setup ${{ matrix.stage }}
 
   # .ci/run needs no Docker, so this job builds the image of the deployment guide.
   image:
