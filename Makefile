@@ -117,8 +117,9 @@ soak:
 	.ci/install-s3 minio
 	$(TEST_WITH_S3) -timeout 0 -v ./examples/internal/soaktest -duration $(SOAK) -chart $(CURDIR)/examples/docs/pictures/soak.svg
 
+# long-race includes the slow tests that kill leaders, drain nodes and restore backups.
 long-race:
-	$(RACE) ./...
+	$(RACE) -tags heavy -timeout 3h ./...
 
 # long-browser has no retry, so it fails for the flaky tests that test-browser lets pass. It needs npm, and Debian's chromium,
 # firefox-esr, webkit2gtk-driver, xvfb and xauth.

@@ -17,7 +17,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for the S3 servers and Node.js
       - run: sudo add-apt-repository -y ppa:mozillateam/ppa && sudo apt-get install -y firefox-esr webkit2gtk-driver xvfb
       - run: sudo apt-get install -y wine wine64 binutils-mingw-w64-x86-64
-      - run: make --keep-going long # the runner's image has chromium and npm
+      # The runner's image has chromium and npm. --assume-old leaves long-race to the next job.
+      - run: make --keep-going --assume-old=long-race long
       - name: Keep the inputs that a fuzz target has found
         if: failure()
         uses: actions/upload-artifact@v4
@@ -25,6 +26,15 @@ jobs:
           name: fuzz-inputs
           path: "**/testdata/fuzz"
           if-no-files-found: ignore
+  race:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make long-race
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 20
