@@ -15,25 +15,68 @@ class Login extends ChatElement {
   declare private error?: string;
 
   static styles = css`
-    chat-login { display: grid; flex: 1; padding: 16px; overflow-y: auto; background: var(--side); }
+    chat-login {
+      display: grid;
+      flex: 1;
+      padding: 16px;
+      overflow-y: auto;
+      background: var(--side);
+    }
     chat-login form {
-      display: grid; grid-template-columns: minmax(0, 1fr); gap: 14px; width: min(380px, 100%); margin: auto;
-      padding: 28px; border: 1px solid var(--line); border-radius: calc(var(--radius) * 2); background: var(--paper);
+      display: grid;
+      grid-template-columns: minmax(0, 1fr);
+      gap: 14px;
+      width: min(380px, 100%);
+      margin: auto;
+      padding: 28px;
+      border: 1px solid var(--line);
+      border-radius: calc(var(--radius) * 2);
+      background: var(--paper);
     }
     chat-login .logo {
-      justify-self: center; padding: 11px; border-radius: calc(var(--radius) * 1.7);
-      background: var(--tint); color: var(--accent);
+      justify-self: center;
+      padding: 11px;
+      border-radius: calc(var(--radius) * 1.7);
+      background: var(--tint);
+      color: var(--accent);
     }
-    chat-login .logo svg { width: 26px; height: 26px; }
-    chat-login h2 { font-size: 1.35em; text-align: center; }
-    chat-login label { display: grid; gap: 4px; font-weight: 500; }
-    chat-login :is(small, .other) { color: var(--soft); font-weight: 400; }
-    chat-login .error:empty { display: none; }
-    chat-login :is(.button, .other) { text-align: center; }
-    chat-login .button { padding-block: 9px; }
-    chat-login .button[aria-disabled="true"] { opacity: 0.6; cursor: progress; }
-    chat-login button.other { color: var(--accent); font-weight: 550; }
-    chat-login button.other:hover { text-decoration: underline; }
+    chat-login .logo svg {
+      width: 26px;
+      height: 26px;
+    }
+    chat-login h2 {
+      font-size: 1.35em;
+      text-align: center;
+    }
+    chat-login label {
+      display: grid;
+      gap: 4px;
+      font-weight: 500;
+    }
+    chat-login :is(small, .other) {
+      color: var(--soft);
+      font-weight: 400;
+    }
+    chat-login .error:empty {
+      display: none;
+    }
+    chat-login :is(.button, .other) {
+      text-align: center;
+    }
+    chat-login .button {
+      padding-block: 9px;
+    }
+    chat-login .button[aria-disabled="true"] {
+      opacity: 0.6;
+      cursor: progress;
+    }
+    chat-login button.other {
+      color: var(--accent);
+      font-weight: 550;
+    }
+    chat-login button.other:hover {
+      text-decoration: underline;
+    }
   `;
 
   protected firstUpdated() {

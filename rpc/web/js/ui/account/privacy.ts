@@ -56,12 +56,31 @@ export async function editProfile(from: Element) {
 /** OwnAvatar shows the picture of the user, and changes it immediately. */
 class OwnAvatar extends ChatElement {
   static styles = css`
-    chat-own-avatar { --size: 56px; display: flex; flex-wrap: wrap; align-items: center; gap: 8px; color: var(--ink); }
-    chat-own-avatar .avatar { margin-inline-end: 6px; }
-    chat-own-avatar .avatar[data-presence]::after { display: none; }
-    chat-own-avatar .button { padding: 5px 11px; font-size: 0.9em; }
-    chat-own-avatar p { width: 100%; font-size: 0.9em; }
-    chat-own-avatar p:empty { position: absolute; }
+    chat-own-avatar {
+      --size: 56px;
+      display: flex;
+      flex-wrap: wrap;
+      align-items: center;
+      gap: 8px;
+      color: var(--ink);
+    }
+    chat-own-avatar .avatar {
+      margin-inline-end: 6px;
+    }
+    chat-own-avatar .avatar[data-presence]::after {
+      display: none;
+    }
+    chat-own-avatar .button {
+      padding: 5px 11px;
+      font-size: 0.9em;
+    }
+    chat-own-avatar p {
+      width: 100%;
+      font-size: 0.9em;
+    }
+    chat-own-avatar p:empty {
+      position: absolute;
+    }
   `;
 
   #status: unknown = nothing;
@@ -168,7 +187,15 @@ export function showBlocked(from: Element) {
 }
 
 class Blocked extends ChatElement {
-  static styles = [listStyles, css`chat-blocked { display: block; padding-block: 8px; }`];
+  static styles = [
+    listStyles,
+    css`
+      chat-blocked {
+        display: block;
+        padding-block: 8px;
+      }
+    `,
+  ];
 
   protected render() {
     const { blocked } = session.mirror;

@@ -20,12 +20,33 @@ class Sessions extends ChatElement {
   declare private error?: string;
 
   static styles = css`
-    chat-sessions { display: grid; grid-template-columns: minmax(0, 1fr); gap: 10px; padding: 10px 16px; }
-    chat-sessions li { display: flex; align-items: center; gap: 12px; padding: 8px 0; }
-    chat-sessions li > span { display: grid; flex: 1; min-width: 0; }
-    chat-sessions :is(svg, small, .note) { color: var(--soft); }
-    chat-sessions :is(.button, .note) { font-size: 0.9em; }
-    chat-sessions .button { justify-self: start; padding: 4px 11px; }
+    chat-sessions {
+      display: grid;
+      grid-template-columns: minmax(0, 1fr);
+      gap: 10px;
+      padding: 10px 16px;
+    }
+    chat-sessions li {
+      display: flex;
+      align-items: center;
+      gap: 12px;
+      padding: 8px 0;
+    }
+    chat-sessions li > span {
+      display: grid;
+      flex: 1;
+      min-width: 0;
+    }
+    chat-sessions :is(svg, small, .note) {
+      color: var(--soft);
+    }
+    chat-sessions :is(.button, .note) {
+      font-size: 0.9em;
+    }
+    chat-sessions .button {
+      justify-self: start;
+      padding: 4px 11px;
+    }
   `;
 
   connectedCallback() {

@@ -35,15 +35,47 @@ const failures: Record<string, keyof Strings> = {
 };
 
 const styles = css`
-  chat-composer .line:has(+ .recorder) { display: none; }
-  chat-composer .line.recorder { align-items: center; gap: 8px; }
-  chat-composer form:has(.recorder) { border-color: var(--accent); }
-  .recorder .dot { flex: none; width: 10px; height: 10px; border-radius: 50%; background: var(--soft); }
-  .recorder .dot.live { background: light-dark(#d92d20, #ff6b5e); animation: pulse 0.8s infinite alternate; }
-  .recorder [role="timer"] { font-weight: 550; font-variant-numeric: tabular-nums; }
-  .recorder [role="status"] { flex: 1; min-width: 0; color: var(--soft); font-size: 0.87em; line-height: 1.2; }
-  .recorder [aria-disabled="true"] { opacity: 0.45; cursor: default; }
-  @keyframes pulse { to { opacity: 0.3; } }
+  chat-composer .line:has(+ .recorder) {
+    display: none;
+  }
+  chat-composer .line.recorder {
+    align-items: center;
+    gap: 8px;
+  }
+  chat-composer form:has(.recorder) {
+    border-color: var(--accent);
+  }
+  .recorder .dot {
+    flex: none;
+    width: 10px;
+    height: 10px;
+    border-radius: 50%;
+    background: var(--soft);
+  }
+  .recorder .dot.live {
+    background: light-dark(#d92d20, #ff6b5e);
+    animation: pulse 0.8s infinite alternate;
+  }
+  .recorder [role="timer"] {
+    font-weight: 550;
+    font-variant-numeric: tabular-nums;
+  }
+  .recorder [role="status"] {
+    flex: 1;
+    min-width: 0;
+    color: var(--soft);
+    font-size: 0.87em;
+    line-height: 1.2;
+  }
+  .recorder [aria-disabled="true"] {
+    opacity: 0.45;
+    cursor: default;
+  }
+  @keyframes pulse {
+    to {
+      opacity: 0.3;
+    }
+  }
 `;
 
 /** Outcome is a file to send or a text for the user, or empty after Delete. */

@@ -32,18 +32,40 @@ export interface Suggestion {
 
 const styles = css`
   chat-composer .suggestions {
-    position: absolute; z-index: 5; bottom: calc(100% + 6px); inset-inline-start: var(--gutter);
-    width: min(380px, 100% - 2 * var(--gutter)); padding: 4px; border: 1px solid var(--line);
-    border-radius: calc(var(--radius) * 1.5); background: var(--raised); box-shadow: var(--shadow);
+    position: absolute;
+    z-index: 5;
+    bottom: calc(100% + 6px);
+    inset-inline-start: var(--gutter);
+    width: min(380px, 100% - 2 * var(--gutter));
+    padding: 4px;
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 1.5);
+    background: var(--raised);
+    box-shadow: var(--shadow);
   }
   chat-composer .suggestions li {
-    --size: 24px; display: flex; align-items: center; gap: 8px; padding: 4px 8px; border-radius: var(--radius);
+    --size: 24px;
+    display: flex;
+    align-items: center;
+    gap: 8px;
+    padding: 4px 8px;
+    border-radius: var(--radius);
     cursor: pointer;
   }
-  chat-composer .suggestions li:hover { background: var(--hover); }
-  chat-composer .suggestions li[aria-selected="true"] { background: var(--tint); outline: 1px solid transparent; }
+  chat-composer .suggestions li:hover {
+    background: var(--hover);
+  }
+  chat-composer .suggestions li[aria-selected="true"] {
+    background: var(--tint);
+    outline: 1px solid transparent;
+  }
   chat-composer .symbol {
-    display: grid; place-items: center; flex: none; width: 24px; font-size: 1.2em; line-height: 24px;
+    display: grid;
+    place-items: center;
+    flex: none;
+    width: 24px;
+    font-size: 1.2em;
+    line-height: 24px;
   }
 `;
 

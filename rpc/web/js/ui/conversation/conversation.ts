@@ -30,34 +30,80 @@ import type { Timeline } from "./timeline.ts";
 
 const styles = css`
   chat-conversation {
-    position: relative; display: flex; min-width: 0; min-height: 0; container: conversation / inline-size;
+    position: relative;
+    display: flex;
+    min-width: 0;
+    min-height: 0;
+    container: conversation / inline-size;
     background: var(--paper);
   }
   chat-conversation > .pane {
-    --gutter: 18px; position: relative; display: flex; flex-direction: column; flex: 1; min-width: 0;
+    --gutter: 18px;
+    position: relative;
+    display: flex;
+    flex-direction: column;
+    flex: 1;
+    min-width: 0;
     background: var(--paper);
   }
   chat-conversation > :is(.thread, chat-panel) {
-    flex: none; width: clamp(340px, 38%, 460px); border-inline-start: 1px solid var(--line);
+    flex: none;
+    width: clamp(340px, 38%, 460px);
+    border-inline-start: 1px solid var(--line);
   }
-  chat-conversation > .thread { --gutter: 14px; }
-  chat-conversation.with-panel > .thread { display: none; }
+  chat-conversation > .thread {
+    --gutter: 14px;
+  }
+  chat-conversation.with-panel > .thread {
+    display: none;
+  }
   @container conversation (width < 720px) {
-    chat-conversation > .pane { --gutter: 12px; }
-    chat-conversation > :is(.thread, chat-panel) { position: absolute; inset: 0; width: auto; border: 0; }
-    chat-conversation:is(.with-thread, .with-panel) > .room { visibility: hidden; }
+    chat-conversation > .pane {
+      --gutter: 12px;
+    }
+    chat-conversation > :is(.thread, chat-panel) {
+      position: absolute;
+      inset: 0;
+      width: auto;
+      border: 0;
+    }
+    chat-conversation:is(.with-thread, .with-panel) > .room {
+      visibility: hidden;
+    }
   }
-  .pane > .connection { position: absolute; inset: 60px 0 auto; z-index: 3; width: fit-content; margin: auto; }
+  .pane > .connection {
+    position: absolute;
+    inset: 60px 0 auto;
+    z-index: 3;
+    width: fit-content;
+    margin: auto;
+  }
   .pane > .connection span {
-    display: block; padding: 3px 14px; border-radius: 20px; background: var(--ink); color: var(--paper);
-    font-size: 0.87em; animation: appear 0.2s 0.8s backwards;
+    display: block;
+    padding: 3px 14px;
+    border-radius: 20px;
+    background: var(--ink);
+    color: var(--paper);
+    font-size: 0.87em;
+    animation: appear 0.2s 0.8s backwards;
   }
   .pane > .drop {
-    position: absolute; inset: 8px; z-index: 4; display: none; border: 2px dashed var(--accent);
-    border-radius: calc(var(--radius) * 1.5); background: var(--tint); color: var(--ink); opacity: 0.95;
+    position: absolute;
+    inset: 8px;
+    z-index: 4;
+    display: none;
+    border: 2px dashed var(--accent);
+    border-radius: calc(var(--radius) * 1.5);
+    background: var(--tint);
+    color: var(--ink);
+    opacity: 0.95;
   }
-  .pane.dropping > .drop { display: flex; }
-  .pane > .drop > * { pointer-events: none; }
+  .pane.dropping > .drop {
+    display: flex;
+  }
+  .pane > .drop > * {
+    pointer-events: none;
+  }
 `;
 
 /** Lookup is a call that asks why the mirror lacks a room, and its result. */

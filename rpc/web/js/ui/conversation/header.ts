@@ -14,25 +14,83 @@ import { isDirect, partnerOf, renderSign, title, uniqueName } from "../core/room
 
 export const headerStyles = css`
   .pane > header {
-    display: flex; align-items: center; gap: 2px; flex: none; height: 52px; padding: 0 10px;
+    display: flex;
+    align-items: center;
+    gap: 2px;
+    flex: none;
+    height: 52px;
+    padding: 0 10px;
     border-bottom: 1px solid var(--line);
   }
-  .pane > header h2 { flex: 1; min-width: 0; }
-  .pane > header .title {
-    display: flex; align-items: center; gap: 8px; max-width: 100%; padding: 3px 6px; border-radius: var(--radius);
+  .pane > header h2 {
+    flex: 1;
+    min-width: 0;
   }
-  @media (hover) { .pane > header button.title:hover { background: var(--hover); } }
-  .pane > header .avatar { --size: 32px; }
-  .pane > header .sign { border-radius: var(--radius); background: var(--tint); color: var(--accent); }
-  .pane > header .lines { display: grid; justify-items: start; min-width: 0; line-height: 1.3; }
-  .pane > header .lines > * { max-width: 100%; }
-  .pane > header .name { font-weight: 650; }
-  .pane > header .topic { color: var(--soft); font-size: 0.83em; font-weight: 400; }
-  .pane > header .title > svg { width: 16px; height: 16px; color: var(--soft); }
-  .pane > header .follow { flex: none; margin: 0 4px; padding: 4px 10px; font-size: 0.87em; }
-  .menu > .caption { padding: 5px 11px 3px; color: var(--soft); font-size: 0.83em; }
-  @media (pointer: coarse) { .pane > header { gap: 0; padding: 0 4px; } }
-  @container conversation (width < 360px) { .pane > header .title > svg { display: none; } }
+  .pane > header .title {
+    display: flex;
+    align-items: center;
+    gap: 8px;
+    max-width: 100%;
+    padding: 3px 6px;
+    border-radius: var(--radius);
+  }
+  @media (hover) {
+    .pane > header button.title:hover {
+      background: var(--hover);
+    }
+  }
+  .pane > header .avatar {
+    --size: 32px;
+  }
+  .pane > header .sign {
+    border-radius: var(--radius);
+    background: var(--tint);
+    color: var(--accent);
+  }
+  .pane > header .lines {
+    display: grid;
+    justify-items: start;
+    min-width: 0;
+    line-height: 1.3;
+  }
+  .pane > header .lines > * {
+    max-width: 100%;
+  }
+  .pane > header .name {
+    font-weight: 650;
+  }
+  .pane > header .topic {
+    color: var(--soft);
+    font-size: 0.83em;
+    font-weight: 400;
+  }
+  .pane > header .title > svg {
+    width: 16px;
+    height: 16px;
+    color: var(--soft);
+  }
+  .pane > header .follow {
+    flex: none;
+    margin: 0 4px;
+    padding: 4px 10px;
+    font-size: 0.87em;
+  }
+  .menu > .caption {
+    padding: 5px 11px 3px;
+    color: var(--soft);
+    font-size: 0.83em;
+  }
+  @media (pointer: coarse) {
+    .pane > header {
+      gap: 0;
+      padding: 0 4px;
+    }
+  }
+  @container conversation (width < 360px) {
+    .pane > header .title > svg {
+      display: none;
+    }
+  }
 `;
 
 /** renderBack shows the button that leaves a room. */

@@ -47,36 +47,104 @@ const fullWindow = 150;
 const leaders = new Map<string, Timeline>();
 
 const styles = css`
-  chat-timeline { position: relative; display: block; flex: 1; min-height: 0; }
+  chat-timeline {
+    position: relative;
+    display: block;
+    flex: 1;
+    min-height: 0;
+  }
   chat-timeline > .scroll {
-    position: absolute; inset: 0; overflow: hidden auto; overflow-anchor: none; overscroll-behavior-y: contain;
-    contain: strict; scrollbar-gutter: stable; outline-offset: -2px;
+    position: absolute;
+    inset: 0;
+    overflow: hidden auto;
+    overflow-anchor: none;
+    overscroll-behavior-y: contain;
+    contain: strict;
+    scrollbar-gutter: stable;
+    outline-offset: -2px;
   }
-  chat-timeline > .scroll > div { display: flex; flex-direction: column; justify-content: flex-end; min-height: 100%; }
-  .thread > chat-timeline > .scroll > div { justify-content: flex-start; }
-  chat-timeline > .scroll > .strut { position: absolute; top: 0; width: 1px; }
-  chat-timeline > .scroll.opening .rows { visibility: hidden; }
+  chat-timeline > .scroll > div {
+    display: flex;
+    flex-direction: column;
+    justify-content: flex-end;
+    min-height: 100%;
+  }
+  .thread > chat-timeline > .scroll > div {
+    justify-content: flex-start;
+  }
+  chat-timeline > .scroll > .strut {
+    position: absolute;
+    top: 0;
+    width: 1px;
+  }
+  chat-timeline > .scroll.opening .rows {
+    visibility: hidden;
+  }
   chat-timeline .edge {
-    display: flex; align-items: center; justify-content: center; gap: 12px; height: 64px; padding: 0 var(--gutter);
-    color: var(--soft); font-size: 0.9em;
+    display: flex;
+    align-items: center;
+    justify-content: center;
+    gap: 12px;
+    height: 64px;
+    padding: 0 var(--gutter);
+    color: var(--soft);
+    font-size: 0.9em;
   }
-  chat-timeline .edge .button { flex: none; color: var(--ink); }
-  chat-timeline .beginning { padding: 32px var(--gutter) 8px; overflow: clip; overflow-wrap: anywhere; }
-  chat-timeline .beginning .avatar { --size: 52px; margin-bottom: 10px; }
-  chat-timeline .beginning .sign { background: var(--tint); color: var(--accent); }
-  chat-timeline .beginning .avatar svg { width: 26px; height: 26px; }
-  chat-timeline .beginning b { font-size: 1.3em; }
-  chat-timeline .beginning p { color: var(--soft); }
-  chat-timeline .beginning .button { margin-top: 12px; }
+  chat-timeline .edge .button {
+    flex: none;
+    color: var(--ink);
+  }
+  chat-timeline .beginning {
+    padding: 32px var(--gutter) 8px;
+    overflow: clip;
+    overflow-wrap: anywhere;
+  }
+  chat-timeline .beginning .avatar {
+    --size: 52px;
+    margin-bottom: 10px;
+  }
+  chat-timeline .beginning .sign {
+    background: var(--tint);
+    color: var(--accent);
+  }
+  chat-timeline .beginning .avatar svg {
+    width: 26px;
+    height: 26px;
+  }
+  chat-timeline .beginning b {
+    font-size: 1.3em;
+  }
+  chat-timeline .beginning p {
+    color: var(--soft);
+  }
+  chat-timeline .beginning .button {
+    margin-top: 12px;
+  }
   chat-timeline .receipt {
-    height: 20px; padding: 0 var(--gutter); color: var(--soft); font-size: 0.8em; text-align: end;
+    height: 20px;
+    padding: 0 var(--gutter);
+    color: var(--soft);
+    font-size: 0.8em;
+    text-align: end;
   }
   chat-timeline > .newest {
-    position: absolute; inset: auto 0 10px; z-index: 2; display: flex; align-items: center; gap: 4px;
-    width: fit-content; margin: auto; padding: 5px 14px; padding-inline-start: 9px; border-radius: 20px;
-    box-shadow: 0 1px 6px #0003; font-size: 0.87em;
+    position: absolute;
+    inset: auto 0 10px;
+    z-index: 2;
+    display: flex;
+    align-items: center;
+    gap: 4px;
+    width: fit-content;
+    margin: auto;
+    padding: 5px 14px;
+    padding-inline-start: 9px;
+    border-radius: 20px;
+    box-shadow: 0 1px 6px #0003;
+    font-size: 0.87em;
   }
-  chat-timeline > .newest:not(.primary) { background: var(--raised); }
+  chat-timeline > .newest:not(.primary) {
+    background: var(--raised);
+  }
 `;
 
 /**

@@ -6,8 +6,13 @@ import { css } from "lit";
  * colors derive from them, so that a few variables give a complete look.
  */
 export const theme = css`
-  :host { display: block; }
-  :host([hidden]), [hidden] { display: none !important; }
+  :host {
+    display: block;
+  }
+  :host([hidden]),
+  [hidden] {
+    display: none !important;
+  }
 
   /* A shadow root inherits the styles of the page, unless they are reset. */
   .frame {
@@ -42,77 +47,251 @@ export const theme = css`
     font: var(--chat-font-size, 15px) / 1.45 var(--chat-font, system-ui, sans-serif);
     color: var(--ink);
   }
-  .frame:focus-visible { outline-offset: -2px; }
-  .frame * { box-sizing: border-box; scrollbar-width: thin; }
-  h1, h2, h3, p, ul, ol { margin: 0; padding: 0; font-size: inherit; }
-  ul, ol { list-style: none; }
-  a { color: var(--accent); text-underline-offset: 2px; }
-  :focus-visible { outline: 2px solid var(--accent); outline-offset: 1px; }
-  svg {
-    display: block; flex: none; width: 20px; height: 20px;
-    fill: none; stroke: currentColor; stroke-width: 1.6; stroke-linecap: round; stroke-linejoin: round;
+  .frame:focus-visible {
+    outline-offset: -2px;
   }
-  svg[data-directed]:dir(rtl) { scale: -1 1; }
-  .spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
-  .ellipsis { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
-  .file-name { display: flex; width: fit-content; max-width: 100%; overflow: hidden; font-weight: 550; white-space: nowrap; }
-  .error { color: var(--bad); font-size: 0.9em; }
+  .frame * {
+    box-sizing: border-box;
+    scrollbar-width: thin;
+  }
+  h1,
+  h2,
+  h3,
+  p,
+  ul,
+  ol {
+    margin: 0;
+    padding: 0;
+    font-size: inherit;
+  }
+  ul,
+  ol {
+    list-style: none;
+  }
+  a {
+    color: var(--accent);
+    text-underline-offset: 2px;
+  }
+  :focus-visible {
+    outline: 2px solid var(--accent);
+    outline-offset: 1px;
+  }
+  svg {
+    display: block;
+    flex: none;
+    width: 20px;
+    height: 20px;
+    fill: none;
+    stroke: currentColor;
+    stroke-width: 1.6;
+    stroke-linecap: round;
+    stroke-linejoin: round;
+  }
+  svg[data-directed]:dir(rtl) {
+    scale: -1 1;
+  }
+  .spoken {
+    position: absolute;
+    width: 1px;
+    height: 1px;
+    overflow: hidden;
+    clip-path: inset(50%);
+    white-space: nowrap;
+  }
+  .ellipsis {
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  .file-name {
+    display: flex;
+    width: fit-content;
+    max-width: 100%;
+    overflow: hidden;
+    font-weight: 550;
+    white-space: nowrap;
+  }
+  .error {
+    color: var(--bad);
+    font-size: 0.9em;
+  }
   .tag {
-    padding: 0 6px; border-radius: 5px; background: var(--hover); color: var(--ink);
-    font-size: 0.77em; font-weight: 600; white-space: nowrap;
+    padding: 0 6px;
+    border-radius: 5px;
+    background: var(--hover);
+    color: var(--ink);
+    font-size: 0.77em;
+    font-weight: 600;
+    white-space: nowrap;
   }
 
-  button, input, textarea, select { font: inherit; color: inherit; }
-  button { padding: 0; border: 0; background: none; text-align: inherit; cursor: pointer; }
-  button:disabled { opacity: 0.45; cursor: default; }
-  .icon { flex: none; padding: 6px; border-radius: var(--radius); color: var(--soft); }
-  .button { padding: 7px 14px; border: 1px solid var(--line); border-radius: var(--radius); font-weight: 550; }
-  .button.primary { --fill: var(--accent); color: var(--on-accent); }
-  .button.danger { --fill: var(--bad); color: light-dark(#fff, #2b0805); }
-  .button:is(.primary, .danger) { border-color: transparent; background: var(--fill); }
+  button,
+  input,
+  textarea,
+  select {
+    font: inherit;
+    color: inherit;
+  }
+  button {
+    padding: 0;
+    border: 0;
+    background: none;
+    text-align: inherit;
+    cursor: pointer;
+  }
+  button:disabled {
+    opacity: 0.45;
+    cursor: default;
+  }
+  .icon {
+    flex: none;
+    padding: 6px;
+    border-radius: var(--radius);
+    color: var(--soft);
+  }
+  .button {
+    padding: 7px 14px;
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    font-weight: 550;
+  }
+  .button.primary {
+    --fill: var(--accent);
+    color: var(--on-accent);
+  }
+  .button.danger {
+    --fill: var(--bad);
+    color: light-dark(#fff, #2b0805);
+  }
+  .button:is(.primary, .danger) {
+    border-color: transparent;
+    background: var(--fill);
+  }
   /* On a touch screen, :hover stays at the place of the last tap. */
   @media (hover) {
-    .icon:enabled:hover { background: var(--hover); color: var(--ink); }
-    .button:enabled:hover { background: var(--hover); }
-    .button:is(.primary, .danger):enabled:hover { background: color-mix(in oklab, var(--fill), var(--ink) 14%); }
+    .icon:enabled:hover {
+      background: var(--hover);
+      color: var(--ink);
+    }
+    .button:enabled:hover {
+      background: var(--hover);
+    }
+    .button:is(.primary, .danger):enabled:hover {
+      background: color-mix(in oklab, var(--fill), var(--ink) 14%);
+    }
   }
   .field {
-    width: 100%; min-width: 0; padding: 8px 11px; border: 1px solid var(--line); border-radius: var(--radius);
-    background: var(--raised); outline-offset: -1px;
+    width: 100%;
+    min-width: 0;
+    padding: 8px 11px;
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
+    background: var(--raised);
+    outline-offset: -1px;
   }
   @media (pointer: coarse) {
-    .field { font-size: max(1em, 16px); } /* iOS zooms into smaller ones */
+    .field {
+      font-size: max(1em, 16px);
+    } /* iOS zooms into smaller ones */
     /* A finger needs 44 pixels. No rule of a single control may undercut that. */
-    button, .field, [role="option"], label:has(> [type="checkbox"]) { min-height: 44px !important; }
-    button, select { min-width: 44px !important; touch-action: manipulation; }
-    .frame { -webkit-tap-highlight-color: #8882; }
-    .icon > svg { margin: auto; }
+    button,
+    .field,
+    [role="option"],
+    label:has(> [type="checkbox"]) {
+      min-height: 44px !important;
+    }
+    button,
+    select {
+      min-width: 44px !important;
+      touch-action: manipulation;
+    }
+    .frame {
+      -webkit-tap-highlight-color: #8882;
+    }
+    .icon > svg {
+      margin: auto;
+    }
   }
-  ::-webkit-search-cancel-button { filter: grayscale(1); }
-  ::placeholder { color: var(--soft); }
+  ::-webkit-search-cancel-button {
+    filter: grayscale(1);
+  }
+  ::placeholder {
+    color: var(--soft);
+  }
 
   .avatar {
-    position: relative; display: grid; place-items: center; flex: none;
-    width: var(--size); height: var(--size); border-radius: var(--chat-avatar-radius, 50%);
+    position: relative;
+    display: grid;
+    place-items: center;
+    flex: none;
+    width: var(--size);
+    height: var(--size);
+    border-radius: var(--chat-avatar-radius, 50%);
     background: light-dark(oklch(0.89 0.055 var(--hue)), oklch(0.41 0.065 var(--hue)));
     color: light-dark(oklch(0.38 0.09 var(--hue)), oklch(0.93 0.04 var(--hue)));
-    font-size: calc(var(--size) * 0.44); font-weight: 600; line-height: 1;
-    -webkit-user-select: none; user-select: none;
+    font-size: calc(var(--size) * 0.44);
+    font-weight: 600;
+    line-height: 1;
+    -webkit-user-select: none;
+    user-select: none;
   }
-  .avatar img { position: absolute; width: 100%; height: 100%; border-radius: inherit; object-fit: cover; }
+  .avatar img {
+    position: absolute;
+    width: 100%;
+    height: 100%;
+    border-radius: inherit;
+    object-fit: cover;
+  }
   .avatar:is([data-presence="online"], [data-presence="away"])::after {
-    content: ""; position: absolute; inset-inline-end: -1px; bottom: -1px; box-sizing: border-box;
-    width: 9px; height: 9px; border-radius: 50%; background: var(--online);
+    content: "";
+    position: absolute;
+    inset-inline-end: -1px;
+    bottom: -1px;
+    box-sizing: border-box;
+    width: 9px;
+    height: 9px;
+    border-radius: 50%;
+    background: var(--online);
     box-shadow: 0 0 0 2px var(--behind, var(--paper));
   }
-  .avatar[data-presence="away"]::after { border: 2px solid var(--warn); background: var(--behind, var(--paper)); }
-  .avatar.sign { background: none; color: var(--soft); }
-  .avatar.sign svg { width: 17px; height: 17px; }
+  .avatar[data-presence="away"]::after {
+    border: 2px solid var(--warn);
+    background: var(--behind, var(--paper));
+  }
+  .avatar.sign {
+    background: none;
+    color: var(--soft);
+  }
+  .avatar.sign svg {
+    width: 17px;
+    height: 17px;
+  }
 
   /* A display name becomes shorter before the unique name does. */
-  .person { display: inline-flex; align-items: baseline; gap: 0.35em; min-width: 0; max-width: 100%; }
-  .person > bdi { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
-  .person > .unique { flex: none; max-width: 70%; font-size: 0.87em; font-weight: 400; color: var(--soft); }
+  .person {
+    display: inline-flex;
+    align-items: baseline;
+    gap: 0.35em;
+    min-width: 0;
+    max-width: 100%;
+  }
+  .person > bdi {
+    overflow: hidden;
+    text-overflow: ellipsis;
+    white-space: nowrap;
+  }
+  .person > .unique {
+    flex: none;
+    max-width: 70%;
+    font-size: 0.87em;
+    font-weight: 400;
+    color: var(--soft);
+  }
 
-  @media (prefers-reduced-motion) { .frame * { animation: none !important; transition: none !important; } }
+  @media (prefers-reduced-motion) {
+    .frame * {
+      animation: none !important;
+      transition: none !important;
+    }
+  }
 `;

@@ -37,7 +37,16 @@ export class ChatAdmin extends PublicElement {
    */
   declare selection?: AdminSelection;
 
-  static styles = [theme, noticeStyles, css`.frame { overflow: auto; background: var(--paper); }`];
+  static styles = [
+    theme,
+    noticeStyles,
+    css`
+      .frame {
+        overflow: auto;
+        background: var(--paper);
+      }
+    `,
+  ];
 
   #module?: "loading" | "failed" | { createAdminClient(chat: Client): AdminClient };
 

@@ -72,25 +72,76 @@ export class ChatApp extends ConversationElement {
     theme,
     noticeStyles,
     css`
-      :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
-      .frame { display: flex; overflow: clip; background: var(--paper); }
-      .app { display: grid; grid-template: 100% / clamp(250px, 27%, 320px) minmax(0, 1fr); flex: 1; min-width: 0; }
+      :host {
+        display: grid;
+        grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+        height: 560px;
+      }
+      .frame {
+        display: flex;
+        overflow: clip;
+        background: var(--paper);
+      }
+      .app {
+        display: grid;
+        grid-template: 100% / clamp(250px, 27%, 320px) minmax(0, 1fr);
+        flex: 1;
+        min-width: 0;
+      }
       .app > .side {
-        display: flex; flex-direction: column; border-inline-end: 1px solid var(--line); background: var(--side);
+        display: flex;
+        flex-direction: column;
+        border-inline-end: 1px solid var(--line);
+        background: var(--side);
       }
-      .app chat-rooms { flex: 1; }
+      .app chat-rooms {
+        flex: 1;
+      }
       .account {
-        --size: 32px; --behind: var(--side); display: flex; align-items: center; gap: 10px; flex: none;
-        margin: 6px 8px; padding: 4px 8px; border-radius: var(--radius); line-height: 1.25;
+        --size: 32px;
+        --behind: var(--side);
+        display: flex;
+        align-items: center;
+        gap: 10px;
+        flex: none;
+        margin: 6px 8px;
+        padding: 4px 8px;
+        border-radius: var(--radius);
+        line-height: 1.25;
       }
-      @media (hover) { .account:hover { background: var(--hover); } }
-      .account > .who { display: grid; flex: 1; min-width: 0; font-weight: 600; }
-      .account > svg { color: var(--soft); }
-      .account .connection { color: var(--soft); font-size: 0.8em; font-weight: 400; }
-      .account .connection.lost { color: var(--warn); }
-      .app.narrow { grid-template-columns: 100%; }
-      .app.narrow > * { grid-area: 1 / 1; border: 0; }
-      .app.narrow.reading > .side, .app.narrow:not(.reading) > chat-conversation { display: none; }
+      @media (hover) {
+        .account:hover {
+          background: var(--hover);
+        }
+      }
+      .account > .who {
+        display: grid;
+        flex: 1;
+        min-width: 0;
+        font-weight: 600;
+      }
+      .account > svg {
+        color: var(--soft);
+      }
+      .account .connection {
+        color: var(--soft);
+        font-size: 0.8em;
+        font-weight: 400;
+      }
+      .account .connection.lost {
+        color: var(--warn);
+      }
+      .app.narrow {
+        grid-template-columns: 100%;
+      }
+      .app.narrow > * {
+        grid-area: 1 / 1;
+        border: 0;
+      }
+      .app.narrow.reading > .side,
+      .app.narrow:not(.reading) > chat-conversation {
+        display: none;
+      }
     `,
   ];
 

@@ -15,39 +15,125 @@ import { badgeStyles, UnreadCount } from "./unreadcount.ts";
 const phoneSize = "(width < 520px), (height < 480px)";
 
 const styles = css`
-  :host { position: fixed; inset-inline-end: 20px; bottom: 20px; z-index: 1000; display: block; height: auto; }
-  .frame { display: block; overflow: visible; background: none; outline: none; }
-  .launcher {
-    position: relative; display: grid; place-items: center; width: 56px; height: 56px; border-radius: 50%;
-    background: var(--accent); color: var(--on-accent); box-shadow: var(--shadow); outline-offset: 3px;
+  :host {
+    position: fixed;
+    inset-inline-end: 20px;
+    bottom: 20px;
+    z-index: 1000;
+    display: block;
+    height: auto;
   }
-  .launcher > svg { width: 26px; height: 26px; }
+  .frame {
+    display: block;
+    overflow: visible;
+    background: none;
+    outline: none;
+  }
+  .launcher {
+    position: relative;
+    display: grid;
+    place-items: center;
+    width: 56px;
+    height: 56px;
+    border-radius: 50%;
+    background: var(--accent);
+    color: var(--on-accent);
+    box-shadow: var(--shadow);
+    outline-offset: 3px;
+  }
+  .launcher > svg {
+    width: 26px;
+    height: 26px;
+  }
   .launcher > .badge {
-    position: absolute; top: -3px; inset-inline-end: -3px; box-shadow: 0 0 0 2px var(--paper);
-    background: var(--ink); color: var(--paper);
+    position: absolute;
+    top: -3px;
+    inset-inline-end: -3px;
+    box-shadow: 0 0 0 2px var(--paper);
+    background: var(--ink);
+    color: var(--paper);
   }
   .window {
-    position: absolute; inset: auto; bottom: 68px; inset-inline-end: 0; display: flex; overflow: clip;
-    max-width: none; max-height: none; margin: 0; padding: 0; outline: none; color: inherit;
-    width: 380px; height: min(600px, 100dvh - 160px); border: 1px solid var(--line);
-    border-radius: calc(var(--radius) * 2); background: var(--paper); box-shadow: var(--shadow);
+    position: absolute;
+    inset: auto;
+    bottom: 68px;
+    inset-inline-end: 0;
+    display: flex;
+    overflow: clip;
+    max-width: none;
+    max-height: none;
+    margin: 0;
+    padding: 0;
+    outline: none;
+    color: inherit;
+    width: 380px;
+    height: min(600px, 100dvh - 160px);
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 2);
+    background: var(--paper);
+    box-shadow: var(--shadow);
     animation: rise 0.15s ease-out;
   }
-  @keyframes rise { from { opacity: 0; translate: 0 12px; } }
-  .window > .inbox { display: flex; flex: 1; flex-direction: column; min-width: 0; }
-  .inbox > h2 { padding: 0 16px; font-size: 1.13em; line-height: 52px; }
-  .inbox > chat-rooms { --behind: var(--paper); flex: 1; }
-  .window > chat-panel { position: absolute; inset: 0; }
-  .window:has(> chat-panel:not([hidden])) > .inbox { visibility: hidden; }
-  .window > .minimize { position: absolute; top: 10px; inset-inline-end: 10px; z-index: 5; display: none; }
-  .window:modal {
-    position: fixed; inset: var(--visible-top) 0 auto; width: auto; height: var(--visible-height);
-    border: 0; border-radius: 0; box-shadow: none; touch-action: pinch-zoom;
+  @keyframes rise {
+    from {
+      opacity: 0;
+      translate: 0 12px;
+    }
   }
-  .window::backdrop { background: var(--paper); }
-  .window:modal > .minimize { display: block; }
-  .window:modal :is(.pane > header, chat-panel > header) { padding-inline-end: 48px; }
-  @media (pointer: coarse) { .window > .minimize { top: 4px; inset-inline-end: 4px; } }
+  .window > .inbox {
+    display: flex;
+    flex: 1;
+    flex-direction: column;
+    min-width: 0;
+  }
+  .inbox > h2 {
+    padding: 0 16px;
+    font-size: 1.13em;
+    line-height: 52px;
+  }
+  .inbox > chat-rooms {
+    --behind: var(--paper);
+    flex: 1;
+  }
+  .window > chat-panel {
+    position: absolute;
+    inset: 0;
+  }
+  .window:has(> chat-panel:not([hidden])) > .inbox {
+    visibility: hidden;
+  }
+  .window > .minimize {
+    position: absolute;
+    top: 10px;
+    inset-inline-end: 10px;
+    z-index: 5;
+    display: none;
+  }
+  .window:modal {
+    position: fixed;
+    inset: var(--visible-top) 0 auto;
+    width: auto;
+    height: var(--visible-height);
+    border: 0;
+    border-radius: 0;
+    box-shadow: none;
+    touch-action: pinch-zoom;
+  }
+  .window::backdrop {
+    background: var(--paper);
+  }
+  .window:modal > .minimize {
+    display: block;
+  }
+  .window:modal :is(.pane > header, chat-panel > header) {
+    padding-inline-end: 48px;
+  }
+  @media (pointer: coarse) {
+    .window > .minimize {
+      top: 4px;
+      inset-inline-end: 4px;
+    }
+  }
 `;
 
 /**

@@ -17,9 +17,19 @@ import { theme } from "../core/theme.ts";
 import { ConversationElement } from "./conversationelement.ts";
 
 const styles = css`
-  :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
-  .frame { display: flex; overflow: clip; background: var(--paper); }
-  chat-conversation { flex: 1; }
+  :host {
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    height: 560px;
+  }
+  .frame {
+    display: flex;
+    overflow: clip;
+    background: var(--paper);
+  }
+  chat-conversation {
+    flex: 1;
+  }
 `;
 
 /** MissingRoomDetail is the detail of the event "chat-missing-room". */

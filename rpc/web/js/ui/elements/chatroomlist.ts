@@ -28,11 +28,28 @@ export class ChatRoomList extends PublicElement {
     theme,
     noticeStyles,
     css`
-      :host { display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); height: 560px; }
-      .frame { display: flex; overflow: clip; background: var(--side); }
-      .frame > chat-rooms { flex: 1; min-width: 0; padding-top: 10px; }
-      .frame > chat-panel { position: absolute; inset: 0; }
-      .frame:has(> chat-panel:not([hidden])) > chat-rooms { visibility: hidden; }
+      :host {
+        display: grid;
+        grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+        height: 560px;
+      }
+      .frame {
+        display: flex;
+        overflow: clip;
+        background: var(--side);
+      }
+      .frame > chat-rooms {
+        flex: 1;
+        min-width: 0;
+        padding-top: 10px;
+      }
+      .frame > chat-panel {
+        position: absolute;
+        inset: 0;
+      }
+      .frame:has(> chat-panel:not([hidden])) > chat-rooms {
+        visibility: hidden;
+      }
     `,
   ];
 

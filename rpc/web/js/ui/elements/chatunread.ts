@@ -21,8 +21,13 @@ export class ChatUnread extends PublicElement {
     theme,
     badgeStyles,
     css`
-      :host { display: inline-block; vertical-align: middle; }
-      :host(:state(zero)) { display: none; }
+      :host {
+        display: inline-block;
+        vertical-align: middle;
+      }
+      :host(:state(zero)) {
+        display: none;
+      }
     `,
   ];
 

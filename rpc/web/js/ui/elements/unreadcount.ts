@@ -7,8 +7,16 @@ import { session } from "../core/session.ts";
 
 export const badgeStyles = css`
   .badge {
-    display: block; min-width: 1.5em; padding: 0 0.42em; border-radius: 1em; background: var(--accent);
-    color: var(--on-accent); font-size: 0.8em; font-weight: 650; line-height: 1.5; text-align: center;
+    display: block;
+    min-width: 1.5em;
+    padding: 0 0.42em;
+    border-radius: 1em;
+    background: var(--accent);
+    color: var(--on-accent);
+    font-size: 0.8em;
+    font-weight: 650;
+    line-height: 1.5;
+    text-align: center;
   }
 `;
 

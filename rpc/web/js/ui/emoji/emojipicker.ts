@@ -46,44 +46,122 @@ class EmojiPicker extends ChatElement {
   declare resolve: (chosen?: string) => void;
 
   static styles = css`
-    chat-emoji-picker.popover { width: 336px; height: 392px; padding: 0; overflow: hidden; outline: none; }
-    chat-emoji-picker:popover-open { display: flex; flex-direction: column; }
-    chat-emoji-picker .top { display: flex; gap: 6px; padding: 10px 10px 4px; }
-    chat-emoji-picker .field { padding-block: 6px; }
-    chat-emoji-picker select.field { flex: none; width: auto; padding-inline: 9px; appearance: none; cursor: pointer; }
-    chat-emoji-picker .categories { display: flex; padding-inline: 8px; border-bottom: 1px solid var(--line); }
+    chat-emoji-picker.popover {
+      width: 336px;
+      height: 392px;
+      padding: 0;
+      overflow: hidden;
+      outline: none;
+    }
+    chat-emoji-picker:popover-open {
+      display: flex;
+      flex-direction: column;
+    }
+    chat-emoji-picker .top {
+      display: flex;
+      gap: 6px;
+      padding: 10px 10px 4px;
+    }
+    chat-emoji-picker .field {
+      padding-block: 6px;
+    }
+    chat-emoji-picker select.field {
+      flex: none;
+      width: auto;
+      padding-inline: 9px;
+      appearance: none;
+      cursor: pointer;
+    }
+    chat-emoji-picker .categories {
+      display: flex;
+      padding-inline: 8px;
+      border-bottom: 1px solid var(--line);
+    }
     chat-emoji-picker .categories button {
-      flex: 1; height: 34px; border-bottom: 2px solid transparent; outline-offset: -2px; text-align: center;
+      flex: 1;
+      height: 34px;
+      border-bottom: 2px solid transparent;
+      outline-offset: -2px;
+      text-align: center;
     }
-    chat-emoji-picker .categories [aria-pressed="true"] { border-color: var(--accent); }
-    chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span { filter: grayscale(1); opacity: 0.7; }
+    chat-emoji-picker .categories [aria-pressed="true"] {
+      border-color: var(--accent);
+    }
+    chat-emoji-picker .categories [aria-pressed="false"]:not(:hover) span {
+      filter: grayscale(1);
+      opacity: 0.7;
+    }
     chat-emoji-picker .choices {
-      flex: 1; min-height: 0; padding: 0 8px 8px; overflow-y: auto; overscroll-behavior: contain;
+      flex: 1;
+      min-height: 0;
+      padding: 0 8px 8px;
+      overflow-y: auto;
+      overscroll-behavior: contain;
     }
-    chat-emoji-picker [role="group"] { display: grid; grid-template-columns: repeat(${columns}, minmax(0, 1fr)); }
+    chat-emoji-picker [role="group"] {
+      display: grid;
+      grid-template-columns: repeat(${columns}, minmax(0, 1fr));
+    }
     chat-emoji-picker .caption {
-      grid-column: 1 / -1; padding: 8px 4px 2px; color: var(--soft); font-size: 0.82em; font-weight: 600;
+      grid-column: 1 / -1;
+      padding: 8px 4px 2px;
+      color: var(--soft);
+      font-size: 0.82em;
+      font-weight: 600;
     }
     chat-emoji-picker [role="option"] {
-      height: 38px; overflow: hidden; scroll-margin-block: 30px 8px; border-radius: var(--radius);
-      font-size: 24px; line-height: 38px; text-align: center; white-space: nowrap; cursor: pointer;
-      -webkit-user-select: none; user-select: none;
+      height: 38px;
+      overflow: hidden;
+      scroll-margin-block: 30px 8px;
+      border-radius: var(--radius);
+      font-size: 24px;
+      line-height: 38px;
+      text-align: center;
+      white-space: nowrap;
+      cursor: pointer;
+      -webkit-user-select: none;
+      user-select: none;
     }
     chat-emoji-picker [role="option"].typed {
-      grid-column: 1 / -1; margin-top: 4px; padding-inline: 8px; font-size: inherit;
-      text-align: start; text-overflow: ellipsis;
+      grid-column: 1 / -1;
+      margin-top: 4px;
+      padding-inline: 8px;
+      font-size: inherit;
+      text-align: start;
+      text-overflow: ellipsis;
     }
-    chat-emoji-picker [aria-selected="true"] { background: var(--tint); box-shadow: inset 0 0 0 1px var(--accent); }
+    chat-emoji-picker [aria-selected="true"] {
+      background: var(--tint);
+      box-shadow: inset 0 0 0 1px var(--accent);
+    }
     chat-emoji-picker .preview {
-      flex: none; height: 34px; padding-inline: 12px; border-top: 1px solid var(--line);
-      color: var(--soft); font-size: 0.87em; line-height: 33px;
+      flex: none;
+      height: 34px;
+      padding-inline: 12px;
+      border-top: 1px solid var(--line);
+      color: var(--soft);
+      font-size: 0.87em;
+      line-height: 33px;
     }
     @media (pointer: coarse) {
-      chat-emoji-picker.popover { width: 370px; }
-      chat-emoji-picker .categories { flex: none; overflow-x: auto; scrollbar-width: none; }
-      chat-emoji-picker [role="option"] { line-height: 44px; }
+      chat-emoji-picker.popover {
+        width: 370px;
+      }
+      chat-emoji-picker .categories {
+        flex: none;
+        overflow-x: auto;
+        scrollbar-width: none;
+      }
+      chat-emoji-picker [role="option"] {
+        line-height: 44px;
+      }
     }
-    @media (forced-colors) { chat-emoji-picker [aria-selected="true"] { outline: 2px solid; outline-offset: -2px; } }
+    @media (forced-colors) {
+      chat-emoji-picker [aria-selected="true"] {
+        outline: 2px solid;
+        outline-offset: -2px;
+      }
+    }
   `;
 
   #query = "";

@@ -69,56 +69,150 @@ class Attachments extends ChatElement {
   declare fitsBudget: boolean;
 
   static styles = css`
-    chat-attachments { display: grid; grid-template-columns: minmax(0, 1fr); justify-items: start; gap: 6px; }
-    chat-attachments:has(> *) { margin-block: 4px; }
-    chat-attachments > * { max-width: 100%; }
-    chat-attachments .photos { display: grid; grid-template-columns: repeat(6, 1fr); gap: 4px; width: ${maxWidth}px; }
-    chat-attachments .photos > * { grid-column: span var(--span); }
-    chat-attachments > .photo { width: var(--width); }
+    chat-attachments {
+      display: grid;
+      grid-template-columns: minmax(0, 1fr);
+      justify-items: start;
+      gap: 6px;
+    }
+    chat-attachments:has(> *) {
+      margin-block: 4px;
+    }
+    chat-attachments > * {
+      max-width: 100%;
+    }
+    chat-attachments .photos {
+      display: grid;
+      grid-template-columns: repeat(6, 1fr);
+      gap: 4px;
+      width: ${maxWidth}px;
+    }
+    chat-attachments .photos > * {
+      grid-column: span var(--span);
+    }
+    chat-attachments > .photo {
+      width: var(--width);
+    }
     chat-attachments .tile {
-      position: relative; display: block; min-width: 0; overflow: hidden; aspect-ratio: var(--shape);
-      border-radius: var(--radius); background: var(--side);
+      position: relative;
+      display: block;
+      min-width: 0;
+      overflow: hidden;
+      aspect-ratio: var(--shape);
+      border-radius: var(--radius);
+      background: var(--side);
     }
-    chat-attachments .tile > :not(.spoken) { position: absolute; inset: 0; width: 100%; height: 100%; }
+    chat-attachments .tile > :not(.spoken) {
+      position: absolute;
+      inset: 0;
+      width: 100%;
+      height: 100%;
+    }
     chat-attachments .tile::after {
-      content: ""; position: absolute; inset: 0; border: 1px solid color-mix(in srgb, var(--ink) 11%, transparent);
-      border-radius: inherit; pointer-events: none;
+      content: "";
+      position: absolute;
+      inset: 0;
+      border: 1px solid color-mix(in srgb, var(--ink) 11%, transparent);
+      border-radius: inherit;
+      pointer-events: none;
     }
-    chat-attachments .tile :is(img, canvas) { object-fit: scale-down; }
-    chat-attachments .photos :is(img, canvas) { object-fit: cover; }
-    chat-attachments button.photo { cursor: zoom-in; }
+    chat-attachments .tile :is(img, canvas) {
+      object-fit: scale-down;
+    }
+    chat-attachments .photos :is(img, canvas) {
+      object-fit: cover;
+    }
+    chat-attachments button.photo {
+      cursor: zoom-in;
+    }
     chat-attachments .cover {
-      display: flex; flex-direction: column; align-items: center; justify-content: center; gap: 4px;
-      color: var(--soft); font-size: 0.87em; text-align: center;
+      display: flex;
+      flex-direction: column;
+      align-items: center;
+      justify-content: center;
+      gap: 4px;
+      color: var(--soft);
+      font-size: 0.87em;
+      text-align: center;
     }
     chat-attachments .play {
-      padding: 12px; border-radius: 50%; background: var(--paper); color: var(--ink); box-shadow: var(--shadow);
+      padding: 12px;
+      border-radius: 50%;
+      background: var(--paper);
+      color: var(--ink);
+      box-shadow: var(--shadow);
     }
-    chat-attachments .play svg { fill: currentColor; }
+    chat-attachments .play svg {
+      fill: currentColor;
+    }
     chat-attachments .card {
-      width: 320px; border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper);
+      width: 320px;
+      border: 1px solid var(--line);
+      border-radius: var(--radius);
+      background: var(--paper);
     }
     chat-attachments .card .tile {
-      width: 100%; border-end-start-radius: 0; border-end-end-radius: 0; outline-offset: -2px;
+      width: 100%;
+      border-end-start-radius: 0;
+      border-end-end-radius: 0;
+      outline-offset: -2px;
     }
-    chat-attachments .card .tile::after { border-width: 0 0 1px; }
+    chat-attachments .card .tile::after {
+      border-width: 0 0 1px;
+    }
     chat-attachments .file {
-      display: flex; align-items: center; gap: 10px; padding: 8px; color: inherit; text-decoration: none;
+      display: flex;
+      align-items: center;
+      gap: 10px;
+      padding: 8px;
+      color: inherit;
+      text-decoration: none;
     }
-    @media (hover) { chat-attachments :is(a, button).file:hover { background: var(--side); } }
-    chat-attachments .file > svg { margin-inline: 6px; color: var(--soft); }
+    @media (hover) {
+      chat-attachments :is(a, button).file:hover {
+        background: var(--side);
+      }
+    }
+    chat-attachments .file > svg {
+      margin-inline: 6px;
+      color: var(--soft);
+    }
     ${linkPreviewStyles}
     chat-attachments .kind {
-      padding: 9px; border-radius: var(--radius); background: var(--tint); color: var(--accent);
+      padding: 9px;
+      border-radius: var(--radius);
+      background: var(--tint);
+      color: var(--accent);
     }
     chat-attachments .facts {
-      display: grid; flex: 1; grid-template-columns: minmax(0, 1fr); min-width: 0; line-height: 1.35;
+      display: grid;
+      flex: 1;
+      grid-template-columns: minmax(0, 1fr);
+      min-width: 0;
+      line-height: 1.35;
     }
-    chat-attachments .facts small { min-height: 1lh; font-size: 0.82em; }
-    chat-attachments .facts small:not(.error) { color: var(--soft); }
-    chat-attachments :is(audio, .listen) { display: block; width: calc(100% - 16px); height: 36px; margin: 0 8px 8px; }
-    chat-attachments .listen { border-radius: 18px; background: var(--tint); color: var(--accent); }
-    chat-attachments .listen svg { margin: auto; fill: currentColor; }
+    chat-attachments .facts small {
+      min-height: 1lh;
+      font-size: 0.82em;
+    }
+    chat-attachments .facts small:not(.error) {
+      color: var(--soft);
+    }
+    chat-attachments :is(audio, .listen) {
+      display: block;
+      width: calc(100% - 16px);
+      height: 36px;
+      margin: 0 8px 8px;
+    }
+    chat-attachments .listen {
+      border-radius: 18px;
+      background: var(--tint);
+      color: var(--accent);
+    }
+    chat-attachments .listen svg {
+      margin: auto;
+      fill: currentColor;
+    }
   `;
 
   #failed = new Set<string>(); // URIs

@@ -26,18 +26,49 @@ export function renderLinkPreview(a: Attachment, url: URL) {
 
 export const linkPreviewStyles = css`
   chat-attachments .link-preview {
-    display: grid; grid-template-columns: minmax(0, 1fr); gap: 2px; padding: 8px 12px; color: inherit;
-    line-height: 1.35; text-decoration: none; overflow-wrap: anywhere; outline-offset: -2px;
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 2px;
+    padding: 8px 12px;
+    color: inherit;
+    line-height: 1.35;
+    text-decoration: none;
+    overflow-wrap: anywhere;
+    outline-offset: -2px;
   }
-  @media (hover) { chat-attachments .link-preview:hover { background: var(--side); } }
+  @media (hover) {
+    chat-attachments .link-preview:hover {
+      background: var(--side);
+    }
+  }
   chat-attachments .link-preview > :is(b, span) {
-    display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden;
+    display: -webkit-box;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 2;
+    overflow: hidden;
   }
-  chat-attachments .link-preview > b { font-size: 0.93em; font-weight: 600; }
-  chat-attachments .link-preview > span { color: var(--soft); font-size: 0.87em; }
+  chat-attachments .link-preview > b {
+    font-size: 0.93em;
+    font-weight: 600;
+  }
+  chat-attachments .link-preview > span {
+    color: var(--soft);
+    font-size: 0.87em;
+  }
   chat-attachments .link-preview > small {
-    display: flex; align-items: center; gap: 5px; margin-top: 2px; color: var(--accent); font-size: 0.82em;
+    display: flex;
+    align-items: center;
+    gap: 5px;
+    margin-top: 2px;
+    color: var(--accent);
+    font-size: 0.82em;
   }
-  chat-attachments .link-preview bdi { line-break: anywhere; }
-  chat-attachments .link-preview svg { flex: none; width: 13px; height: 13px; }
+  chat-attachments .link-preview bdi {
+    line-break: anywhere;
+  }
+  chat-attachments .link-preview svg {
+    flex: none;
+    width: 13px;
+    height: 13px;
+  }
 `;

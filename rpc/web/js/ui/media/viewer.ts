@@ -27,35 +27,108 @@ class Viewer extends ChatElement {
 
   static styles = css`
     chat-viewer dialog[open] {
-      display: flex; flex-direction: column; width: 100%; max-width: none; height: 100%; max-height: none;
-      margin: 0; padding: 0; border: 0; color-scheme: dark; background: var(--paper); color: var(--ink);
+      display: flex;
+      flex-direction: column;
+      width: 100%;
+      max-width: none;
+      height: 100%;
+      max-height: none;
+      margin: 0;
+      padding: 0;
+      border: 0;
+      color-scheme: dark;
+      background: var(--paper);
+      color: var(--ink);
     }
-    chat-viewer .bar { display: flex; align-items: center; gap: 4px; padding: 8px; padding-inline-start: 16px; }
-    chat-viewer .about { display: grid; flex: 1; grid-template-columns: minmax(0, 1fr); min-width: 0; }
-    chat-viewer .about small { display: flex; gap: 12px; color: var(--soft); }
-    chat-viewer .icon { padding: 11px; }
-    chat-viewer .icon[aria-pressed="true"] { background: var(--hover); color: var(--ink); }
+    chat-viewer .bar {
+      display: flex;
+      align-items: center;
+      gap: 4px;
+      padding: 8px;
+      padding-inline-start: 16px;
+    }
+    chat-viewer .about {
+      display: grid;
+      flex: 1;
+      grid-template-columns: minmax(0, 1fr);
+      min-width: 0;
+    }
+    chat-viewer .about small {
+      display: flex;
+      gap: 12px;
+      color: var(--soft);
+    }
+    chat-viewer .icon {
+      padding: 11px;
+    }
+    chat-viewer .icon[aria-pressed="true"] {
+      background: var(--hover);
+      color: var(--ink);
+    }
     chat-viewer .stage {
-      position: relative; display: flex; flex: 1; min-height: 0; overflow: auto; overscroll-behavior: contain;
-      outline: none; -webkit-user-select: none; user-select: none;
+      position: relative;
+      display: flex;
+      flex: 1;
+      min-height: 0;
+      overflow: auto;
+      overscroll-behavior: contain;
+      outline: none;
+      -webkit-user-select: none;
+      user-select: none;
     }
-    chat-viewer .zoomed:focus-visible { outline: 2px solid var(--accent); outline-offset: -2px; }
+    chat-viewer .zoomed:focus-visible {
+      outline: 2px solid var(--accent);
+      outline-offset: -2px;
+    }
     chat-viewer img {
-      position: relative; flex: none; max-width: 100%; max-height: 100%; margin: auto; cursor: zoom-in;
+      position: relative;
+      flex: none;
+      max-width: 100%;
+      max-height: 100%;
+      margin: auto;
+      cursor: zoom-in;
     }
-    chat-viewer .zoomed img { max-width: none; max-height: none; cursor: zoom-out; }
-    chat-viewer .preview { position: absolute; width: 100%; height: 100%; object-fit: contain; }
+    chat-viewer .zoomed img {
+      max-width: none;
+      max-height: none;
+      cursor: zoom-out;
+    }
+    chat-viewer .preview {
+      position: absolute;
+      width: 100%;
+      height: 100%;
+      object-fit: contain;
+    }
     chat-viewer .turn > .icon {
-      position: absolute; top: 50%; inset-inline-start: 12px; border: 1px solid var(--line); border-radius: 50%;
-      background: var(--raised); color: var(--ink);
+      position: absolute;
+      top: 50%;
+      inset-inline-start: 12px;
+      border: 1px solid var(--line);
+      border-radius: 50%;
+      background: var(--raised);
+      color: var(--ink);
     }
-    chat-viewer .turn > .icon + .icon { inset-inline: auto 12px; }
+    chat-viewer .turn > .icon + .icon {
+      inset-inline: auto 12px;
+    }
     chat-viewer .notice {
-      position: absolute; inset: auto 12px 16px; display: flex; align-items: center; gap: 12px; width: fit-content;
-      margin: auto; padding: 8px 14px; border-radius: var(--radius); background: var(--raised);
+      position: absolute;
+      inset: auto 12px 16px;
+      display: flex;
+      align-items: center;
+      gap: 12px;
+      width: fit-content;
+      margin: auto;
+      padding: 8px 14px;
+      border-radius: var(--radius);
+      background: var(--raised);
     }
-    chat-viewer .notice:empty { padding: 0; }
-    chat-viewer .notice .button { flex: none; }
+    chat-viewer .notice:empty {
+      padding: 0;
+    }
+    chat-viewer .notice .button {
+      flex: none;
+    }
   `;
 
   #touch?: Touch;

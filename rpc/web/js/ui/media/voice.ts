@@ -49,29 +49,72 @@ class VoicePlayer extends ChatElement {
   declare private hasStarted?: boolean;
 
   static styles = css`
-    chat-voice { display: flex; align-items: center; gap: 10px; min-height: 54px; padding: 5px 12px 5px 8px; }
-    chat-voice .icon, chat-voice .icon:enabled:hover {
-      padding: 9px; border-radius: 50%; background: var(--accent); color: var(--on-accent);
+    chat-voice {
+      display: flex;
+      align-items: center;
+      gap: 10px;
+      min-height: 54px;
+      padding: 5px 12px 5px 8px;
     }
-    chat-voice .icon svg { fill: currentColor; }
-    chat-voice[inert] :is(.icon, input) { opacity: 0.45; }
+    chat-voice .icon,
+    chat-voice .icon:enabled:hover {
+      padding: 9px;
+      border-radius: 50%;
+      background: var(--accent);
+      color: var(--on-accent);
+    }
+    chat-voice .icon svg {
+      fill: currentColor;
+    }
+    chat-voice[inert] :is(.icon, input) {
+      opacity: 0.45;
+    }
     chat-voice input {
       --track: linear-gradient(to right, var(--accent) var(--played), color-mix(in srgb, var(--ink) 22%, #0000) 0);
-      flex: 1; width: 0; height: 44px; margin: 0; appearance: none; cursor: pointer; touch-action: pan-y;
+      flex: 1;
+      width: 0;
+      height: 44px;
+      margin: 0;
+      appearance: none;
+      cursor: pointer;
+      touch-action: pan-y;
       background: var(--track) center / 100% 4px no-repeat;
     }
     chat-voice input::-webkit-slider-thumb {
-      width: 14px; height: 14px; border-radius: 50%; appearance: none; background: var(--accent);
+      width: 14px;
+      height: 14px;
+      border-radius: 50%;
+      appearance: none;
+      background: var(--accent);
     }
     chat-voice input::-moz-range-thumb {
-      width: 14px; height: 14px; border: 0; border-radius: 50%; background: var(--accent);
+      width: 14px;
+      height: 14px;
+      border: 0;
+      border-radius: 50%;
+      background: var(--accent);
     }
-    chat-voice span { color: var(--soft); font-size: 0.87em; font-variant-numeric: tabular-nums; }
+    chat-voice span {
+      color: var(--soft);
+      font-size: 0.87em;
+      font-variant-numeric: tabular-nums;
+    }
     .bubbles .row .card:has(> chat-voice) {
-      border-color: transparent; border-radius: calc(var(--radius) * 1.8); background: var(--bubble);
+      border-color: transparent;
+      border-radius: calc(var(--radius) * 1.8);
+      background: var(--bubble);
     }
-    @media (pointer: coarse) { chat-voice .icon, chat-voice .icon:enabled:hover { padding: 12px; } }
-    @media (forced-colors: active) { chat-voice input { appearance: auto; } }
+    @media (pointer: coarse) {
+      chat-voice .icon,
+      chat-voice .icon:enabled:hover {
+        padding: 12px;
+      }
+    }
+    @media (forced-colors: active) {
+      chat-voice input {
+        appearance: auto;
+      }
+    }
   `;
 
   #redraw = () => this.requestUpdate();

@@ -20,29 +20,69 @@ import { session } from "../core/session.ts";
 
 export const actionStyles = css`
   .message > .actions {
-    position: absolute; top: -20px; inset-inline-end: var(--gutter); z-index: 1; display: flex; padding: 1px;
-    border: 1px solid var(--line); border-radius: calc(var(--radius) + 2px);
-    background: var(--raised); box-shadow: 0 1px 4px #0001;
+    position: absolute;
+    top: -20px;
+    inset-inline-end: var(--gutter);
+    z-index: 1;
+    display: flex;
+    padding: 1px;
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) + 2px);
+    background: var(--raised);
+    box-shadow: 0 1px 4px #0001;
   }
-  .message > .actions svg { width: 18px; height: 18px; }
+  .message > .actions svg {
+    width: 18px;
+    height: 18px;
+  }
   /* A row keeps the focus after a click, while the pointer moves on. */
-  :is(.row:not(:hover) .actions, .actions.lone):not(:focus-within) { opacity: 0; pointer-events: none; }
+  :is(.row:not(:hover) .actions, .actions.lone):not(:focus-within) {
+    opacity: 0;
+    pointer-events: none;
+  }
 
   @media (pointer: coarse) {
     /* A long press opens the menu, which can copy the text. */
-    .row:not(.root, .pending) { -webkit-touch-callout: none; -webkit-user-select: none; user-select: none; }
+    .row:not(.root, .pending) {
+      -webkit-touch-callout: none;
+      -webkit-user-select: none;
+      user-select: none;
+    }
 
     /* A reaction looks smaller than the area that a finger can hit. */
-    .row .message > .reactions { gap: 0 4px; margin-block: -3px -5px; }
-    .row .message > .reactions button { position: relative; isolation: isolate; border-width: 0; background: none; }
-    .row .message > .reactions button::before {
-      content: ""; position: absolute; inset: 7px 0; z-index: -1; border: 1px solid var(--line); border-radius: 15px;
+    .row .message > .reactions {
+      gap: 0 4px;
+      margin-block: -3px -5px;
     }
-    .row .message > .reactions [aria-pressed="true"]::before { border-color: var(--accent); background: var(--tint); }
+    .row .message > .reactions button {
+      position: relative;
+      isolation: isolate;
+      border-width: 0;
+      background: none;
+    }
+    .row .message > .reactions button::before {
+      content: "";
+      position: absolute;
+      inset: 7px 0;
+      z-index: -1;
+      border: 1px solid var(--line);
+      border-radius: 15px;
+    }
+    .row .message > .reactions [aria-pressed="true"]::before {
+      border-color: var(--accent);
+      background: var(--tint);
+    }
 
     /* A quote fills the height that a finger needs with two lines. */
-    .row .message > .quote { display: grid; align-content: center; gap: 0; line-height: 1.35; }
-    .row .message > .quote b { max-width: none; }
+    .row .message > .quote {
+      display: grid;
+      align-content: center;
+      gap: 0;
+      line-height: 1.35;
+    }
+    .row .message > .quote b {
+      max-width: none;
+    }
   }
 `;
 

@@ -9,24 +9,59 @@ import { session } from "../core/session.ts";
 
 export const answerStyles = css`
   .message > .progress {
-    display: flex; align-items: center; gap: 8px; min-height: 30px; color: var(--soft); font-size: 0.87em;
+    display: flex;
+    align-items: center;
+    gap: 8px;
+    min-height: 30px;
+    color: var(--soft);
+    font-size: 0.87em;
   }
   .message > .progress .pulse {
-    width: 8px; height: 8px; border-radius: 50%; background: var(--accent);
+    width: 8px;
+    height: 8px;
+    border-radius: 50%;
+    background: var(--accent);
     animation: pulse 0.8s ease-in-out infinite alternate;
   }
-  @keyframes pulse { to { opacity: 0.25; } }
+  @keyframes pulse {
+    to {
+      opacity: 0.25;
+    }
+  }
   .message > .progress .button {
-    display: flex; align-items: center; gap: 3px; margin-inline-start: 4px; padding: 2px 10px;
-    padding-inline-start: 6px; color: var(--ink);
+    display: flex;
+    align-items: center;
+    gap: 3px;
+    margin-inline-start: 4px;
+    padding: 2px 10px;
+    padding-inline-start: 6px;
+    color: var(--ink);
   }
-  .message > .progress svg { width: 16px; height: 16px; fill: currentColor; }
-  .message > .choices { display: flex; flex-wrap: wrap; gap: 6px; margin: 6px 0 4px; }
+  .message > .progress svg {
+    width: 16px;
+    height: 16px;
+    fill: currentColor;
+  }
+  .message > .choices {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 6px;
+    margin: 6px 0 4px;
+  }
   .message > .choices .button {
-    max-width: 100%; padding: 5px 13px; overflow: clip; overflow-wrap: anywhere;
-    border-color: var(--accent); color: var(--accent); font-size: 0.93em;
+    max-width: 100%;
+    padding: 5px 13px;
+    overflow: clip;
+    overflow-wrap: anywhere;
+    border-color: var(--accent);
+    color: var(--accent);
+    font-size: 0.93em;
   }
-  @media (hover) { .message > .choices .button:hover { background: var(--tint); } }
+  @media (hover) {
+    .message > .choices .button:hover {
+      background: var(--tint);
+    }
+  }
 `;
 
 /** isOpen reports whether a message is still being written. */

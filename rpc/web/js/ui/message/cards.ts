@@ -138,18 +138,46 @@ class Content extends ChatElement {
   static styles = [
     textStyles,
     css`
-      chat-content { display: block; position: relative; min-width: 0; }
-      chat-content > .card { margin: -3px; padding: 3px; contain: paint; overflow-x: auto; overflow-wrap: anywhere; }
-      chat-content > .text { contain: paint; }
-      chat-content > .text.folded { max-height: 32em; }
-      chat-content > .text.folded.long { mask: linear-gradient(to top, transparent 2em, #000 6em); }
-      chat-content > .fold {
-        display: flex; align-items: center; gap: 2px; padding-block: 3px;
-        color: var(--accent); font-size: 0.9em; font-weight: 550;
+      chat-content {
+        display: block;
+        position: relative;
+        min-width: 0;
       }
-      chat-content > .fold:hover { text-decoration: underline; }
-      chat-content > .fold[aria-expanded="false"] { position: absolute; bottom: 0; }
-      chat-content > .fold[aria-expanded="true"] svg { scale: 1 -1; }
+      chat-content > .card {
+        margin: -3px;
+        padding: 3px;
+        contain: paint;
+        overflow-x: auto;
+        overflow-wrap: anywhere;
+      }
+      chat-content > .text {
+        contain: paint;
+      }
+      chat-content > .text.folded {
+        max-height: 32em;
+      }
+      chat-content > .text.folded.long {
+        mask: linear-gradient(to top, transparent 2em, #000 6em);
+      }
+      chat-content > .fold {
+        display: flex;
+        align-items: center;
+        gap: 2px;
+        padding-block: 3px;
+        color: var(--accent);
+        font-size: 0.9em;
+        font-weight: 550;
+      }
+      chat-content > .fold:hover {
+        text-decoration: underline;
+      }
+      chat-content > .fold[aria-expanded="false"] {
+        position: absolute;
+        bottom: 0;
+      }
+      chat-content > .fold[aria-expanded="true"] svg {
+        scale: 1 -1;
+      }
     `,
   ];
 

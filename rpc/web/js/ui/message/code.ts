@@ -21,24 +21,62 @@ class Code extends ChatElement {
 
   static styles = css`
     chat-code {
-      position: relative; display: block; max-width: 60em; color: var(--ink);
-      border: 1px solid var(--line); border-radius: var(--radius); background: var(--side);
+      position: relative;
+      display: block;
+      max-width: 60em;
+      color: var(--ink);
+      border: 1px solid var(--line);
+      border-radius: var(--radius);
+      background: var(--side);
     }
-    chat-code .label { padding: 0.7em 44px 0 12px; color: var(--soft); font-size: 0.77em; line-height: 1.2; }
+    chat-code .label {
+      padding: 0.7em 44px 0 12px;
+      color: var(--soft);
+      font-size: 0.77em;
+      line-height: 1.2;
+    }
     chat-code pre {
-      margin: 0; padding: 9px 44px 9px 12px; overflow-x: auto; outline-offset: -2px;
-      font: 0.87em / 1.5 var(--mono); tab-size: 4;
+      margin: 0;
+      padding: 9px 44px 9px 12px;
+      overflow-x: auto;
+      outline-offset: -2px;
+      font: 0.87em / 1.5 var(--mono);
+      tab-size: 4;
     }
-    chat-code .label + pre { padding-top: 5px; }
-    chat-code code { font: inherit; }
-    chat-code .icon { position: absolute; top: 4px; inset-inline-end: 4px; background: var(--side); }
-    chat-code .icon svg { width: 16px; height: 16px; }
-    chat-code .comment { color: var(--soft); }
-    chat-code .keyword { color: var(--chat-code-keyword, light-dark(#a1266f, #f594c9)); }
-    chat-code .string { color: var(--chat-code-string, light-dark(#17692f, #8fd69c)); }
-    chat-code .number { color: var(--chat-code-number, light-dark(#944700, #f3b577)); }
-    chat-code .name { color: var(--chat-code-name, light-dark(#1c56b8, #8fbcff)); }
-    chat-code .deletion { color: var(--bad); }
+    chat-code .label + pre {
+      padding-top: 5px;
+    }
+    chat-code code {
+      font: inherit;
+    }
+    chat-code .icon {
+      position: absolute;
+      top: 4px;
+      inset-inline-end: 4px;
+      background: var(--side);
+    }
+    chat-code .icon svg {
+      width: 16px;
+      height: 16px;
+    }
+    chat-code .comment {
+      color: var(--soft);
+    }
+    chat-code .keyword {
+      color: var(--chat-code-keyword, light-dark(#a1266f, #f594c9));
+    }
+    chat-code .string {
+      color: var(--chat-code-string, light-dark(#17692f, #8fd69c));
+    }
+    chat-code .number {
+      color: var(--chat-code-number, light-dark(#944700, #f3b577));
+    }
+    chat-code .name {
+      color: var(--chat-code-name, light-dark(#1c56b8, #8fbcff));
+    }
+    chat-code .deletion {
+      color: var(--bad);
+    }
   `;
 
   declare code: string;

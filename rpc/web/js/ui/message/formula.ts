@@ -10,8 +10,19 @@ class Formula extends ChatElement {
   static properties = { tex: { attribute: false }, typed: { attribute: false }, math: { state: true } };
 
   static styles = css`
-    chat-formula { display: inline-block; max-width: 100%; max-height: 30em; overflow: clip; vertical-align: middle; }
-    chat-formula[block] { display: block; padding-block: 0.3em; overflow: auto hidden; outline-offset: -2px; }
+    chat-formula {
+      display: inline-block;
+      max-width: 100%;
+      max-height: 30em;
+      overflow: clip;
+      vertical-align: middle;
+    }
+    chat-formula[block] {
+      display: block;
+      padding-block: 0.3em;
+      overflow: auto hidden;
+      outline-offset: -2px;
+    }
   `;
 
   declare tex: string;

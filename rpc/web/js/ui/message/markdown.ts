@@ -190,64 +190,179 @@ function toPlain(part: Part): string {
 
 /** textStyles has the styles for the result of {@link renderText}. */
 export const textStyles = css`
-  .markdown { width: fit-content; max-width: 100%; overflow-wrap: anywhere; }
-  .markdown:has(chat-code) { width: auto; }
-  .markdown.large { font-size: 2.2em; line-height: 1.25; }
-  .markdown p { white-space: pre-wrap; unicode-bidi: plaintext; tab-size: 4; }
-  .markdown > * + *, .markdown blockquote > * + *, .markdown li > :not(.task) + :not(ul, ol) { margin-top: 0.45em; }
-  .markdown strong, .markdown th { font-weight: 650; }
-  .markdown .heading[data-level="1"] { font-size: 1.2em; }
-  .markdown .heading[data-level="2"] { font-size: 1.1em; }
-  .markdown * + .heading { margin-top: 0.7em; }
-  .markdown hr { min-width: 8em; margin-block: 0.7em; border: 0; border-top: 1px solid var(--line); }
+  .markdown {
+    width: fit-content;
+    max-width: 100%;
+    overflow-wrap: anywhere;
+  }
+  .markdown:has(chat-code) {
+    width: auto;
+  }
+  .markdown.large {
+    font-size: 2.2em;
+    line-height: 1.25;
+  }
+  .markdown p {
+    white-space: pre-wrap;
+    unicode-bidi: plaintext;
+    tab-size: 4;
+  }
+  .markdown > * + *,
+  .markdown blockquote > * + *,
+  .markdown li > :not(.task) + :not(ul, ol) {
+    margin-top: 0.45em;
+  }
+  .markdown strong,
+  .markdown th {
+    font-weight: 650;
+  }
+  .markdown .heading[data-level="1"] {
+    font-size: 1.2em;
+  }
+  .markdown .heading[data-level="2"] {
+    font-size: 1.1em;
+  }
+  .markdown * + .heading {
+    margin-top: 0.7em;
+  }
+  .markdown hr {
+    min-width: 8em;
+    margin-block: 0.7em;
+    border: 0;
+    border-top: 1px solid var(--line);
+  }
   .markdown blockquote {
-    margin-inline: 0; margin-bottom: 0; padding-inline-start: 0.75em; color: var(--soft);
+    margin-inline: 0;
+    margin-bottom: 0;
+    padding-inline-start: 0.75em;
+    color: var(--soft);
     border-inline-start: 3px solid color-mix(in srgb, var(--ink) 22%, var(--paper));
   }
-  .markdown blockquote:first-child { margin-top: 0; }
-
-  .markdown ul { list-style: disc; padding-inline-start: 1.5em; }
-  .markdown ul ul { list-style: circle; }
-  .markdown ol { list-style: decimal; padding-inline-start: 1.9em; }
-  .markdown ol[data-long] { padding-inline-start: 2.6em; }
-  .markdown ol[data-marker=")"] > li::marker { content: counter(list-item) ") "; }
-  /* Plus and minus may stand for arguments, or for the lines of a change. */
-  .markdown ul[data-marker="+"] { list-style: "+  "; }
-  .markdown [data-marker="+"] + [data-marker="-"],
-  .markdown [data-marker="-"]:has(+ [data-marker="+"]) { list-style: "−  "; }
-  .markdown li { position: relative; margin-top: 0.1em; }
-  .markdown li::marker { color: var(--soft); }
-  .markdown ul > li:has(> .task) { list-style: none; }
-  .markdown .task {
-    position: absolute; inset-inline-start: -1.45em; top: 0.22em; width: 1em; height: 1em;
-    border: 1.5px solid var(--soft); border-radius: 4px;
+  .markdown blockquote:first-child {
+    margin-top: 0;
   }
-  .markdown ol > li:has(> .task) { padding-inline-start: 1.45em; }
-  .markdown ol > li > .task { inset-inline-start: 0; }
-  .markdown .task[data-done] { border: 0; background: var(--accent); color: var(--on-accent); }
-  .markdown .task svg { width: 100%; height: 100%; stroke-width: 2.4; }
+
+  .markdown ul {
+    list-style: disc;
+    padding-inline-start: 1.5em;
+  }
+  .markdown ul ul {
+    list-style: circle;
+  }
+  .markdown ol {
+    list-style: decimal;
+    padding-inline-start: 1.9em;
+  }
+  .markdown ol[data-long] {
+    padding-inline-start: 2.6em;
+  }
+  .markdown ol[data-marker=")"] > li::marker {
+    content: counter(list-item) ") ";
+  }
+  /* Plus and minus may stand for arguments, or for the lines of a change. */
+  .markdown ul[data-marker="+"] {
+    list-style: "+  ";
+  }
+  .markdown [data-marker="+"] + [data-marker="-"],
+  .markdown [data-marker="-"]:has(+ [data-marker="+"]) {
+    list-style: "−  ";
+  }
+  .markdown li {
+    position: relative;
+    margin-top: 0.1em;
+  }
+  .markdown li::marker {
+    color: var(--soft);
+  }
+  .markdown ul > li:has(> .task) {
+    list-style: none;
+  }
+  .markdown .task {
+    position: absolute;
+    inset-inline-start: -1.45em;
+    top: 0.22em;
+    width: 1em;
+    height: 1em;
+    border: 1.5px solid var(--soft);
+    border-radius: 4px;
+  }
+  .markdown ol > li:has(> .task) {
+    padding-inline-start: 1.45em;
+  }
+  .markdown ol > li > .task {
+    inset-inline-start: 0;
+  }
+  .markdown .task[data-done] {
+    border: 0;
+    background: var(--accent);
+    color: var(--on-accent);
+  }
+  .markdown .task svg {
+    width: 100%;
+    height: 100%;
+    stroke-width: 2.4;
+  }
 
   .markdown .table {
-    width: fit-content; max-width: 100%; overflow-x: auto; outline-offset: -2px;
-    border: 1px solid var(--line); border-radius: var(--radius);
+    width: fit-content;
+    max-width: 100%;
+    overflow-x: auto;
+    outline-offset: -2px;
+    border: 1px solid var(--line);
+    border-radius: var(--radius);
   }
-  .markdown table { border-collapse: collapse; font-size: 0.93em; overflow-wrap: normal; }
-  .markdown :is(th, td) { padding: 0.35em 0.8em; text-align: start; vertical-align: top; white-space: pre-line; }
-  .markdown tr:first-child { background: var(--side); }
-  .markdown tr + tr { border-top: 1px solid var(--line); }
-  .markdown [data-align="center"]:is(th, td) { text-align: center; }
-  .markdown [data-align="right"]:is(th, td) { text-align: end; font-variant-numeric: tabular-nums; }
+  .markdown table {
+    border-collapse: collapse;
+    font-size: 0.93em;
+    overflow-wrap: normal;
+  }
+  .markdown :is(th, td) {
+    padding: 0.35em 0.8em;
+    text-align: start;
+    vertical-align: top;
+    white-space: pre-line;
+  }
+  .markdown tr:first-child {
+    background: var(--side);
+  }
+  .markdown tr + tr {
+    border-top: 1px solid var(--line);
+  }
+  .markdown [data-align="center"]:is(th, td) {
+    text-align: center;
+  }
+  .markdown [data-align="right"]:is(th, td) {
+    text-align: end;
+    font-variant-numeric: tabular-nums;
+  }
 
   .markdown code[part] {
-    padding: 0.1em 0.35em; border-radius: 5px; background: color-mix(in srgb, var(--ink) 8%, transparent);
-    color: var(--ink); font: 0.87em var(--mono); box-decoration-break: clone;
+    padding: 0.1em 0.35em;
+    border-radius: 5px;
+    background: color-mix(in srgb, var(--ink) 8%, transparent);
+    color: var(--ink);
+    font: 0.87em var(--mono);
+    box-decoration-break: clone;
   }
-  .markdown a code[part] { color: inherit; }
-  .markdown a { outline-offset: -1px; }
-  .markdown .target { font-weight: 650; }
+  .markdown a code[part] {
+    color: inherit;
+  }
+  .markdown a {
+    outline-offset: -1px;
+  }
+  .markdown .target {
+    font-weight: 650;
+  }
   .markdown .mention {
-    padding: 0.05em 0.25em; border-radius: 5px; background: var(--tint); font-weight: 550;
-    color: color-mix(in srgb, var(--accent) 80%, var(--ink)); box-decoration-break: clone;
+    padding: 0.05em 0.25em;
+    border-radius: 5px;
+    background: var(--tint);
+    font-weight: 550;
+    color: color-mix(in srgb, var(--accent) 80%, var(--ink));
+    box-decoration-break: clone;
   }
-  .markdown .mention.own { background: var(--accent); color: var(--on-accent); }
+  .markdown .mention.own {
+    background: var(--accent);
+    color: var(--on-accent);
+  }
 `;

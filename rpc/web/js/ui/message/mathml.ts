@@ -64,14 +64,36 @@ export function toMathML(tex: string, displayMode: boolean): Element | undefined
 
 /** styles has the rules of Temml-Local.css that common formulas need. */
 export const styles = css`
-  chat-formula math { font-family: "Cambria Math", "STIX Two Math", "Noto Sans Math", math; font-size: 1.1em; }
-  chat-formula math * { border-color: currentColor; }
-  chat-formula .tml-left { text-align: left; text-align: -webkit-left; }
-  chat-formula .tml-right { text-align: right; text-align: -webkit-right; }
+  chat-formula math {
+    font-family: "Cambria Math", "STIX Two Math", "Noto Sans Math", math;
+    font-size: 1.1em;
+  }
+  chat-formula math * {
+    border-color: currentColor;
+  }
+  chat-formula .tml-left {
+    text-align: left;
+    text-align: -webkit-left;
+  }
+  chat-formula .tml-right {
+    text-align: right;
+    text-align: -webkit-right;
+  }
   @supports (not (-webkit-backdrop-filter: none)) and (not (-moz-appearance: none)) {
-    chat-formula .tml-overline { padding-top: 0.1em; border-top: 0.065em solid; }
-    chat-formula .tml-underline { padding-bottom: 0.1em; border-bottom: 0.065em solid; }
-    chat-formula .tml-fbox { padding: 3pt; border: 1px solid; }
-    chat-formula menclose:has(> .tml-cancel) { text-decoration: line-through; }
+    chat-formula .tml-overline {
+      padding-top: 0.1em;
+      border-top: 0.065em solid;
+    }
+    chat-formula .tml-underline {
+      padding-bottom: 0.1em;
+      border-bottom: 0.065em solid;
+    }
+    chat-formula .tml-fbox {
+      padding: 3pt;
+      border: 1px solid;
+    }
+    chat-formula menclose:has(> .tml-cancel) {
+      text-decoration: line-through;
+    }
   }
 `;

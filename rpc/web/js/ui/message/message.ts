@@ -17,80 +17,275 @@ import type { Row } from "./rows.ts";
 import { session } from "../core/session.ts";
 
 export const messageStyles = css`
-  .row { display: flow-root; outline: none; }
+  .row {
+    display: flow-root;
+    outline: none;
+  }
   /* When the oldest row is dropped, the others move without a new paint. */
-  .row:not(.active) { contain: content; }
+  .row:not(.active) {
+    contain: content;
+  }
   .divider {
-    display: flex; align-items: center; gap: 12px; padding: 14px var(--gutter) 2px;
-    color: var(--soft); font-size: 0.8em; font-weight: 600;
+    display: flex;
+    align-items: center;
+    gap: 12px;
+    padding: 14px var(--gutter) 2px;
+    color: var(--soft);
+    font-size: 0.8em;
+    font-weight: 600;
   }
-  .divider::before, .divider::after { content: ""; flex: 1; border-top: 1px solid var(--line); }
-  .divider.unread { --line: var(--accent); color: var(--accent); }
+  .divider::before,
+  .divider::after {
+    content: "";
+    flex: 1;
+    border-top: 1px solid var(--line);
+  }
+  .divider.unread {
+    --line: var(--accent);
+    color: var(--accent);
+  }
 
-  .message { position: relative; padding: 2px var(--gutter); padding-inline-start: calc(var(--gutter) + 48px); }
-  .starts > .message { margin-top: 8px; padding-top: 4px; }
-  .row:focus-visible > .message { background: var(--side); }
-  @media (hover) { .message:hover { background: var(--side); } }
-  .row:focus-visible > .message { outline: 2px solid var(--accent); outline-offset: -2px; }
-  .row.mentioned > .message { background: color-mix(in srgb, var(--accent) 6%, var(--paper)); }
-  .row.mentioned > .message::before {
-    content: ""; position: absolute; inset-block: 0; inset-inline-start: 0; width: 3px; background: var(--accent);
+  .message {
+    position: relative;
+    padding: 2px var(--gutter);
+    padding-inline-start: calc(var(--gutter) + 48px);
   }
-  .row.root { padding-bottom: 10px; border-bottom: 1px solid var(--line); }
-  .row.found > .message { animation: found 2.5s ease-in; }
-  @keyframes found { from, 50% { background: var(--tint); } }
-  .message > .avatar { --size: 36px; position: absolute; top: 7px; inset-inline-start: var(--gutter); }
-  .message > .avatar.sign { background: var(--hover); }
-  .message > .head { position: relative; display: flex; align-items: baseline; gap: 8px; font-weight: 650; overflow: clip; }
-  .message time { flex: none; color: var(--soft); font-size: 0.8em; font-weight: 400; white-space: nowrap; }
+  .starts > .message {
+    margin-top: 8px;
+    padding-top: 4px;
+  }
+  .row:focus-visible > .message {
+    background: var(--side);
+  }
+  @media (hover) {
+    .message:hover {
+      background: var(--side);
+    }
+  }
+  .row:focus-visible > .message {
+    outline: 2px solid var(--accent);
+    outline-offset: -2px;
+  }
+  .row.mentioned > .message {
+    background: color-mix(in srgb, var(--accent) 6%, var(--paper));
+  }
+  .row.mentioned > .message::before {
+    content: "";
+    position: absolute;
+    inset-block: 0;
+    inset-inline-start: 0;
+    width: 3px;
+    background: var(--accent);
+  }
+  .row.root {
+    padding-bottom: 10px;
+    border-bottom: 1px solid var(--line);
+  }
+  .row.found > .message {
+    animation: found 2.5s ease-in;
+  }
+  @keyframes found {
+    from,
+    50% {
+      background: var(--tint);
+    }
+  }
+  .message > .avatar {
+    --size: 36px;
+    position: absolute;
+    top: 7px;
+    inset-inline-start: var(--gutter);
+  }
+  .message > .avatar.sign {
+    background: var(--hover);
+  }
+  .message > .head {
+    position: relative;
+    display: flex;
+    align-items: baseline;
+    gap: 8px;
+    font-weight: 650;
+    overflow: clip;
+  }
+  .message time {
+    flex: none;
+    color: var(--soft);
+    font-size: 0.8em;
+    font-weight: 400;
+    white-space: nowrap;
+  }
   .message > time {
-    position: absolute; inset-inline-start: 0; width: calc(var(--gutter) + 44px);
-    font-size: 0.68em; line-height: 2.2; text-align: center;
+    position: absolute;
+    inset-inline-start: 0;
+    width: calc(var(--gutter) + 44px);
+    font-size: 0.68em;
+    line-height: 2.2;
+    text-align: center;
   }
 
   /* Nothing that a user sends is drawn outside of its message. */
-  .message > .body { margin: 0 -4px; padding: 0 4px; contain: paint; overflow-wrap: anywhere; }
-  .row:is(.late, .failed, .deleted) .body { color: var(--soft); }
-  .row.deleted .body { font-style: italic; }
+  .message > .body {
+    margin: 0 -4px;
+    padding: 0 4px;
+    contain: paint;
+    overflow-wrap: anywhere;
+  }
+  .row:is(.late, .failed, .deleted) .body {
+    color: var(--soft);
+  }
+  .row.deleted .body {
+    font-style: italic;
+  }
   .message > .quote {
-    display: flex; gap: 6px; width: 100%; margin: 2px 0; padding: 2px 0; padding-inline-start: 10px;
-    border-inline-start: 3px solid var(--line); color: var(--soft); font-size: 0.9em;
+    display: flex;
+    gap: 6px;
+    width: 100%;
+    margin: 2px 0;
+    padding: 2px 0;
+    padding-inline-start: 10px;
+    border-inline-start: 3px solid var(--line);
+    color: var(--soft);
+    font-size: 0.9em;
   }
-  @media (hover) { .message > .quote:hover { border-color: var(--accent); color: var(--ink); } }
-  .message > .quote b { flex: none; max-width: 60%; font-weight: 600; }
-  .message > .marks { display: flex; align-items: center; gap: 3px; color: var(--soft); font-size: 0.8em; }
-  .message > .marks svg { width: 13px; height: 13px; color: var(--warn); }
-  .message > .marks span + svg { margin-inline-start: 6px; }
-  .message > .note { display: flex; flex-wrap: wrap; align-items: center; gap: 0 12px; font-size: 0.87em; }
-  .message > .note .error { width: 100%; font-size: inherit; }
-  .message > .note button { padding: 3px 0; color: var(--accent); font-weight: 600; }
-  .message > .note button:hover { text-decoration: underline; }
-  .message > .note.uploading { width: 320px; max-width: 100%; color: var(--soft); }
-  .message > .note.uploading span { flex: 1; }
+  @media (hover) {
+    .message > .quote:hover {
+      border-color: var(--accent);
+      color: var(--ink);
+    }
+  }
+  .message > .quote b {
+    flex: none;
+    max-width: 60%;
+    font-weight: 600;
+  }
+  .message > .marks {
+    display: flex;
+    align-items: center;
+    gap: 3px;
+    color: var(--soft);
+    font-size: 0.8em;
+  }
+  .message > .marks svg {
+    width: 13px;
+    height: 13px;
+    color: var(--warn);
+  }
+  .message > .marks span + svg {
+    margin-inline-start: 6px;
+  }
+  .message > .note {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 0 12px;
+    font-size: 0.87em;
+  }
+  .message > .note .error {
+    width: 100%;
+    font-size: inherit;
+  }
+  .message > .note button {
+    padding: 3px 0;
+    color: var(--accent);
+    font-weight: 600;
+  }
+  .message > .note button:hover {
+    text-decoration: underline;
+  }
+  .message > .note.uploading {
+    width: 320px;
+    max-width: 100%;
+    color: var(--soft);
+  }
+  .message > .note.uploading span {
+    flex: 1;
+  }
   .message > .note progress {
-    width: 100%; height: 4px; margin: 3px 0 1px; overflow: hidden; border: 0; border-radius: 2px;
-    appearance: none; background: var(--line);
+    width: 100%;
+    height: 4px;
+    margin: 3px 0 1px;
+    overflow: hidden;
+    border: 0;
+    border-radius: 2px;
+    appearance: none;
+    background: var(--line);
   }
-  .message > .note progress::-webkit-progress-bar { background: none; }
-  .message > .note progress::-webkit-progress-value { background: var(--accent); }
-  .message > .note progress::-moz-progress-bar { background: var(--accent); }
-  @media (pointer: coarse) { .message > .note button { min-width: 44px; padding-block: 12px; text-align: center; } }
+  .message > .note progress::-webkit-progress-bar {
+    background: none;
+  }
+  .message > .note progress::-webkit-progress-value {
+    background: var(--accent);
+  }
+  .message > .note progress::-moz-progress-bar {
+    background: var(--accent);
+  }
+  @media (pointer: coarse) {
+    .message > .note button {
+      min-width: 44px;
+      padding-block: 12px;
+      text-align: center;
+    }
+  }
 
-  .message > .reactions { display: flex; flex-wrap: wrap; gap: 4px; margin: 4px 0 2px; }
+  .message > .reactions {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 4px;
+    margin: 4px 0 2px;
+  }
   .message > .reactions button {
-    display: flex; align-items: center; gap: 5px; max-width: 100%; height: 26px; padding: 0 9px; overflow: clip;
-    border: 1px solid var(--line); border-radius: 13px; font-size: 0.87em; font-weight: 550; white-space: nowrap;
+    display: flex;
+    align-items: center;
+    gap: 5px;
+    max-width: 100%;
+    height: 26px;
+    padding: 0 9px;
+    overflow: clip;
+    border: 1px solid var(--line);
+    border-radius: 13px;
+    font-size: 0.87em;
+    font-weight: 550;
+    white-space: nowrap;
   }
-  .message > .reactions button:hover { border-color: var(--soft); }
-  .message > .reactions [aria-pressed="true"] { border-color: var(--accent); background: var(--tint); }
+  .message > .reactions button:hover {
+    border-color: var(--soft);
+  }
+  .message > .reactions [aria-pressed="true"] {
+    border-color: var(--accent);
+    background: var(--tint);
+  }
   .message > .replies {
-    display: flex; align-items: center; gap: 7px; max-width: 100%; margin: 2px -6px 0; padding: 3px 6px;
-    border-radius: var(--radius); color: var(--accent); font-size: 0.87em; font-weight: 600; white-space: nowrap;
+    display: flex;
+    align-items: center;
+    gap: 7px;
+    max-width: 100%;
+    margin: 2px -6px 0;
+    padding: 3px 6px;
+    border-radius: var(--radius);
+    color: var(--accent);
+    font-size: 0.87em;
+    font-weight: 600;
+    white-space: nowrap;
   }
-  @media (hover) { .message > .replies:hover { background: var(--hover); } }
-  .message > .replies svg { width: 16px; height: 16px; }
-  .message > .replies .ellipsis { color: var(--soft); font-weight: 400; }
-  .message > .replies .count { padding: 0 7px; border-radius: 9px; background: var(--accent); color: var(--on-accent); }
+  @media (hover) {
+    .message > .replies:hover {
+      background: var(--hover);
+    }
+  }
+  .message > .replies svg {
+    width: 16px;
+    height: 16px;
+  }
+  .message > .replies .ellipsis {
+    color: var(--soft);
+    font-weight: 400;
+  }
+  .message > .replies .count {
+    padding: 0 7px;
+    border-radius: 9px;
+    background: var(--accent);
+    color: var(--on-accent);
+  }
 `;
 
 /**

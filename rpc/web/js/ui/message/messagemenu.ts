@@ -27,16 +27,42 @@ import { openSheet } from "../widgets/sheet.ts";
 const commonEmoji = ["👍", "❤️", "😂", "🎉", "👀", "✅"];
 
 const styles = css`
-  .menu > .quick { display: flex; }
-  .menu > .quick:not(:last-child) { margin-bottom: 5px; padding-bottom: 5px; border-bottom: 1px solid var(--line); }
-  .menu > .quick button {
-    display: grid; place-items: center; flex: 1; min-width: 36px; height: 36px;
-    border-radius: var(--radius); font-size: 1.25em; outline-offset: -2px;
+  .menu > .quick {
+    display: flex;
   }
-  @media (hover) { .menu > .quick button:hover { background: var(--hover); } }
-  .sheet .quick button { font-size: 1.6em; }
-  .reactors { display: grid; grid-template-columns: auto 1fr; gap: 8px 12px; margin: 0; color: var(--ink); }
-  .reactors dd { margin: 0; }
+  .menu > .quick:not(:last-child) {
+    margin-bottom: 5px;
+    padding-bottom: 5px;
+    border-bottom: 1px solid var(--line);
+  }
+  .menu > .quick button {
+    display: grid;
+    place-items: center;
+    flex: 1;
+    min-width: 36px;
+    height: 36px;
+    border-radius: var(--radius);
+    font-size: 1.25em;
+    outline-offset: -2px;
+  }
+  @media (hover) {
+    .menu > .quick button:hover {
+      background: var(--hover);
+    }
+  }
+  .sheet .quick button {
+    font-size: 1.6em;
+  }
+  .reactors {
+    display: grid;
+    grid-template-columns: auto 1fr;
+    gap: 8px 12px;
+    margin: 0;
+    color: var(--ink);
+  }
+  .reactors dd {
+    margin: 0;
+  }
 `;
 
 /** openReactions offers the common reactions beside a button. */

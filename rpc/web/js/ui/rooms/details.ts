@@ -28,27 +28,76 @@ class Details extends ChatElement {
   declare roomId: string;
 
   static styles = css`
-    chat-details { display: block; }
+    chat-details {
+      display: block;
+    }
     chat-details > header {
-      --size: 56px; display: grid; grid-template-columns: minmax(0, 1fr); justify-items: center; gap: 2px;
-      padding: 20px 20px 16px; text-align: center; overflow-wrap: anywhere;
+      --size: 56px;
+      display: grid;
+      grid-template-columns: minmax(0, 1fr);
+      justify-items: center;
+      gap: 2px;
+      padding: 20px 20px 16px;
+      text-align: center;
+      overflow-wrap: anywhere;
     }
-    chat-details > header > * { max-width: 100%; }
-    chat-details > header .avatar { margin-block-end: 8px; }
-    chat-details > header .avatar.sign { background: var(--tint); color: var(--accent); }
-    chat-details > header .avatar.sign svg { width: 26px; height: 26px; }
-    chat-details > header .avatar[data-presence]::after { width: 14px; height: 14px; }
-    chat-details > header h3 { overflow: hidden; font-size: 1.13em; }
-    chat-details > header .kind { color: var(--soft); font-size: 0.87em; }
-    chat-details > header .topic { margin-block-start: 8px; overflow: hidden; white-space: pre-line; }
-    chat-details > .rows { padding: 6px 8px; border-top: 1px solid var(--line); }
+    chat-details > header > * {
+      max-width: 100%;
+    }
+    chat-details > header .avatar {
+      margin-block-end: 8px;
+    }
+    chat-details > header .avatar.sign {
+      background: var(--tint);
+      color: var(--accent);
+    }
+    chat-details > header .avatar.sign svg {
+      width: 26px;
+      height: 26px;
+    }
+    chat-details > header .avatar[data-presence]::after {
+      width: 14px;
+      height: 14px;
+    }
+    chat-details > header h3 {
+      overflow: hidden;
+      font-size: 1.13em;
+    }
+    chat-details > header .kind {
+      color: var(--soft);
+      font-size: 0.87em;
+    }
+    chat-details > header .topic {
+      margin-block-start: 8px;
+      overflow: hidden;
+      white-space: pre-line;
+    }
+    chat-details > .rows {
+      padding: 6px 8px;
+      border-top: 1px solid var(--line);
+    }
     chat-details > .rows button {
-      display: flex; align-items: center; gap: 12px; width: 100%; padding: 8px 10px; border-radius: var(--radius);
-      outline-offset: -2px; overflow-wrap: anywhere;
+      display: flex;
+      align-items: center;
+      gap: 12px;
+      width: 100%;
+      padding: 8px 10px;
+      border-radius: var(--radius);
+      outline-offset: -2px;
+      overflow-wrap: anywhere;
     }
-    @media (hover) { chat-details > .rows button:hover { background: var(--hover); } }
-    chat-details > .rows svg { color: var(--soft); }
-    chat-details > .rows .danger, chat-details > .rows .danger svg { color: var(--bad); }
+    @media (hover) {
+      chat-details > .rows button:hover {
+        background: var(--hover);
+      }
+    }
+    chat-details > .rows svg {
+      color: var(--soft);
+    }
+    chat-details > .rows .danger,
+    chat-details > .rows .danger svg {
+      color: var(--bad);
+    }
   `;
 
   protected render() {

@@ -49,12 +49,29 @@ export class Finder extends ChatElement {
   declare private error?: string;
 
   static styles = css`
-    chat-finder { display: block; }
-    chat-rooms chat-finder .entry { --size: 28px; min-height: 38px; }
-    chat-finder .entry > .label { flex: 1; min-width: 0; }
-    chat-finder .heading { display: flex; align-items: center; justify-content: space-between; }
-    chat-rooms chat-finder .heading:has(button) { padding-block: 0; padding-inline-end: 2px; }
-    chat-finder .error { padding: 8px; }
+    chat-finder {
+      display: block;
+    }
+    chat-rooms chat-finder .entry {
+      --size: 28px;
+      min-height: 38px;
+    }
+    chat-finder .entry > .label {
+      flex: 1;
+      min-width: 0;
+    }
+    chat-finder .heading {
+      display: flex;
+      align-items: center;
+      justify-content: space-between;
+    }
+    chat-rooms chat-finder .heading:has(button) {
+      padding-block: 0;
+      padding-inline-end: 2px;
+    }
+    chat-finder .error {
+      padding: 8px;
+    }
   `;
 
   #search = new AbortController();

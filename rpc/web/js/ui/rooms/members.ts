@@ -72,11 +72,30 @@ class Members extends ChatElement {
   static styles = [
     listStyles,
     css`
-      chat-members { display: block; border-top: 1px solid var(--line); }
-      chat-members > header { display: flex; align-items: center; gap: 8px; min-height: 48px; padding: 8px 16px 2px; }
-      chat-members > header h3 { flex: 1; color: var(--soft); font-size: 0.87em; font-weight: 600; }
-      chat-members > header .button { padding: 4px 10px; font-size: 0.9em; }
-      chat-panel chat-members .filter { margin-block-start: 4px; }
+      chat-members {
+        display: block;
+        border-top: 1px solid var(--line);
+      }
+      chat-members > header {
+        display: flex;
+        align-items: center;
+        gap: 8px;
+        min-height: 48px;
+        padding: 8px 16px 2px;
+      }
+      chat-members > header h3 {
+        flex: 1;
+        color: var(--soft);
+        font-size: 0.87em;
+        font-weight: 600;
+      }
+      chat-members > header .button {
+        padding: 4px 10px;
+        font-size: 0.9em;
+      }
+      chat-panel chat-members .filter {
+        margin-block-start: 4px;
+      }
     `,
   ];
 

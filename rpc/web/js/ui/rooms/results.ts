@@ -38,30 +38,88 @@ export abstract class ResultList extends ChatElement {
   static styles = [
     listStyles,
     css`
-      chat-panel .results { padding: 4px 8px 0; }
-      chat-panel .results > li {
-        position: relative; display: grid; grid-template-columns: auto minmax(0, 1fr) auto; align-items: start;
-        padding: 9px 8px; border-radius: var(--radius);
+      chat-panel .results {
+        padding: 4px 8px 0;
       }
-      @media (hover) { chat-panel .results > li:hover { --behind: var(--side); background: var(--side); } }
-      chat-panel .results > li > .avatar { margin-block-start: 3px; margin-inline-end: 10px; }
-      chat-panel .results > li > :is(.icon, chat-attachments) { position: relative; }
-      chat-panel .results chat-attachments { grid-column: 2 / -1; }
-      chat-panel .jump { display: grid; grid-template-columns: minmax(0, 1fr); gap: 1px; outline: none; }
-      chat-panel .jump::before { content: ""; position: absolute; inset: 0; border-radius: var(--radius); }
-      chat-panel .jump:focus-visible::before { outline: 2px solid var(--accent); outline-offset: -2px; }
-      chat-panel .jump .by { display: flex; font-weight: 600; }
-      chat-panel .jump small { display: flex; align-items: center; gap: 4px; color: var(--soft); font-size: 0.83em; }
-      chat-panel .jump small svg { width: 14px; height: 14px; }
-      chat-panel .jump small .unique { font-size: inherit; }
-      chat-panel .jump time { flex: none; }
-      chat-panel .jump .ellipsis + time::before { content: "·" / ""; margin-inline-end: 4px; }
+      chat-panel .results > li {
+        position: relative;
+        display: grid;
+        grid-template-columns: auto minmax(0, 1fr) auto;
+        align-items: start;
+        padding: 9px 8px;
+        border-radius: var(--radius);
+      }
+      @media (hover) {
+        chat-panel .results > li:hover {
+          --behind: var(--side);
+          background: var(--side);
+        }
+      }
+      chat-panel .results > li > .avatar {
+        margin-block-start: 3px;
+        margin-inline-end: 10px;
+      }
+      chat-panel .results > li > :is(.icon, chat-attachments) {
+        position: relative;
+      }
+      chat-panel .results chat-attachments {
+        grid-column: 2 / -1;
+      }
+      chat-panel .jump {
+        display: grid;
+        grid-template-columns: minmax(0, 1fr);
+        gap: 1px;
+        outline: none;
+      }
+      chat-panel .jump::before {
+        content: "";
+        position: absolute;
+        inset: 0;
+        border-radius: var(--radius);
+      }
+      chat-panel .jump:focus-visible::before {
+        outline: 2px solid var(--accent);
+        outline-offset: -2px;
+      }
+      chat-panel .jump .by {
+        display: flex;
+        font-weight: 600;
+      }
+      chat-panel .jump small {
+        display: flex;
+        align-items: center;
+        gap: 4px;
+        color: var(--soft);
+        font-size: 0.83em;
+      }
+      chat-panel .jump small svg {
+        width: 14px;
+        height: 14px;
+      }
+      chat-panel .jump small .unique {
+        font-size: inherit;
+      }
+      chat-panel .jump time {
+        flex: none;
+      }
+      chat-panel .jump .ellipsis + time::before {
+        content: "·" / "";
+        margin-inline-end: 4px;
+      }
       chat-panel .excerpt {
-        display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 4; overflow: hidden;
-        justify-self: start; max-width: 100%; overflow-wrap: anywhere; text-align: start;
+        display: -webkit-box;
+        -webkit-box-orient: vertical;
+        -webkit-line-clamp: 4;
+        overflow: hidden;
+        justify-self: start;
+        max-width: 100%;
+        overflow-wrap: anywhere;
+        text-align: start;
       }
       chat-panel .excerpt mark {
-        border-radius: 3px; background: light-dark(#ffe58a, #6b5410); color: light-dark(#1d1e21, #fff);
+        border-radius: 3px;
+        background: light-dark(#ffe58a, #6b5410);
+        color: light-dark(#1d1e21, #fff);
       }
     `,
   ];

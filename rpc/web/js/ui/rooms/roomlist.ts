@@ -80,53 +80,195 @@ export class RoomList extends ChatElement {
   declare private showsAllThreads?: boolean;
 
   static styles = css`
-    chat-rooms { --behind: var(--side); display: flex; flex-direction: column; min-height: 0; }
-    chat-rooms .find { position: relative; display: flex; align-items: center; gap: 4px; padding: 0 10px 8px; }
-    chat-rooms .find > svg { position: absolute; inset-inline-start: 20px; width: 16px; color: var(--soft); }
-    chat-rooms .find input { padding-block: 6px; padding-inline-start: 33px; }
-    chat-rooms nav { position: relative; flex: 1; padding: 0 8px 12px; overflow-y: auto; contain: inline-size; }
-    chat-rooms .heading { padding: 12px 8px 4px; color: var(--soft); font-size: 0.8em; font-weight: 600; }
+    chat-rooms {
+      --behind: var(--side);
+      display: flex;
+      flex-direction: column;
+      min-height: 0;
+    }
+    chat-rooms .find {
+      position: relative;
+      display: flex;
+      align-items: center;
+      gap: 4px;
+      padding: 0 10px 8px;
+    }
+    chat-rooms .find > svg {
+      position: absolute;
+      inset-inline-start: 20px;
+      width: 16px;
+      color: var(--soft);
+    }
+    chat-rooms .find input {
+      padding-block: 6px;
+      padding-inline-start: 33px;
+    }
+    chat-rooms nav {
+      position: relative;
+      flex: 1;
+      padding: 0 8px 12px;
+      overflow-y: auto;
+      contain: inline-size;
+    }
+    chat-rooms .heading {
+      padding: 12px 8px 4px;
+      color: var(--soft);
+      font-size: 0.8em;
+      font-weight: 600;
+    }
     chat-rooms .entry {
-      --size: 38px; display: flex; align-items: center; gap: 10px; width: 100%; min-height: 54px; padding: 5px 8px;
-      border-radius: var(--radius); line-height: 1.3; outline-offset: -2px;
+      --size: 38px;
+      display: flex;
+      align-items: center;
+      gap: 10px;
+      width: 100%;
+      min-height: 54px;
+      padding: 5px 8px;
+      border-radius: var(--radius);
+      line-height: 1.3;
+      outline-offset: -2px;
     }
-    @media (hover) { chat-rooms button.entry:hover { --behind: var(--hover); background: var(--hover); } }
-    chat-rooms button.entry[aria-current] { --behind: var(--tint); background: var(--tint); }
+    @media (hover) {
+      chat-rooms button.entry:hover {
+        --behind: var(--hover);
+        background: var(--hover);
+      }
+    }
+    chat-rooms button.entry[aria-current] {
+      --behind: var(--tint);
+      background: var(--tint);
+    }
     chat-rooms .entry .sign {
-      border-radius: var(--radius); background: color-mix(in srgb, var(--ink) 7%, transparent);
+      border-radius: var(--radius);
+      background: color-mix(in srgb, var(--ink) 7%, transparent);
     }
-    chat-rooms .entry[aria-current] .sign { background: var(--paper); color: var(--accent); }
-    chat-rooms .lines { display: grid; flex: 1; gap: 1px; min-width: 0; }
-    chat-rooms .line { display: flex; align-items: center; gap: 6px; min-width: 0; }
-    chat-rooms .line > :first-child { flex: 1; min-width: 0; }
-    chat-rooms .line > svg { width: 14px; height: 14px; color: var(--soft); }
-    chat-rooms .person { flex: 1; }
-    chat-rooms .person > .unique { max-width: 55%; }
-    chat-rooms .label { display: flex; font-weight: 500; }
-    chat-rooms .unread .label { font-weight: 700; }
-    chat-rooms .muted .label { color: var(--soft); }
-    chat-rooms .preview { color: var(--soft); font-size: 0.87em; }
-    chat-rooms .preview svg { display: inline; width: 1em; height: 1em; margin-inline-end: 4px; vertical-align: -0.15em; }
-    chat-rooms .preview b { color: var(--accent); font-weight: 600; }
-    chat-rooms .preview b.error { color: var(--bad); font-size: inherit; }
-    chat-rooms .unread .preview { color: var(--ink); }
-    chat-rooms time { color: var(--soft); font-size: 0.75em; white-space: nowrap; }
+    chat-rooms .entry[aria-current] .sign {
+      background: var(--paper);
+      color: var(--accent);
+    }
+    chat-rooms .lines {
+      display: grid;
+      flex: 1;
+      gap: 1px;
+      min-width: 0;
+    }
+    chat-rooms .line {
+      display: flex;
+      align-items: center;
+      gap: 6px;
+      min-width: 0;
+    }
+    chat-rooms .line > :first-child {
+      flex: 1;
+      min-width: 0;
+    }
+    chat-rooms .line > svg {
+      width: 14px;
+      height: 14px;
+      color: var(--soft);
+    }
+    chat-rooms .person {
+      flex: 1;
+    }
+    chat-rooms .person > .unique {
+      max-width: 55%;
+    }
+    chat-rooms .label {
+      display: flex;
+      font-weight: 500;
+    }
+    chat-rooms .unread .label {
+      font-weight: 700;
+    }
+    chat-rooms .muted .label {
+      color: var(--soft);
+    }
+    chat-rooms .preview {
+      color: var(--soft);
+      font-size: 0.87em;
+    }
+    chat-rooms .preview svg {
+      display: inline;
+      width: 1em;
+      height: 1em;
+      margin-inline-end: 4px;
+      vertical-align: -0.15em;
+    }
+    chat-rooms .preview b {
+      color: var(--accent);
+      font-weight: 600;
+    }
+    chat-rooms .preview b.error {
+      color: var(--bad);
+      font-size: inherit;
+    }
+    chat-rooms .unread .preview {
+      color: var(--ink);
+    }
+    chat-rooms time {
+      color: var(--soft);
+      font-size: 0.75em;
+      white-space: nowrap;
+    }
     chat-rooms .count {
-      flex: none; min-width: 1.55em; padding: 0 0.45em; border-radius: 1em; font-size: 0.77em; font-weight: 650;
-      line-height: 1.55; text-align: center; background: color-mix(in srgb, var(--ink) 13%, transparent);
+      flex: none;
+      min-width: 1.55em;
+      padding: 0 0.45em;
+      border-radius: 1em;
+      font-size: 0.77em;
+      font-weight: 650;
+      line-height: 1.55;
+      text-align: center;
+      background: color-mix(in srgb, var(--ink) 13%, transparent);
     }
-    chat-rooms .count:is(.mentions, .dot) { background: var(--accent); color: var(--on-accent); }
-    chat-rooms .count.dot { min-width: 9px; height: 9px; padding: 0; }
+    chat-rooms .count:is(.mentions, .dot) {
+      background: var(--accent);
+      color: var(--on-accent);
+    }
+    chat-rooms .count.dot {
+      min-width: 9px;
+      height: 9px;
+      padding: 0;
+    }
     chat-rooms .invitation {
-      margin-bottom: 6px; border: 1px solid var(--line); border-radius: var(--radius); background: var(--paper);
+      margin-bottom: 6px;
+      border: 1px solid var(--line);
+      border-radius: var(--radius);
+      background: var(--paper);
     }
-    chat-rooms .answers { display: flex; gap: 8px; padding: 2px 8px 8px; font-size: 0.9em; }
-    chat-rooms .answers .button { flex: 1; padding: 4px; text-align: center; }
-    chat-rooms .more { width: 100%; margin-top: 8px; font-size: 0.9em; text-align: center; }
-    chat-rooms .note { padding: 20px 12px; color: var(--soft); font-size: 0.9em; text-align: center; }
-    chat-rooms .note.unmatched { outline-offset: -2px; }
-    chat-rooms .note > .button { margin-top: 12px; font-size: 1em; }
-    chat-rooms .note > .button:not(.primary) { color: var(--ink); }
+    chat-rooms .answers {
+      display: flex;
+      gap: 8px;
+      padding: 2px 8px 8px;
+      font-size: 0.9em;
+    }
+    chat-rooms .answers .button {
+      flex: 1;
+      padding: 4px;
+      text-align: center;
+    }
+    chat-rooms .more {
+      width: 100%;
+      margin-top: 8px;
+      font-size: 0.9em;
+      text-align: center;
+    }
+    chat-rooms .note {
+      padding: 20px 12px;
+      color: var(--soft);
+      font-size: 0.9em;
+      text-align: center;
+    }
+    chat-rooms .note.unmatched {
+      outline-offset: -2px;
+    }
+    chat-rooms .note > .button {
+      margin-top: 12px;
+      font-size: 1em;
+    }
+    chat-rooms .note > .button:not(.primary) {
+      color: var(--ink);
+    }
   `;
 
   #selection = new RoomSelection();

@@ -33,9 +33,23 @@ class Search extends ResultList {
   static styles = [
     ...ResultList.styles,
     css`
-      chat-search { display: block; }
-      chat-search .scope { display: flex; align-items: center; gap: 8px; padding: 2px 18px; font-size: 0.9em; }
-      chat-search .scope input { flex: none; width: 16px; height: 16px; margin: 4px 0; accent-color: var(--accent); }
+      chat-search {
+        display: block;
+      }
+      chat-search .scope {
+        display: flex;
+        align-items: center;
+        gap: 8px;
+        padding: 2px 18px;
+        font-size: 0.9em;
+      }
+      chat-search .scope input {
+        flex: none;
+        width: 16px;
+        height: 16px;
+        margin: 4px 0;
+        accent-color: var(--accent);
+      }
     `,
   ];
 

@@ -38,37 +38,119 @@ export interface Question {
 
 const styles = css`
   .dialog {
-    width: 420px; max-width: calc(100% - 24px); max-height: calc(var(--visible-height) - 24px); padding: 20px 20px 0;
+    width: 420px;
+    max-width: calc(100% - 24px);
+    max-height: calc(var(--visible-height) - 24px);
+    padding: 20px 20px 0;
     inset-block: var(--visible-top) calc(100% - var(--visible-top) - var(--visible-height));
-    overscroll-behavior: contain; scroll-padding-block: 20px 80px; border: 1px solid var(--line);
-    border-radius: calc(var(--radius) * 2); background: var(--paper); color: inherit; box-shadow: var(--shadow);
+    overscroll-behavior: contain;
+    scroll-padding-block: 20px 80px;
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 2);
+    background: var(--paper);
+    color: inherit;
+    box-shadow: var(--shadow);
   }
-  .dialog::backdrop { background: #0006; }
-  .dialog form { display: grid; grid-template-columns: minmax(0, 1fr); gap: 14px; overflow-wrap: anywhere; }
-  .dialog h2 { font-size: 1.13em; }
-  .dialog .about, .dialog small { color: var(--soft); font-weight: 400; }
-  .dialog .error { width: 100%; }
-  .dialog .error:empty { position: absolute; }
-  .dialog .field[readonly] { background: var(--side); color: var(--soft); }
-  .dialog .field { font-weight: 400; }
-  .dialog select { padding-inline-end: 34px; appearance: none; text-overflow: ellipsis; }
-  .dialog .select :is(select, svg) { grid-area: 2 / 1; }
-  .dialog .select svg { place-self: center end; margin-inline-end: 8px; color: var(--soft); pointer-events: none; }
-  .dialog textarea { resize: vertical; }
-  .dialog label { display: grid; grid-template-columns: minmax(0, 1fr); gap: 4px; font-weight: 500; }
-  .dialog .checkbox { grid-template-columns: auto 1fr; align-items: center; gap: 0 9px; font-weight: 400; }
-  .dialog .checkbox input { order: -1; width: 17px; height: 17px; margin: 0; accent-color: var(--accent); }
-  .dialog .checkbox small { grid-column: 2; }
+  .dialog::backdrop {
+    background: #0006;
+  }
+  .dialog form {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 14px;
+    overflow-wrap: anywhere;
+  }
+  .dialog h2 {
+    font-size: 1.13em;
+  }
+  .dialog .about,
+  .dialog small {
+    color: var(--soft);
+    font-weight: 400;
+  }
+  .dialog .error {
+    width: 100%;
+  }
+  .dialog .error:empty {
+    position: absolute;
+  }
+  .dialog .field[readonly] {
+    background: var(--side);
+    color: var(--soft);
+  }
+  .dialog .field {
+    font-weight: 400;
+  }
+  .dialog select {
+    padding-inline-end: 34px;
+    appearance: none;
+    text-overflow: ellipsis;
+  }
+  .dialog .select :is(select, svg) {
+    grid-area: 2 / 1;
+  }
+  .dialog .select svg {
+    place-self: center end;
+    margin-inline-end: 8px;
+    color: var(--soft);
+    pointer-events: none;
+  }
+  .dialog textarea {
+    resize: vertical;
+  }
+  .dialog label {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    gap: 4px;
+    font-weight: 500;
+  }
+  .dialog .checkbox {
+    grid-template-columns: auto 1fr;
+    align-items: center;
+    gap: 0 9px;
+    font-weight: 400;
+  }
+  .dialog .checkbox input {
+    order: -1;
+    width: 17px;
+    height: 17px;
+    margin: 0;
+    accent-color: var(--accent);
+  }
+  .dialog .checkbox small {
+    grid-column: 2;
+  }
   .dialog footer {
-    position: sticky; bottom: 0; display: flex; flex-wrap: wrap; justify-content: flex-end; gap: 8px;
-    margin: -6px -4px 0; padding: 10px 4px 18px; background: var(--paper);
+    position: sticky;
+    bottom: 0;
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: flex-end;
+    gap: 8px;
+    margin: -6px -4px 0;
+    padding: 10px 4px 18px;
+    background: var(--paper);
   }
-  .dialog [aria-disabled="true"] { opacity: 0.6; cursor: progress; }
+  .dialog [aria-disabled="true"] {
+    opacity: 0.6;
+    cursor: progress;
+  }
   .dialog [aria-disabled="true"]::before {
-    content: ""; display: inline-block; width: 0.7em; height: 0.7em; margin-inline-end: 8px;
-    border: 2px solid; border-top-color: transparent; border-radius: 50%; animation: spin 0.8s linear infinite;
+    content: "";
+    display: inline-block;
+    width: 0.7em;
+    height: 0.7em;
+    margin-inline-end: 8px;
+    border: 2px solid;
+    border-top-color: transparent;
+    border-radius: 50%;
+    animation: spin 0.8s linear infinite;
   }
-  @keyframes spin { to { rotate: 1turn; } }
+  @keyframes spin {
+    to {
+      rotate: 1turn;
+    }
+  }
 `;
 
 /**

@@ -31,22 +31,58 @@ export type MenuItems = (MenuItem | typeof separator | false | "" | undefined)[]
 
 const styles = css`
   .popover {
-    position: fixed; inset: auto; max-width: calc(100% - 16px); margin: 0; padding: 5px;
+    position: fixed;
+    inset: auto;
+    max-width: calc(100% - 16px);
+    margin: 0;
+    padding: 5px;
     max-height: calc(var(--visible-height) - 16px);
-    border: 1px solid var(--line); border-radius: calc(var(--radius) * 1.5);
-    background: var(--raised); color: inherit; box-shadow: var(--shadow);
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 1.5);
+    background: var(--raised);
+    color: inherit;
+    box-shadow: var(--shadow);
   }
-  .menu { min-width: 190px; }
-  .menu hr { margin: 5px 0; border: 0; border-top: 1px solid var(--line); }
+  .menu {
+    min-width: 190px;
+  }
+  .menu hr {
+    margin: 5px 0;
+    border: 0;
+    border-top: 1px solid var(--line);
+  }
   .menu > button {
-    display: flex; align-items: center; gap: 10px; width: 100%; max-width: 320px; padding: 6px 11px;
-    border-radius: var(--radius); overflow-wrap: anywhere;
+    display: flex;
+    align-items: center;
+    gap: 10px;
+    width: 100%;
+    max-width: 320px;
+    padding: 6px 11px;
+    border-radius: var(--radius);
+    overflow-wrap: anywhere;
   }
-  .menu > button:is(:active, :focus-visible) { background: var(--hover); outline-offset: -2px; }
-  @media (hover) { .menu > button:hover { background: var(--hover); } }
-  .menu > button svg { width: 17px; height: 17px; color: var(--soft); }
-  .menu > [aria-checked="true"] svg:last-child { margin-inline-start: auto; color: var(--accent); }
-  .menu > .danger, .menu > .danger svg { color: var(--bad); }
+  .menu > button:is(:active, :focus-visible) {
+    background: var(--hover);
+    outline-offset: -2px;
+  }
+  @media (hover) {
+    .menu > button:hover {
+      background: var(--hover);
+    }
+  }
+  .menu > button svg {
+    width: 17px;
+    height: 17px;
+    color: var(--soft);
+  }
+  .menu > [aria-checked="true"] svg:last-child {
+    margin-inline-start: auto;
+    color: var(--accent);
+  }
+  .menu > .danger,
+  .menu > .danger svg {
+    color: var(--bad);
+  }
 `;
 
 /**

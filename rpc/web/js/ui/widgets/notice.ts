@@ -11,16 +11,47 @@ import { retryDelay, session } from "../core/session.ts";
 
 export const noticeStyles = css`
   .vacant {
-    display: flex; flex-direction: column; align-items: center; justify-content: center; gap: 12px; flex: 1;
-    min-height: 0; padding: 24px; overflow: clip; color: var(--soft); text-align: center; overflow-wrap: anywhere;
+    display: flex;
+    flex-direction: column;
+    align-items: center;
+    justify-content: center;
+    gap: 12px;
+    flex: 1;
+    min-height: 0;
+    padding: 24px;
+    overflow: clip;
+    color: var(--soft);
+    text-align: center;
+    overflow-wrap: anywhere;
   }
-  .vacant > svg { width: 56px; height: 56px; padding: 14px; border-radius: 50%; background: var(--hover); }
-  .vacant > p { max-width: 26em; }
-  .vacant > b { color: var(--ink); font-size: 1.13em; }
-  .vacant > div { display: flex; gap: 8px; color: var(--ink); }
+  .vacant > svg {
+    width: 56px;
+    height: 56px;
+    padding: 14px;
+    border-radius: 50%;
+    background: var(--hover);
+  }
+  .vacant > p {
+    max-width: 26em;
+  }
+  .vacant > b {
+    color: var(--ink);
+    font-size: 1.13em;
+  }
+  .vacant > div {
+    display: flex;
+    gap: 8px;
+    color: var(--ink);
+  }
   /* Most waits are too short to be worth a word. */
-  .vacant.waiting { animation: appear 0.3s 0.4s backwards; }
-  @keyframes appear { from { opacity: 0; } }
+  .vacant.waiting {
+    animation: appear 0.3s 0.4s backwards;
+  }
+  @keyframes appear {
+    from {
+      opacity: 0;
+    }
+  }
 `;
 
 /** renderNotice fills the place of a conversation that cannot be shown. */

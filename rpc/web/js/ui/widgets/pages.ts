@@ -224,25 +224,78 @@ export function renderFilter(label: string, value: string, find: (text: string, 
 
 /** listStyles has the styles that the lists in the panel share. */
 export const listStyles = css`
-  chat-panel .filter { position: relative; margin: 12px 16px 8px; }
+  chat-panel .filter {
+    position: relative;
+    margin: 12px 16px 8px;
+  }
   chat-panel .filter svg {
-    position: absolute; inset-block: 0; inset-inline-start: 10px; margin: auto; color: var(--soft);
+    position: absolute;
+    inset-block: 0;
+    inset-inline-start: 10px;
+    margin: auto;
+    color: var(--soft);
   }
-  chat-panel .filter input { padding-inline-start: 36px; text-overflow: ellipsis; }
+  chat-panel .filter input {
+    padding-inline-start: 36px;
+    text-overflow: ellipsis;
+  }
 
-  chat-panel .list-end { display: grid; justify-items: center; gap: 10px; padding: 8px 24px 16px; text-align: center; }
-  chat-panel .progress { color: var(--soft); animation: delay 0.6s steps(1, end); }
-  @keyframes delay { from { opacity: 0; } }
+  chat-panel .list-end {
+    display: grid;
+    justify-items: center;
+    gap: 10px;
+    padding: 8px 24px 16px;
+    text-align: center;
+  }
+  chat-panel .progress {
+    color: var(--soft);
+    animation: delay 0.6s steps(1, end);
+  }
+  @keyframes delay {
+    from {
+      opacity: 0;
+    }
+  }
   chat-panel .empty {
-    display: grid; justify-items: center; gap: 12px; margin-block: 32px; color: var(--soft); text-wrap: balance;
+    display: grid;
+    justify-items: center;
+    gap: 12px;
+    margin-block: 32px;
+    color: var(--soft);
+    text-wrap: balance;
   }
-  chat-panel .empty svg { width: 48px; height: 48px; padding: 12px; border-radius: 50%; background: var(--hover); }
+  chat-panel .empty svg {
+    width: 48px;
+    height: 48px;
+    padding: 12px;
+    border-radius: 50%;
+    background: var(--hover);
+  }
 
-  chat-panel .users { padding: 0 8px; }
-  chat-panel .users li {
-    --size: 32px; display: flex; align-items: center; gap: 10px; min-height: 46px; padding: 3px 8px;
+  chat-panel .users {
+    padding: 0 8px;
   }
-  chat-panel .users .who { display: grid; grid-template-columns: minmax(0, 1fr); flex: 1; line-height: 1.3; }
-  chat-panel .users small { color: var(--soft); font-size: 0.85em; }
-  chat-panel .users .button { flex: none; padding: 4px 10px; font-size: 0.9em; }
+  chat-panel .users li {
+    --size: 32px;
+    display: flex;
+    align-items: center;
+    gap: 10px;
+    min-height: 46px;
+    padding: 3px 8px;
+  }
+  chat-panel .users .who {
+    display: grid;
+    grid-template-columns: minmax(0, 1fr);
+    flex: 1;
+    line-height: 1.3;
+  }
+  chat-panel .users small {
+    color: var(--soft);
+    font-size: 0.85em;
+  }
+  chat-panel .users .button {
+    flex: none;
+    padding: 4px 10px;
+    font-size: 0.9em;
+  }
 `;

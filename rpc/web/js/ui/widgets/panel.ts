@@ -21,9 +21,16 @@ export interface PanelContent {
 }
 
 const arrowStyles = css`
-  & .leave { order: -1; }
-  & .leave > :first-child, & .icon ~ .leave { display: none; }
-  & .leave > :last-child { display: block; }
+  & .leave {
+    order: -1;
+  }
+  & .leave > :first-child,
+  & .icon ~ .leave {
+    display: none;
+  }
+  & .leave > :last-child {
+    display: block;
+  }
 `;
 
 /** leaveButton returns the button that closes a panel or a thread. */
@@ -41,19 +48,49 @@ export class Panel extends ChatElement {
   declare content?: PanelContent;
 
   static styles = css`
-    chat-panel { display: flex; flex-direction: column; min-width: 0; min-height: 0; background: var(--paper); }
+    chat-panel {
+      display: flex;
+      flex-direction: column;
+      min-width: 0;
+      min-height: 0;
+      background: var(--paper);
+    }
     chat-panel > header {
-      display: flex; align-items: center; gap: 4px; flex: none; height: 52px; padding: 0 10px;
+      display: flex;
+      align-items: center;
+      gap: 4px;
+      flex: none;
+      height: 52px;
+      padding: 0 10px;
       border-bottom: 1px solid var(--line);
     }
-    chat-panel > header h2 { flex: 1; padding: 0 6px; font-weight: 650; }
-    chat-panel > header h2:focus { outline: none; }
-    chat-panel > .body { position: relative; flex: 1; overflow: hidden auto; overscroll-behavior: contain; }
+    chat-panel > header h2 {
+      flex: 1;
+      padding: 0 6px;
+      font-weight: 650;
+    }
+    chat-panel > header h2:focus {
+      outline: none;
+    }
+    chat-panel > .body {
+      position: relative;
+      flex: 1;
+      overflow: hidden auto;
+      overscroll-behavior: contain;
+    }
 
     /* A view that covers its parent has an arrow in front, and no cross. */
-    .leave > :last-child { display: none; }
-    .window > chat-panel { ${arrowStyles} }
-    @container conversation (width < 720px) { chat-conversation > * { ${arrowStyles} } }
+    .leave > :last-child {
+      display: none;
+    }
+    .window > chat-panel {
+      ${arrowStyles}
+    }
+    @container conversation (width < 720px) {
+      chat-conversation > * {
+        ${arrowStyles}
+      }
+    }
   `;
 
   #opener?: Element | null;

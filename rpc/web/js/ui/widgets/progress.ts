@@ -34,12 +34,25 @@ export async function showProgress(from: Node, action: Promise<unknown>, done = 
 
 class Toast extends ChatElement {
   static styles = css`
-    chat-toast { position: absolute; inset: 60px 12px auto; z-index: 6; pointer-events: none; }
-    chat-toast > span {
-      display: block; width: fit-content; margin: auto; padding: 3px 14px; border-radius: 20px;
-      background: var(--ink); color: var(--paper); font-size: 0.87em;
+    chat-toast {
+      position: absolute;
+      inset: 60px 12px auto;
+      z-index: 6;
+      pointer-events: none;
     }
-    .toasting .pane > .connection { opacity: 0; }
+    chat-toast > span {
+      display: block;
+      width: fit-content;
+      margin: auto;
+      padding: 3px 14px;
+      border-radius: 20px;
+      background: var(--ink);
+      color: var(--paper);
+      font-size: 0.87em;
+    }
+    .toasting .pane > .connection {
+      opacity: 0;
+    }
   `;
 
   #pending = new Set<Promise<unknown>>();

@@ -4,16 +4,42 @@ import { createMenu, type MenuItems } from "./menu.ts";
 
 const styles = css`
   .sheet {
-    width: 100%; max-width: 480px; max-height: 85%; margin-bottom: 0; padding: 0; overscroll-behavior: contain;
-    border: 0; border-radius: calc(var(--radius) * 2) calc(var(--radius) * 2) 0 0;
-    background: var(--raised); color: inherit; box-shadow: var(--shadow); animation: slide 0.15s ease-out;
-    -webkit-user-select: none; user-select: none;
+    width: 100%;
+    max-width: 480px;
+    max-height: 85%;
+    margin-bottom: 0;
+    padding: 0;
+    overscroll-behavior: contain;
+    border: 0;
+    border-radius: calc(var(--radius) * 2) calc(var(--radius) * 2) 0 0;
+    background: var(--raised);
+    color: inherit;
+    box-shadow: var(--shadow);
+    animation: slide 0.15s ease-out;
+    -webkit-user-select: none;
+    user-select: none;
   }
-  @keyframes slide { from { opacity: 0; translate: 0 40px; } }
-  .sheet::backdrop { background: #0006; }
-  .sheet > p { padding: 14px 17px 4px; color: var(--soft); font-size: 0.87em; }
-  .sheet > .menu { padding: 6px 6px max(10px, env(safe-area-inset-bottom)); outline: none; }
-  .sheet > .menu > button { max-width: none; }
+  @keyframes slide {
+    from {
+      opacity: 0;
+      translate: 0 40px;
+    }
+  }
+  .sheet::backdrop {
+    background: #0006;
+  }
+  .sheet > p {
+    padding: 14px 17px 4px;
+    color: var(--soft);
+    font-size: 0.87em;
+  }
+  .sheet > .menu {
+    padding: 6px 6px max(10px, env(safe-area-inset-bottom));
+    outline: none;
+  }
+  .sheet > .menu > button {
+    max-width: none;
+  }
 `;
 
 /**
