@@ -19,8 +19,8 @@ import (
 )
 
 // parallelDownloads is the number of log objects that are downloaded
-// concurrently. Most objects have one second of the log, so the latency of the
-// bucket limits a restore.
+// concurrently. Most objects have less than a second of the log, so the latency
+// of the bucket limits a restore.
 const parallelDownloads = 32
 
 // History is the continuous backup of one cluster, from which states are
