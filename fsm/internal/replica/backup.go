@@ -51,8 +51,8 @@ func (r *Replica) ReadEntry(index uint64, entry *raft.Log) error {
 }
 
 // hasSpace reports whether the disk has space for a snapshot. A write that
-// fails stops the node, so without this space, the node omits the writes that
-// it can do without.
+// finds no space waits, and makes the node unready. So without this space, the
+// node omits the writes that it can do without.
 func hasSpace(dir *datadir.Dir) bool {
 	free, total := dir.Space()
 	return total == 0 || free >= snapshotSpace // total is 0 if the space is unknown
