@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-CLTC6OD3.js";
-export * from "./ui/index-H5HSOTHQ.js";
+import "./ui/chunk-NEVHZNQH.js";
+export * from "./ui/index-4JS2BT2X.js";
