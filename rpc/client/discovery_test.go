@@ -379,3 +379,40 @@ func TestDiscovery_SkipsURLs(t *testing.T) {
 		t.Errorf("the client has %d endpoints, want n1 and n3", got)
 	}
 }
+
+// Each deployment of a platform leaves three stopped servers, which the cluster
+// lists until it is full. They must not keep their successors out of the
+// client's list.
+func TestDiscovery_ManyStoppedServers(t *testing.T) {
+	for _, source := range []string{"status", "trailer"} {
+		t.Run(source, func(t *testing.T) {
+			var c Client
+			for _, addr := range []string{"given1:1", "given2:1", "given3:1"} {
+				c.endpoints.add(addr)
+			}
+
+			var servers []string // the newest first
+			for i := range 30 {
+				alive := []string{fmt.Sprintf("a%d:1", i), fmt.Sprintf("b%d:1", i), fmt.Sprintf("c%d:1", i)}
+				servers = slices.Concat(alive, servers[:min(len(servers), 60)])
+				status := newStatus(true, servers...)
+				for _, s := range status.Servers[len(alive):] {
+					s.Alive = false
+				}
+
+				if source == "trailer" {
+					c.addServers(metadata.MD{"chat-servers": servers})
+				} else {
+					c.updateEndpoints(status)
+				}
+				known := c.Endpoints()
+				for _, addr := range append(alive, "given1:1", "given2:1", "given3:1") {
+					assert.SliceContains(t, known, addr, "after %d deployments", i)
+				}
+				assert.True(t, len(known) <= maxEndpoints)
+
+				c.updateEndpoints(status) // from the node at which the client has continued
+			}
+		})
+	}
+}
