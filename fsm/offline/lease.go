@@ -21,7 +21,8 @@ const leaseReadTimeout = 10 * time.Second
 // and takes up to 45 seconds after a crash of the owner. progress may be nil.
 //
 // It fails with [ErrBucketInUse] as soon as it sees a renewal; do not recover
-// then. An error of the bucket proves nothing, and need not prevent a recovery.
+// then. It also fails if the bucket cannot be read or has no lease. That proves
+// nothing, and need not prevent a recovery.
 func AwaitLeaseEnd(ctx context.Context, b bucket.Bucket, progress func(Progress)) (err error) {
 	defer addPrefix(&err, "chat")
 	if b == nil {
@@ -35,7 +36,11 @@ func AwaitLeaseEnd(ctx context.Context, b bucket.Bucket, progress func(Progress)
 		return fmt.Errorf("read the lease: %w", err)
 	}
 
-	_, err = awaitLeaseEnd(ctx, b, progress)
+	// A mistyped prefix or directory must not pass for a cluster that has stopped.
+	lease, err := awaitLeaseEnd(ctx, b, progress)
+	if err == nil && lease.Version == "" {
+		return errors.New("the bucket is empty or has no lease; check that it is the bucket of this cluster")
+	}
 	return err
 }
 

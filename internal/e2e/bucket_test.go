@@ -244,11 +244,16 @@ func TestBucket_Recover(t *testing.T) {
 
 // TestBucket_AwaitLeaseEnd: the check before a recovery sees a cluster that
 // runs, waits for the lease of one that has crashed, and soon gives up a bucket
-// that does not respond.
+// that does not respond. It does not take a wrong bucket for a stopped cluster.
 func TestBucket_AwaitLeaseEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, b := startWithBackup(t, 1, time.Hour)
 		expectError(t, offline.AwaitLeaseEnd(t.Context(), b, nil), offline.ErrBucketInUse)
+
+		err := offline.AwaitLeaseEnd(t.Context(), buckettest.NewMemory(), nil)
+		if err == nil || !strings.Contains(err.Error(), "the bucket is empty") {
+			t.Errorf("a wrong bucket: got %v", err)
+		}
 
 		c.Nodes[0].Kill()
 		must.Do(offline.AwaitLeaseEnd(within(t, time.Minute), b, nil))
