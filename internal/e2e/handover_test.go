@@ -199,6 +199,34 @@ func TestHandover_Deadline(t *testing.T) {
 	})
 }
 
+// TestHandover_Timeout drains a voter while the only standby does not keep up.
+// After 15 seconds, the node must warn once, and stop with its vote.
+func TestHandover_Timeout(t *testing.T) {
+	heavy.OrRace(t)
+	core, logs := observer.New(zap.WarnLevel)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, withLogger(core))
+		must.Do(c.Leader().Admin().TransferLeadership(t.Context(), "n1"))
+		standby := c.Add(func(o *chat.Options) { o.DiskTimeout = time.Hour })
+		c.WaitStable()
+
+		release := make(chan struct{})
+		defer close(release)
+		standby.Options.Test.Disk.SetWriteFault(func() error { <-release; return nil })
+		c.Client("alice", c.Nodes[0])
+		time.Sleep(3 * time.Second)
+
+		start := time.Now()
+		closeTogether(c.Nodes[2])
+		assert.Equal(t, 15*time.Second, time.Since(start).Round(time.Second))
+		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+
+		warnings := formatLogs(t, logs.FilterMessageSnippet("stops without a handover"))
+		assert.Equal(t, 1, len(warnings), "%q", warnings)
+		assert.Contains(t, warnings[0], "no other server was ready")
+	})
+}
+
 // TestHandover_RestartLoop restarts one of five nodes again and again, once with
 // an empty disk. The votes must come to rest, and the node gets its vote back when
 // the loop has ended.
