@@ -209,12 +209,15 @@ func TestDrain_Sink(t *testing.T) {
 
 // startOnHTTPServers returns a stable cluster in which an http.Server passes all
 // requests to the gRPC server of each node. The first three nodes form it.
-func startOnHTTPServers(t *testing.T, nodes int) (*chattest.Cluster, map[*chattest.Node]*http.Server) {
+func startOnHTTPServers(
+	t *testing.T, nodes int, opts ...chattest.Option,
+) (*chattest.Cluster, map[*chattest.Node]*http.Server) {
 	servers := grpcServers{}
 	network := simnet.New(0)
 	setDial := func(o *chat.Options) { o.Dial = network.Dialer(o.Advertise) }
-	c := chattest.Start(t, 3, servers.option(), chattest.WithClient(client.WithDialer(network.Dialer("client"))),
+	opts = append(opts, servers.option(), chattest.WithClient(client.WithDialer(network.Dialer("client"))),
 		chattest.WithOptions(func(_ int, o *chat.Options) { setDial(o) }))
+	c := chattest.Start(t, 3, opts...)
 	for len(c.Nodes) < nodes {
 		c.Add(setDial)
 	}

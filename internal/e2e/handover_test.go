@@ -111,11 +111,13 @@ func TestHandover_ThreeVoters(t *testing.T) {
 }
 
 // TestHandover_ServersStopFirst stops all voters together, and first the HTTP
-// servers that carry their tunnels. The three other nodes must get the votes.
+// servers that carry their tunnels. The three other nodes must get the votes, and
+// each voter must say why it drains.
 func TestHandover_ServersStopFirst(t *testing.T) {
 	heavy.OrRace(t)
+	core, logs := observer.New(zap.InfoLevel)
 	synctest.Test(t, func(t *testing.T) {
-		c, sites := startOnHTTPServers(t, 8)
+		c, sites := startOnHTTPServers(t, 8, withLogger(core))
 		c.Until("there are five voters", func() bool { return c.Leader().Status().Voters == 5 })
 		voters := voterIDs(c)
 
@@ -134,6 +136,7 @@ func TestHandover_ServersStopFirst(t *testing.T) {
 		stops.Wait()
 
 		assert.Equal(t, strings.Join(staying, " "), voterIDs(c))
+		assert.Equal(t, 3, logs.FilterMessageSnippet("this node drains").Len()) // only the first nodes have the logger
 	})
 }
 

@@ -67,6 +67,7 @@ type Options struct {
 type Drainer struct {
 	options        Options
 	reverseOnce    sync.Once
+	announceOnce   sync.Once // for the log line of HandleServerShutdown
 	started        atomic.Bool
 	isHandoverOver atomic.Bool   // set when it has succeeded or was given up
 	done           chan struct{} // closed when the first call of Drain returns
@@ -156,6 +157,14 @@ func (d *Drainer) HandleServerShutdown() {
 	d.reverse()
 	if !d.options.Membership.MayHandOver() {
 		return
+	}
+
+	// An application that only restarts its server does not expect the drain.
+	if !d.started.Load() {
+		d.announceOnce.Do(func() {
+			d.options.Logger.Info("this node drains, because the http.Server that carries its tunnels shuts down; " +
+				"to serve users again, close the node and create a new one")
+		})
 	}
 
 	ctx, cancel := context.WithTimeout(d.ctx, closeTimeout)
