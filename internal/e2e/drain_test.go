@@ -213,7 +213,7 @@ func startOnHTTPServers(
 	t *testing.T, nodes int, opts ...chattest.Option,
 ) (*chattest.Cluster, map[*chattest.Node]*http.Server) {
 	servers := grpcServers{}
-	network := simnet.New(0)
+	network := simnet.New(time.Millisecond)
 	setDial := func(o *chat.Options) { o.Dial = network.Dialer(o.Advertise) }
 	opts = append(opts, servers.option(), chattest.WithClient(client.WithDialer(network.Dialer("client"))),
 		chattest.WithOptions(func(_ int, o *chat.Options) { setDial(o) }))

@@ -120,6 +120,7 @@ func TestHandover_ServersStopFirst(t *testing.T) {
 		c, sites := startOnHTTPServers(t, 8, withLogger(core))
 		c.Until("there are five voters", func() bool { return c.Leader().Status().Voters == 5 })
 		voters := voterIDs(c)
+		leader := c.Leader()
 
 		var staying []string
 		var stops sync.WaitGroup
@@ -129,6 +130,9 @@ func TestHandover_ServersStopFirst(t *testing.T) {
 				continue
 			}
 			stops.Go(func() {
+				if n != leader {
+					time.Sleep(8 * time.Millisecond) // a transfer of the leadership would be under way
+				}
 				must.Do(sites[n].Shutdown(within(t, 10*time.Second)))
 				must.Do(n.Close())
 			})

@@ -43,6 +43,12 @@ const (
 	// Close.
 	transferTimeout = 2 * time.Second
 
+	// shutdownSpread is how long a leader waits after the shutdown of its
+	// http.Server before it drains. A new leader needs new tunnels, which such
+	// servers reject, so it must not be one of the nodes that stop together.
+	// After this time, these nodes all report that they drain.
+	shutdownSpread = time.Second
+
 	// stepDownInterval is the pause between two attempts of a drained leader to
 	// pass the leadership on.
 	stepDownInterval = 3 * wait.CheckInterval
@@ -169,6 +175,9 @@ func (d *Drainer) HandleServerShutdown() {
 
 	ctx, cancel := context.WithTimeout(d.ctx, closeTimeout)
 	defer cancel()
+	if d.options.Machine.Replica.Leading() {
+		wait.Sleep(ctx, shutdownSpread)
+	}
 	_ = d.Drain(ctx) // Close tries again
 }
 
