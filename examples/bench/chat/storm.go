@@ -171,7 +171,9 @@ func (e *endpoint) markFailed() {
 }
 
 // resume tries the nodes as client.js does, including the dead node, until a
-// node confirms the subscription.
+// node confirms the subscription. client.js moves a silent node to the back of a
+// list, and resume takes the node whose backoff ends first. Either way, each
+// other node that is due gets an attempt before a silent node gets its next one.
 func (s *storm) resume(ctx context.Context, user int, cursor string) (next frameReader, err error) {
 	var endpoints []*endpoint
 	for _, node := range rand.Perm(len(s.Addrs)) {
