@@ -112,10 +112,12 @@ type Room struct {
 // counts as the newest.
 //
 // Errors: [client.ErrNoSuchUser] names the unknown member. If the application
-// authenticates the users, a member needs no account yet. With
-// [Room.RemoveOthers], [client.ErrInvalid] means an empty list, and
-// [client.ErrLimit] a room that is too large. [client.ErrOperationTooOld] means
-// that a newer call has overtaken this one, which has changed nothing.
+// authenticates the users, a member needs no account yet. A deleted guest whom
+// LookupUser no longer knows is an unknown member, so repeat the call without
+// that guest. With [Room.RemoveOthers], [client.ErrInvalid] means an empty
+// list, and [client.ErrLimit] a room that is too large.
+// [client.ErrOperationTooOld] means that a newer call has overtaken this one,
+// which has changed nothing.
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 	resp, err := c.host.EnsureRoom(ctx, &adminpb.EnsureRoomRequest{
 		Key:          r.Key,

@@ -35,6 +35,9 @@ const importPartBytes = 256 << 10
 // attachment with its URI. description has its name, its media type and its
 // exact size. The file expires after a day unless an import uses it.
 //
+// All parts of a file must reach the same node, so do not connect through a
+// load balancer that spreads calls over the nodes.
+//
 // After an error, call ImportFile again with the whole content. That includes
 // [client.ErrNoSuchFile], which means that the node has changed.
 //
